@@ -161,7 +161,7 @@ impl ConnectArgs {
             while !writer.link().is_up() {
                 writer.changed(writer.link()).await;
             }
-            let admitted = writer.publish(Message::new(topic, Vec::new())).await;
+            let admitted = writer.publish(Message::new(topic, Vec::new()).into()).await;
             match admitted {
                 Ok(answer) => match answer.await {
                     Answer::Answered { code, .. } if !code.is_refusal() => None,

@@ -260,11 +260,12 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         queue,
         deferral,
         dead_letters,
-        max_attempts: _,
+        max_attempts,
         on_expired,
         on_removed,
         catch_up,
         max_hops,
+        envelope,
     } = old;
     changed(&[
         ("from.session", *source != new_route.source),
@@ -283,6 +284,13 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("on_removed", *on_removed != new.on_removed),
         ("catch_up", *catch_up != new.catch_up),
         ("max_hops", *max_hops != new.max_hops),
+        ("max_attempts", *max_attempts != new.max_attempts),
+        ("id_header", envelope.id_header != new.envelope.id_header),
+        ("headers", envelope.headers != new.envelope.headers),
+        (
+            "settings of its transport",
+            envelope.parameters != new.envelope.parameters,
+        ),
     ])
 }
 

@@ -98,14 +98,18 @@ impl Session {
     fn outages(&self) -> String {
         let mut lines = String::new();
         for (does, connection) in [("reading", &self.source), ("writing", &self.destination)] {
-            let outage = connection
-                .as_ref()
-                .and_then(|connection| connection.outage.as_ref());
-            let Some(outage) = outage else { continue };
-            let text = format!(
-                "session {} has had no connection for {does} {}",
-                self.name, outage.why
-            );
+            let Some(Connection {
+                state,
+                outage: Some(Outage { why }),
+            }) = connection
+            else {
+                continue;
+            };
+            let name = &self.name;
+            let text = match state.as_str() {
+                "overloaded" => format!("session {name} is overloaded {why}"),
+                _ => format!("session {name} has had no connection for {does} {why}"),
+            };
             // Writing into a String cannot fail.
             let _ = writeln!(lines, "  {}", show::text(&text));
         }

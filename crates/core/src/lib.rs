@@ -40,20 +40,21 @@ pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, N
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::Outage;
 pub use permit::{Permission, Permit};
-pub use reason::{Reason, ReasonCode};
+pub use reason::{Reason, ReasonCode, Refusal};
 pub use replicas::{Met, Peer, Replicas};
 pub use seq_map::SeqMap;
 pub use sink::{
     Admitted, Answer, Limits, Link, LocalRefusal, NotAdmitted, Outgoing, Sink, Unanswered,
 };
-pub use source::{Acknowledge, Delivery, Remainder, Source, SourceState, Subscription};
+pub use source::{Acknowledge, Delivery, NotOwned, Remainder, Source, SourceState, Subscription};
 pub use store::{
     BoxFuture, Cause, DeadLetterInfo, DeferInfo, Destination, Durability, Move, Moved, Pending,
     Placement, Quantity, ReadFrom, ReadLimit, Seated, Store, StoreError, StoredMessage, Usage,
     View,
 };
 pub use template::{
-    InvalidTemplate, RenderError, TemplateContext, TemplateProblem, TopicShape, TopicTemplate,
+    InvalidTemplate, RenderError, TemplateContext, TemplateProblem, TextTemplate, TopicShape,
+    TopicTemplate,
 };
 pub use topic::{InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
 pub use verdict::{Acknowledgement, Closing, Disposition, Path, Rule, Verdict};

@@ -110,6 +110,20 @@ impl fmt::Debug for ReasonCode {
     }
 }
 
+/// Why a destination that has no MQTT reason codes refuses a message. Its own words are kept beside
+/// this.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
+pub enum Refusal {
+    /// The access rules do not allow the message. The rules may change.
+    Forbidden,
+    /// The path, topic or partition does not exist.
+    NotFound,
+    /// The message is too large.
+    TooLarge,
+    /// Something else is wrong with the message.
+    Rejected,
+}
+
 /// Why the bridge has given up a message, as shown in dead letters and in the metric label
 /// `reason`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -140,10 +154,14 @@ pub enum Reason {
     TooManyHops,
     /// An operator gave up the message while it waited.
     GivenUpByOperator,
+    /// A destination that is not an MQTT broker refused the message.
+    Refused(Refusal),
+    /// The destination failed on the message without a verdict.
+    DestinationFailed,
 }
 
 /// All reasons that are not reason codes of a broker.
-const LOCAL: [(Reason, &str); 11] = [
+const LOCAL: [(Reason, &str); 16] = [
     // The broker's code 0x95 has the same name on purpose: cause and remedy are the same.
     (Reason::PacketTooLarge, "packet_too_large"),
     (Reason::TopicInvalid, "topic_invalid"),
@@ -156,6 +174,11 @@ const LOCAL: [(Reason, &str); 11] = [
     (Reason::BindingRemoved, "binding_removed"),
     (Reason::TooManyHops, "too_many_hops"),
     (Reason::GivenUpByOperator, "given_up_by_operator"),
+    (Reason::Refused(Refusal::Forbidden), "forbidden"),
+    (Reason::Refused(Refusal::NotFound), "not_found"),
+    (Reason::Refused(Refusal::TooLarge), "too_large"),
+    (Reason::Refused(Refusal::Rejected), "rejected"),
+    (Reason::DestinationFailed, "destination_failed"),
 ];
 
 impl Reason {

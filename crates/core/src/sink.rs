@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use crate::{Acknowledgement, BoxFuture, Message, Outage, QoS, Reason, ReasonCode};
+use crate::{Acknowledgement, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, Refusal};
 
-/// A session that publishes messages to a broker.
+/// A session that publishes messages to a broker, or to another system.
 ///
 /// ```text
 ///   publish(a) ──admitted──► answer of a ┐
@@ -16,11 +16,14 @@ use crate::{Acknowledgement, BoxFuture, Message, Outage, QoS, Reason, ReasonCode
 /// Publishing has two steps, so that many messages can be in flight and still stay in order.
 /// [`Sink::publish`] completes when the message has its place in the window (step one). The
 /// [`Admitted`] that it returns completes with the broker's answer for that message, or with the
-/// information that no answer will arrive (step two).
+/// information that no answer will arrive (step two). A sink may send admitted messages together,
+/// as a batch. Each of them still gets its own answer.
 ///
 /// Promises of an implementation:
-/// - A refusal is an [`Answer::Answered`]. It neither ends the connection nor affects other
-///   messages (I01).
+/// - A refusal is an [`Answer::Answered`] or an [`Answer::Refused`]. It neither ends the connection
+///   nor affects other messages, also not those of the same batch (I01).
+/// - A destination that is away or overloaded changes the [`Link`]. This is never an
+///   [`Answer::Failed`], because it says nothing about a message.
 /// - When a connection ends, each unanswered message that it carried completes at once with
 ///   [`Answer::Unanswered`]. The sink itself never sends a message again.
 /// - The number of unanswered messages never exceeds the broker's Receive Maximum.
@@ -36,7 +39,7 @@ pub trait Sink: Send + Sync + fmt::Debug {
     /// The current state of the connection.
     fn link(&self) -> Link;
 
-    /// Why there is no connection, if the transport knows the reason.
+    /// Why the link is not up, if the transport knows the reason.
     fn outage(&self) -> Option<Outage> {
         None
     }
@@ -52,7 +55,31 @@ pub trait Sink: Send + Sync + fmt::Debug {
 }
 
 /// A message to publish, already mapped for this destination.
-pub type Outgoing = Message;
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Outgoing {
+    /// The message. Its topic says where it goes, and its user properties are its headers.
+    pub message: Message,
+    /// The settings of the binding that only its transport understands, with their templates filled
+    /// in for this message: for example the `key` of a Kafka record.
+    pub parameters: Vec<(String, String)>,
+}
+
+impl Outgoing {
+    /// The value of a parameter, if the binding has it.
+    pub fn parameter(&self, name: &str) -> Option<&str> {
+        let found = self.parameters.iter().find(|(known, _)| known == name);
+        found.map(|(_, value)| value.as_str())
+    }
+}
+
+impl From<Message> for Outgoing {
+    fn from(message: Message) -> Self {
+        Self {
+            message,
+            parameters: Vec::new(),
+        }
+    }
+}
 
 /// The second step of a publish: completes with the answer.
 pub type Admitted = BoxFuture<'static, Answer>;
@@ -60,7 +87,11 @@ pub type Admitted = BoxFuture<'static, Answer>;
 /// The result of publishing an admitted message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// The broker has answered. For QoS 0, the message was written to the socket.
+    /// A destination without MQTT reason codes has accepted the message.
+    Accepted,
+    /// A destination without MQTT reason codes has refused the message, with these words.
+    Refused(Refusal, String),
+    /// An MQTT broker has answered. For QoS 0, the message was written to the socket.
     Answered {
         /// The packet that answered.
         by: Acknowledgement,
@@ -71,7 +102,7 @@ pub enum Answer {
     },
     /// No answer will arrive.
     Unanswered(Unanswered),
-    /// The destination failed on this message without a verdict: an HTTP 5xx, a timeout, an error
+    /// The destination failed on this message without a verdict: an HTTP 500, a timeout, an error
     /// of a processor. The connection is up, and the message may be sent again; the caller counts
     /// the attempts (I19). MQTT brokers never cause this answer.
     Failed {
@@ -92,6 +123,9 @@ pub enum Unanswered {
     /// Like [`Unanswered::MayHaveBeenSent`], but the connection ended because the session was no
     /// longer permitted to connect. This says nothing about the message.
     SteppedDown,
+    /// The destination may have the message, but it is away or overloaded. This says nothing about
+    /// the message.
+    Interrupted,
     /// Like [`Unanswered::MayHaveBeenSent`], but the connection ended because of another message,
     /// which the broker refused or did not answer in time.
     AfterAnother,
@@ -154,9 +188,11 @@ impl LocalRefusal {
 /// The state of the connection to a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Link {
-    /// No connection.
+    /// The destination is away: there is no connection.
     Down,
-    /// Connected: the CONNACK has arrived.
+    /// The destination answers, but accepts no messages for now: it is full, or limits their rate.
+    Overloaded,
+    /// Connected: messages can be published.
     Up {
         /// The number of this connection within the session, from 1.
         epoch: u64,
@@ -170,7 +206,7 @@ pub enum Link {
 }
 
 impl Link {
-    /// Whether there is a connection.
+    /// Whether messages can be published.
     pub const fn is_up(&self) -> bool {
         matches!(self, Self::Up { .. })
     }

@@ -26,8 +26,16 @@ pub trait Source: Send + Sync + fmt::Debug {
     /// Called for every new subscription, before the first [`Source::next`]. `group` is the share
     /// group of a shared subscription. The default does nothing, which is correct for every
     /// transport without its own limit on attempts, such as MQTT.
-    fn mark_subscription_owned(&self, stream: &TopicFilter, group: Option<&str>) {
+    ///
+    /// The call may wait, for example to change a setting at the server. If it fails, the caller
+    /// takes no messages and repeats the call later.
+    fn mark_subscription_owned<'a>(
+        &'a self,
+        stream: &'a TopicFilter,
+        group: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), NotOwned>> {
         let _ = (stream, group);
+        Box::pin(async { Ok(()) })
     }
 
     /// The current state of the source.
@@ -60,6 +68,17 @@ pub trait Source: Send + Sync + fmt::Debug {
 
     /// Sends the acknowledgements that were given so far, disconnects from the broker, and stops.
     fn close(&self) -> BoxFuture<'_, ()>;
+}
+
+/// Why a subscription could not be [marked as owned](Source::mark_subscription_owned).
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum NotOwned {
+    /// The source was created without this subscription.
+    #[error("the source does not have this subscription")]
+    NoSuchSubscription,
+    /// The server is away or has refused, with these words.
+    #[error("{0}")]
+    Server(String),
 }
 
 /// The state of a source, in the order in which it connects.

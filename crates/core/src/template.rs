@@ -2,12 +2,14 @@
 
 mod parse;
 mod shape;
+mod text;
 
 use std::fmt;
 
 use crate::{InvalidTopic, Name, Topic};
 
 pub use shape::TopicShape;
+pub use text::TextTemplate;
 
 /// A parsed template such as `plants/7/{topic}`.
 ///
@@ -127,7 +129,7 @@ impl TopicTemplate {
     pub fn parse(text: &str) -> Result<Self, InvalidTemplate> {
         Ok(Self {
             text: text.to_owned(),
-            parts: parse::parts(text)?,
+            parts: parse::parts(text, &['+', '#'], parse::placeholder)?,
         })
     }
 
@@ -152,14 +154,20 @@ impl TopicTemplate {
         let topic = context.topic.as_str();
         let mut out = String::with_capacity(self.text.len() + topic.len());
         for part in &self.parts {
-            match part {
-                Part::Literal(text) => out.push_str(text),
-                Part::Levels { from, to } => out.push_str(levels(topic, *from, *to)?),
-                Part::Session => out.push_str(context.session.as_str()),
-                Part::Route => out.push_str(context.route.as_str()),
-            }
+            out.push_str(part.render(context)?);
         }
         Ok(Topic::parse(&out)?)
+    }
+}
+
+impl Part {
+    fn render<'a>(&'a self, context: &TemplateContext<'a>) -> Result<&'a str, RenderError> {
+        Ok(match self {
+            Self::Literal(text) => text,
+            Self::Levels { from, to } => levels(context.topic.as_str(), *from, *to)?,
+            Self::Session => context.session.as_str(),
+            Self::Route => context.route.as_str(),
+        })
     }
 }
 

@@ -2,7 +2,7 @@
 
 mod table;
 
-use crate::ReasonCode;
+use crate::{ReasonCode, Refusal};
 
 /// The meaning of a broker's answer for one message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -72,6 +72,15 @@ impl Verdict {
             }
             (Self::RefusedByPolicy, Path::Replay) => Disposition::Defer,
             (Self::RefusedForNow, _) => Disposition::Keep,
+        }
+    }
+}
+
+impl From<Refusal> for Verdict {
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Forbidden => Self::RefusedByPolicy,
+            Refusal::NotFound | Refusal::TooLarge | Refusal::Rejected => Self::RefusedForGood,
         }
     }
 }

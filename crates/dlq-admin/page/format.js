@@ -6,7 +6,7 @@ const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 const UNSEEN = /[\u0000-\u001f\u007f-\u009f\u00ad\u061c\u180e\u200b-\u200f\u2028-\u202e\u2060-\u206f\ufeff\ufff9-\ufffb]/gu;
 
 /** How the page marks each state of a binding. */
-export const STATES = { live: 'good', replaying: 'busy', recalling: 'busy', blocked: 'bad', link_down: 'bad', paused: 'warn' };
+export const STATES = { live: 'good', replaying: 'busy', recalling: 'busy', blocked: 'bad', link_down: 'bad', overloaded: 'warn', paused: 'warn' };
 
 export const number = (value) => NUMBER.format(value);
 

@@ -12,7 +12,7 @@ const POINTS = 60;
 
 /** A replica that has shown nothing for this many seconds needs attention. */
 const SILENT = 15;
-const LINKS = { down: 'bad', connected: 'good', subscribed: 'good' };
+const LINKS = { down: 'bad', overloaded: 'warn', connected: 'good', subscribed: 'good' };
 
 const COLUMNS = [
   ['Binding'], ['State'], ['Delivered, 2 min', 'wide-only'], ['In/s', 'num'], ['Out/s', 'num'], ['Queue', 'num'], ['Bytes', 'num'],

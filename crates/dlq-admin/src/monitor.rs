@@ -10,7 +10,7 @@ use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use bridge_core::{Outage, SourceState};
+use bridge_core::{Link, Outage, SourceState};
 use bridge_runtime::Status;
 use prometheus::{Encoder, TextEncoder};
 use tokio::net::TcpListener;
@@ -153,10 +153,15 @@ fn missing(status: &Status, level: Level) -> String {
         }
     }
     if level >= Level::Full {
-        for (session, connected) in &status.sinks {
-            if !connected {
+        for (session, link) in &status.sinks {
+            if !link.is_up() {
+                let state = if *link == Link::Overloaded {
+                    "overloaded"
+                } else {
+                    "not connected"
+                };
                 let why = why(status.sink_outages.get(session));
-                let _ = writeln!(lines, "session {session}: destination not connected{why}");
+                let _ = writeln!(lines, "session {session}: destination {state}{why}");
             }
         }
         for binding in status.bindings.iter().filter(|binding| binding.blocked) {
@@ -233,7 +238,12 @@ mod tests {
 
     use super::*;
 
-    fn status(source: SourceState, sink: bool) -> Status {
+    fn status(source: SourceState, connected: bool) -> Status {
+        let sink = if connected {
+            bridge_core::Sink::link(&bridge_testkit::SteadySink::default())
+        } else {
+            Link::Down
+        };
         Status {
             sources: BTreeMap::from([(Name::parse("plant").unwrap(), source)]),
             sinks: BTreeMap::from([(Name::parse("cloud").unwrap(), sink)]),

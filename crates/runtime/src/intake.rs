@@ -2,13 +2,15 @@
 //! route that takes them.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use bridge_core::{
-    BindingKey, Delivery, MessageIds, Name, Remainder, Source, StoredMessage, Subscription, Topic,
+    Backoff, BindingKey, Delivery, MessageIds, Name, NotOwned, Remainder, Source, StoredMessage,
+    Subscription, Topic, TopicFilter,
 };
-use tokio::sync::Semaphore;
+use tokio::sync::futures::Notified;
+use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
@@ -58,7 +60,11 @@ type Routes = Vec<(RouteSpec, Vec<Arc<Binding>>)>;
 
 /// The routes of one session. They can be replaced while messages arrive.
 #[derive(Debug, Default)]
-pub(crate) struct Router(RwLock<Routes>);
+pub(crate) struct Router {
+    routes: RwLock<Routes>,
+    /// Wakes the intake, which marks the subscriptions of new routes as owned.
+    replaced: Notify,
+}
 
 impl Router {
     /// Replaces the routes. After this call, the bindings of the earlier routes get no more
@@ -76,12 +82,13 @@ impl Router {
             in_one_order(&mut of_route);
             (route.clone(), of_route)
         });
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = routes.collect();
+        *self.routes.write().unwrap_or_else(PoisonError::into_inner) = routes.collect();
+        self.replaced.notify_one();
     }
 
     /// The current routes. They do not change while the guard exists.
     fn routes(&self) -> RwLockReadGuard<'_, Routes> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner)
+        self.routes.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -124,6 +131,7 @@ pub(crate) struct Intake {
     pub(crate) ids: MessageIds,
     pub(crate) source: Arc<dyn Source>,
     pub(crate) router: Arc<Router>,
+    pub(crate) backoff: Backoff,
     pub(crate) metrics: SourceMetrics,
     pub(crate) unsettled: Arc<Semaphore>,
     /// Signals that the intake has ended.
@@ -143,11 +151,12 @@ impl Intake {
 
     async fn serve(&self, stop: &Stop) {
         let mut over = pin!(self.over(stop));
+        let mut replaced = pin!(self.router.replaced.notified());
         loop {
             let delivery = tokio::select! {
                 biased;
                 () = &mut over => return,
-                delivery = self.source.next() => delivery,
+                delivery = self.next(replaced.as_mut()) => delivery,
             };
             let Some(delivery) = delivery else { return };
             let size = u32::try_from(delivery.message.size() / 1024).unwrap_or(u32::MAX);
@@ -161,6 +170,46 @@ impl Intake {
             let Ok(share) = share else { return };
             self.take(delivery, share);
         }
+    }
+
+    /// The next message of the source. Whenever the routes were `replaced`, also by the first ones,
+    /// their subscriptions are marked as owned before.
+    async fn next<'a>(&'a self, mut replaced: Pin<&mut Notified<'a>>) -> Option<Delivery> {
+        let mut next = pin!(async { self.source.next().await });
+        loop {
+            tokio::select! {
+                biased;
+                () = &mut replaced => replaced.set(self.router.replaced.notified()),
+                delivery = &mut next => return delivery,
+            }
+            let mut failures: u32 = 0;
+            while let Err((filter, error)) = self.mark_subscriptions().await {
+                if failures == 0 {
+                    warn!(
+                        event = "subscription_not_owned",
+                        session = %self.session,
+                        %filter,
+                        %error,
+                        "the source cannot turn off its own limit for deliveries, so the bridge takes no messages from it; retrying"
+                    );
+                }
+                failures = failures.saturating_add(1);
+                tokio::time::sleep(self.backoff.delay(failures, rand::random())).await;
+            }
+        }
+    }
+
+    /// Tells the source that only the lanes count attempts (I19).
+    async fn mark_subscriptions(&self) -> Result<(), (TopicFilter, NotOwned)> {
+        let subscriptions = subscriptions_of(self.router.routes().iter().map(|(route, _)| route));
+        for Subscription { filter, .. } in subscriptions {
+            let marked = self
+                .source
+                .mark_subscription_owned(&filter, filter.share_group())
+                .await;
+            marked.map_err(|error| (filter, error))?;
+        }
+        Ok(())
     }
 
     /// Returns when the intake should take nothing more.
@@ -202,7 +251,7 @@ impl Intake {
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::{QoS, TopicFilter};
+    use bridge_core::QoS;
 
     use super::*;
     use crate::DeliveryMode;

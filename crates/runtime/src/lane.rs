@@ -300,13 +300,17 @@ impl Lane {
             let recent = |at: &Duration| now.saturating_sub(*at) < AFTER_A_REFUSAL;
             self.refused = self.refused.take().filter(|(.., at)| recent(at));
         }
-        self.link = link;
+        let before = std::mem::replace(&mut self.link, link);
         // The queue could not be sent before this change.
         self.head_failed = true;
         let Link::Up { after_refusal, .. } = link else {
             return;
         };
         self.connected = now;
+        if before == Link::Overloaded {
+            // The destination is the same as before, so no retry is due earlier.
+            return;
+        }
         if let Some(blocked) = &mut self.blocked {
             blocked.until = now;
         }

@@ -4,7 +4,8 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    Expiry, Limits, Message, Name, Reason, StoredMessage, TemplateContext, Timestamp, Topic,
+    Expiry, Limits, Message, Name, Outgoing, Reason, StoredMessage, TemplateContext, TextTemplate,
+    Timestamp, Topic,
 };
 
 use crate::BindingSpec;
@@ -28,7 +29,7 @@ pub(crate) fn outgoing(
     binding: &BindingSpec,
     limits: &Limits,
     now: Timestamp,
-) -> Result<Message, Unfit> {
+) -> Result<Outgoing, Unfit> {
     let mut properties = stored.message.properties.clone();
     match stored.message.expiry_left(stored.received, now) {
         Expiry::Never => {}
@@ -40,7 +41,29 @@ pub(crate) fn outgoing(
     }
     let topic = topic(stored, route, binding).ok_or(Unfit::Refused(Reason::TopicInvalid))?;
     let qos = binding.qos.unwrap_or(stored.message.qos);
-    Ok(Message {
+    let render = |(name, template): &(String, TextTemplate)| {
+        let received = &stored.message.properties.user_properties;
+        let value = template.render(&context(stored, route), received);
+        value
+            .map(|value| (name.clone(), value))
+            .map_err(|_| Unfit::Refused(Reason::TopicInvalid))
+    };
+    let envelope = &binding.envelope;
+    for header in &envelope.headers {
+        set_header(&mut properties.user_properties, render(header)?);
+    }
+    if let Some(name) = &envelope.id_header {
+        set_header(
+            &mut properties.user_properties,
+            (name.clone(), stored.id.to_string()),
+        );
+    }
+    let parameters = envelope
+        .parameters
+        .iter()
+        .map(render)
+        .collect::<Result<_, _>>()?;
+    let message = Message {
         topic,
         payload: stored.message.payload.clone(),
         // If the broker allows only a lower QoS, the message is sent with that QoS instead of being
@@ -48,7 +71,19 @@ pub(crate) fn outgoing(
         qos: qos.min(limits.maximum_qos),
         retain: binding.retain.apply(&stored.message),
         properties,
+    };
+    Ok(Outgoing {
+        message,
+        parameters,
     })
+}
+
+/// Replaces the user properties with this name. An empty value only removes them.
+fn set_header(pairs: &mut Vec<(String, String)>, (name, value): (String, String)) {
+    pairs.retain(|(known, _)| !known.eq_ignore_ascii_case(&name));
+    if !value.is_empty() {
+        pairs.push((name, value));
+    }
 }
 
 /// Increases the hop count of a message, or refuses the message if the count has reached `most`.
@@ -69,12 +104,15 @@ fn count_hop(pairs: &mut Vec<(String, String)>, most: NonZeroU8) -> Result<(), U
 
 /// The topic to which `binding` publishes `stored`, if the topic is valid.
 pub(crate) fn topic(stored: &StoredMessage, route: &Name, binding: &BindingSpec) -> Option<Topic> {
-    let context = TemplateContext {
+    binding.topic.render(&context(stored, route)).ok()
+}
+
+const fn context<'a>(stored: &'a StoredMessage, route: &'a Name) -> TemplateContext<'a> {
+    TemplateContext {
         topic: &stored.message.topic,
         session: &stored.session,
         route,
-    };
-    binding.topic.render(&context).ok()
+    }
 }
 
 #[cfg(test)]
@@ -126,6 +164,7 @@ mod tests {
             on_removed: OnRemoved::Keep,
             catch_up: CatchUp::default(),
             max_hops: None,
+            envelope: crate::Envelope::default(),
         }
     }
 
@@ -150,7 +189,7 @@ mod tests {
     ) -> Result<Message, Unfit> {
         let now = Timestamp::from_millis(1_000_000 + waited_ms);
         let route = Name::parse("telemetry").unwrap();
-        outgoing(stored, &route, binding, &LIMITS, now)
+        outgoing(stored, &route, binding, &LIMITS, now).map(|outgoing| outgoing.message)
     }
 
     #[test]
@@ -187,6 +226,30 @@ mod tests {
         message.message.properties.user_properties = vec![pair(HOPS, "many")];
         let out = map(&message, &spec, 0).unwrap();
         assert_eq!(out.properties.user_properties, [pair(HOPS, "1")]);
+    }
+
+    #[test]
+    fn the_headers_of_a_binding_replace_those_of_the_publisher() {
+        let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
+        let header = |name: &str, text| (name.to_owned(), TextTemplate::parse(text).unwrap());
+        let (mut spec, mut message) = (binding(), stored(None));
+        message.message.properties.user_properties = vec![
+            pair("Sensor", "9"),
+            pair("id", "9"),
+            pair("secret", "9"),
+            pair("unit", "K"),
+        ];
+        spec.envelope.id_header = Some("id".to_owned());
+        spec.envelope.headers = vec![header("sensor", "{topic[1]}"), header("secret", "")];
+        let expected = [
+            pair("unit", "K"),
+            pair("sensor", "1"),
+            pair("id", &message.id.to_string()),
+        ];
+        assert_eq!(
+            map(&message, &spec, 0).unwrap().properties.user_properties,
+            expected
+        );
     }
 
     #[test]

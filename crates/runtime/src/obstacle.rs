@@ -4,7 +4,7 @@ use std::fmt;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use bridge_core::{Name, Outage, Timestamp, Usage};
+use bridge_core::{Link, Name, Outage, Timestamp, Usage};
 
 use crate::HeadHeld;
 use crate::binding::Binding;
@@ -27,6 +27,13 @@ pub enum Obstacle {
         session: Name,
         /// The reason, if the transport knows it.
         outage: Option<Outage>,
+    },
+    /// The destination accepts no messages for now.
+    Overloaded {
+        /// The session.
+        session: Name,
+        /// What the destination has said.
+        outage: Outage,
     },
     /// Messages that were given up cannot be stored as dead letters.
     NoDeadLetters {
@@ -63,9 +70,10 @@ impl Obstacle {
             .get(&spec.sink)
             .filter(|sink| !sink.link().is_up())
         {
-            return Some(Self::NotConnected {
-                session: spec.sink.clone(),
-                outage: sink.outage(),
+            let session = spec.sink.clone();
+            return Some(match (sink.link(), sink.outage()) {
+                (Link::Overloaded, Some(outage)) => Self::Overloaded { session, outage },
+                (_, outage) => Self::NotConnected { session, outage },
             });
         }
         if let Some(since) = standing.unburied_since {
@@ -95,6 +103,7 @@ impl Obstacle {
         match self {
             Self::Paused { since } | Self::NoDeadLetters { since, .. } => Some(*since),
             Self::NotConnected { outage, .. } => outage.as_ref().map(|outage| outage.since),
+            Self::Overloaded { outage, .. } => Some(outage.since),
             Self::Refused(held) => Some(held.since),
             Self::Removed | Self::NotAnswered | Self::NoLease | Self::SlowedDown(_) => None,
         }
@@ -104,6 +113,7 @@ impl Obstacle {
     pub fn next_attempt(&self) -> Option<Timestamp> {
         match self {
             Self::NotConnected { outage, .. } => outage.as_ref()?.next_attempt,
+            Self::Overloaded { outage, .. } => outage.next_attempt,
             Self::Refused(held) => Some(held.next_attempt),
             _ => None,
         }
@@ -130,6 +140,9 @@ impl fmt::Display for Obstacle {
                 session,
                 outage: None,
             } => write!(f, "session {session} is not connected"),
+            Self::Overloaded { session, outage } => {
+                write!(f, "session {session} is overloaded {outage}")
+            }
             Self::NoDeadLetters { messages, since } => {
                 let messages = match messages {
                     1 => "1 refused message".to_owned(),

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, Name, Outage, Sink, Source, SourceState, Store, StoreError,
+    Backoff, BindingKey, Clock, Link, Name, Outage, Sink, Source, SourceState, Store, StoreError,
     StoredMessage, TopicFilter, Usage,
 };
 use bridge_trail::Trail;
@@ -137,8 +137,8 @@ pub struct Status {
     /// The topic filters of each route that the source refuses, if there are any. Such a route is
     /// degraded. Other routes of the same session run.
     pub refused: BTreeMap<Name, Vec<TopicFilter>>,
-    /// Whether each destination session is connected.
-    pub sinks: BTreeMap<Name, bool>,
+    /// The link of each destination session.
+    pub sinks: BTreeMap<Name, Link>,
     /// Why source sessions have no connection.
     pub source_outages: BTreeMap<Name, Outage>,
     /// Why destination sessions have no connection.
@@ -155,7 +155,7 @@ pub struct Status {
 pub struct BindingStatus {
     /// The binding.
     pub key: BindingKey,
-    /// `live`, `replaying`, `blocked`, `link_down`, `recalling` or `paused`.
+    /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`.
     pub state: &'static str,
     /// Whether the first message of its queue could not be published at the latest attempt (I12).
     pub blocked: bool,
@@ -201,7 +201,7 @@ impl Overview {
             sinks: served
                 .sinks
                 .iter()
-                .map(|(name, sink)| (name.clone(), sink.link().is_up()))
+                .map(|(name, sink)| (name.clone(), sink.link()))
                 .collect(),
             source_outages: served
                 .sources

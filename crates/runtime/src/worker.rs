@@ -168,15 +168,15 @@ impl Worker<'_> {
             lane.owns(owns);
             match lane.next(self.admission.is_none(), &|| binding.usage()) {
                 None => return asked,
-                Some(Effect::Offer(place, mut message)) => {
-                    if message.retain {
+                Some(Effect::Offer(place, mut outgoing)) => {
+                    if outgoing.message.retain {
                         let newer = |topic: &Topic, received| {
                             binding.store.has_newer(&binding.key, topic, received)
                         };
-                        message.retain = !lane.is_overtaken(place, newer);
+                        outgoing.message.retain = !lane.is_overtaken(place, newer);
                     }
                     drop(lane);
-                    if !self.offer(place, message) {
+                    if !self.offer(place, outgoing) {
                         return asked;
                     }
                 }

@@ -69,6 +69,7 @@ fn answered(code: u8) -> Answer {
 
 impl Sink for SteadySink {
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
+        let outgoing = outgoing.message;
         let mut state = self.state();
         state.offered += 1;
         let answer = state.answer.clone();

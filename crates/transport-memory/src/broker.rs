@@ -41,7 +41,7 @@ impl MemoryBroker {
     /// from an earlier source of the same client, including the waiting messages.
     pub fn source(&self, client: Name, subscriptions: &[Subscription]) -> MemorySource {
         let consumer = self.change(|state, _| state.attach(client.clone(), subscriptions));
-        MemorySource::new(self.clone(), client, consumer)
+        MemorySource::new(self.clone(), consumer)
     }
 
     /// Publishes without a session, as `client`.

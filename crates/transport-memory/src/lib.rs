@@ -37,7 +37,7 @@
 //! let sink = broker.sink(Name::parse("writer")?);
 //!
 //! let message = Message::new("sensors/boiler/1".parse()?, "21.5");
-//! let answer = sink.publish(message).await.map_err(|_| "not admitted")?.await;
+//! let answer = sink.publish(message.into()).await.map_err(|_| "not admitted")?.await;
 //! let delivery = source.next().await.ok_or("closed")?;
 //! assert_eq!(&delivery.message.payload[..], b"21.5");
 //! delivery.acknowledge.settled();

@@ -1,8 +1,8 @@
 //! The sink. Each message is answered immediately.
 
 use bridge_core::{
-    Acknowledgement, Admitted, Answer, BoxFuture, Limits, Link, LocalRefusal, Name, NotAdmitted,
-    Outgoing, QoS, ReasonCode, Sink,
+    Acknowledgement, Admitted, Answer, BoxFuture, Limits, Link, LocalRefusal, Message, Name,
+    NotAdmitted, Outgoing, QoS, ReasonCode, Sink,
 };
 use tokio::sync::watch;
 
@@ -41,7 +41,7 @@ impl MemorySink {
         }
     }
 
-    fn offer(&self, outgoing: Outgoing) -> Result<Answer, NotAdmitted> {
+    fn offer(&self, outgoing: Message) -> Result<Answer, NotAdmitted> {
         let Link::Up { limits, .. } = self.link() else {
             return Err(NotAdmitted::LinkDown);
         };
@@ -70,7 +70,7 @@ impl MemorySink {
 }
 
 /// Why `outgoing` can never be published to this broker; `None` if it can.
-fn refused(outgoing: &Outgoing, limits: Limits, max_bytes: u64) -> Option<LocalRefusal> {
+fn refused(outgoing: &Message, limits: Limits, max_bytes: u64) -> Option<LocalRefusal> {
     let size = outgoing.size();
     if size > max_bytes {
         return Some(LocalRefusal::PacketTooLarge {
@@ -89,7 +89,7 @@ fn refused(outgoing: &Outgoing, limits: Limits, max_bytes: u64) -> Option<LocalR
 impl Sink for MemorySink {
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
         Box::pin(async {
-            let answer = self.offer(outgoing)?;
+            let answer = self.offer(outgoing.message)?;
             Ok(Box::pin(std::future::ready(answer)) as Admitted)
         })
     }

@@ -3,9 +3,8 @@
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BoxFuture, Delivery, Message, Name, QoS, Source, SourceState, TopicFilter,
+    Acknowledge, BoxFuture, Delivery, Message, NotOwned, QoS, Source, SourceState, TopicFilter,
 };
-use tracing::error;
 
 use crate::MemoryBroker;
 use crate::backlog::{Consumer, Taken, Ticket};
@@ -16,17 +15,12 @@ use crate::state::{Key, Step};
 #[derive(Debug)]
 pub struct MemorySource {
     broker: MemoryBroker,
-    client: Name,
     consumer: Consumer,
 }
 
 impl MemorySource {
-    pub(crate) const fn new(broker: MemoryBroker, client: Name, consumer: Consumer) -> Self {
-        Self {
-            broker,
-            client,
-            consumer,
-        }
+    pub(crate) const fn new(broker: MemoryBroker, consumer: Consumer) -> Self {
+        Self { broker, consumer }
     }
 
     /// Closes the source and ends its subscriptions with all their messages. The subscription of a
@@ -92,20 +86,17 @@ impl Source for MemorySource {
         Box::pin(self.wait())
     }
 
-    fn mark_subscription_owned(&self, stream: &TopicFilter, group: Option<&str>) {
-        let found = self
-            .broker
-            .change(|state, _| state.own(self.consumer, stream, group));
-        if !found {
-            error!(
-                event = "no_such_subscription",
-                client = %self.client,
-                stream = %stream,
-                group,
-                "a subscription that this source does not have was marked as owned: create the \
-                 source with the subscriptions that its owner requests"
-            );
-        }
+    fn mark_subscription_owned<'a>(
+        &'a self,
+        stream: &'a TopicFilter,
+        group: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+        Box::pin(async move {
+            let found = self
+                .broker
+                .change(|state, _| state.own(self.consumer, stream, group));
+            found.then_some(()).ok_or(NotOwned::NoSuchSubscription)
+        })
     }
 
     fn state(&self) -> SourceState {

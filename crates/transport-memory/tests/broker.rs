@@ -89,7 +89,11 @@ async fn no_local_leaves_out_what_the_client_itself_published() {
     };
     let source = broker.source(name("me"), &[mine]);
     let sink = broker.sink(name("me"));
-    let answer = sink.publish(message("t", "own")).await.unwrap().await;
+    let answer = sink
+        .publish(message("t", "own").into())
+        .await
+        .unwrap()
+        .await;
     let Answer::Answered { code, .. } = answer else {
         panic!("{answer:?}")
     };
@@ -222,25 +226,28 @@ async fn a_full_subscription_refuses_a_message_for_all_subscriptions() {
         Answer::Answered { code, .. } => code,
         other => panic!("{other:?}"),
     };
-    assert_eq!(code(message("a", "1")).await, ReasonCode::SUCCESS);
+    assert_eq!(code(message("a", "1").into()).await, ReasonCode::SUCCESS);
     assert_eq!(drain(&other), ["1"]);
-    assert_eq!(code(message("a", "2")).await, ReasonCode::QUOTA_EXCEEDED);
+    assert_eq!(
+        code(message("a", "2").into()).await,
+        ReasonCode::QUOTA_EXCEEDED
+    );
     assert_eq!(drain(&other), [""; 0]);
     let mut careless = message("a", "3");
     careless.qos = QoS::AtMostOnce;
-    code(careless).await;
+    code(careless.into()).await;
     assert_eq!(drain(&other), ["3"]);
     let standing = broker.standing(&name("slow"), &filter("a")).unwrap();
     assert_eq!((standing.held.entries, standing.dropped), (1, 1));
     assert_eq!(drain(&slow), ["1"]);
-    assert_eq!(code(message("a", "4")).await, ReasonCode::SUCCESS);
-    let large = sink.publish(message("a", &"x".repeat(101))).await;
+    assert_eq!(code(message("a", "4").into()).await, ReasonCode::SUCCESS);
+    let large = sink.publish(message("a", &"x".repeat(101)).into()).await;
     assert!(matches!(
         large.err(),
         Some(NotAdmitted::Refused(LocalRefusal::PacketTooLarge { .. }))
     ));
     sink.close().await;
-    let closed = sink.publish(message("a", "5")).await;
+    let closed = sink.publish(message("a", "5").into()).await;
     assert_eq!(closed.err(), Some(NotAdmitted::LinkDown));
 }
 
@@ -275,7 +282,7 @@ async fn a_broker_without_retained_messages_refuses_them() {
     let mut retained = message("t", "x");
     retained.retain = true;
     assert_eq!(
-        sink.publish(retained).await.err(),
+        sink.publish(retained.into()).await.err(),
         Some(NotAdmitted::Refused(LocalRefusal::RetainUnavailable))
     );
 }
@@ -288,14 +295,24 @@ async fn i19_a_mark_reaches_the_subscriptions_that_its_owner_reads_and_no_other(
         &[asking("a/#"), asking("$share/g/a/#"), asking("b")],
     );
     let other = broker.source(name("other"), &[asking("a/#")]);
-    source.mark_subscription_owned(&filter("a/b/+"), None);
+    source
+        .mark_subscription_owned(&filter("a/b/+"), None)
+        .await
+        .unwrap();
     let owned = |client: &str, stream: &str| {
         let standing = broker.standing(&name(client), &filter(stream));
         standing.unwrap().owned
     };
     assert!(owned("me", "a/#"), "the owner receives a part of it");
     assert!(!owned("me", "b") && !owned("me", "$share/g/a/#") && !owned("other", "a/#"));
-    source.mark_subscription_owned(&filter("$share/g/a/#"), Some("g"));
+    source
+        .mark_subscription_owned(&filter("$share/g/a/#"), Some("g"))
+        .await
+        .unwrap();
+    source
+        .mark_subscription_owned(&filter("c"), None)
+        .await
+        .unwrap_err();
     assert!(owned("me", "$share/g/a/#"));
     drop(other);
 }

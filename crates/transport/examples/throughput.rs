@@ -166,7 +166,7 @@ async fn write(port: u16, window: usize) -> Cost {
         {
             answer.await;
         }
-        answers.push_back(writer.publish(message.clone()).await.unwrap());
+        answers.push_back(writer.publish(message.clone().into()).await.unwrap());
     }
     for answer in answers {
         answer.await;

@@ -33,7 +33,7 @@
 //! assert!(link.is_up());
 //! let message = Message::new(Topic::parse("sensors/boiler/1")?, "21.5");
 //! // First wait for a place in the window, then for the answer of the broker.
-//! if let Ok(admitted) = writer.publish(message).await {
+//! if let Ok(admitted) = writer.publish(message.into()).await {
 //!     match admitted.await {
 //!         Answer::Answered { code, .. } => println!("the broker says {code}"),
 //!         other => println!("no answer: {other:?}"),

@@ -149,7 +149,7 @@ macro_rules! counters {
                         let accepted = Verdict::of(*by, *code) == Verdict::Accepted;
                         self.refused.add(u64::from(!accepted));
                     }
-                    Answer::Unanswered(_) | Answer::Failed { .. } => self.unanswered.add(1),
+                    _ => self.unanswered.add(1),
                 }
             }
 

@@ -135,7 +135,7 @@ impl Sink for Writer {
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
         Box::pin(async move {
             let door = self.shared.door().ok_or(NotAdmitted::LinkDown)?;
-            door.publish(&self.shared, outgoing).await
+            door.publish(&self.shared, outgoing.message).await
         })
     }
 

@@ -139,7 +139,8 @@ async fn ready(service: &Service, destination: Destination) -> anyhow::Result<()
         looks.tick().await;
         let status = service.status();
         let subscribed = |state: &SourceState| *state == SourceState::Subscribed;
-        let connected = destination == Destination::Away || status.sinks.values().all(|up| *up);
+        let connected =
+            destination == Destination::Away || status.sinks.values().all(bridge_core::Link::is_up);
         if status.sources.values().all(subscribed) && connected {
             return Ok(());
         }
@@ -193,7 +194,7 @@ impl Stage {
             ledger: self.before.continued_by(&Ledger::read(&service.metrics())),
             state: binding.state,
             blocked: binding.blocked,
-            link_up: status.sinks.values().all(|up| *up),
+            link_up: status.sinks.values().all(bridge_core::Link::is_up),
         })
     }
 

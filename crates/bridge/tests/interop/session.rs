@@ -94,7 +94,7 @@ pub(crate) fn message(topic: &str, payload: impl Into<Vec<u8>>, qos: QoS) -> Mes
 pub(crate) async fn publish(writer: &Writer, message: Message) -> Answer {
     within("the message is answered", async {
         loop {
-            match writer.publish(message.clone()).await {
+            match writer.publish(message.clone().into()).await {
                 Ok(admitted) => return admitted.await,
                 Err(NotAdmitted::LinkDown) => up(writer).await,
                 Err(NotAdmitted::Refused(why)) => panic!("refused: {why}"),

@@ -130,7 +130,7 @@ async fn many_cross_in_order(place: Place) {
         let mut answers = tokio::task::JoinSet::new();
         for n in 0..COUNT {
             let message = message("many", n.to_be_bytes(), QoS::AtLeastOnce);
-            let admitted = within("it is admitted", writer.publish(message)).await;
+            let admitted = within("it is admitted", writer.publish(message.into())).await;
             let Ok(admitted) = admitted else {
                 panic!("not admitted: {:?}; {:?}", admitted.err(), writer.stats());
             };

@@ -62,6 +62,7 @@ pub(super) fn check(
         deferral: deferral?,
         dead_letters: dead_letters?,
         max_attempts: MAX_ATTEMPTS,
+        envelope: bridge_runtime::Envelope::default(),
         on_expired: on_expired?.value,
         on_removed: on_removed?.value,
         catch_up: catch_up?,

@@ -5,8 +5,12 @@ use super::{InvalidTemplate, Part, TemplateProblem};
 /// The largest bound of a range: a topic of 65,535 bytes has at most 65,536 levels.
 const MAX_LEVEL: usize = 65_536;
 
-/// The parts of `text`. Adjacent literals are joined.
-pub(super) fn parts(text: &str) -> Result<Vec<Part>, InvalidTemplate> {
+/// The parts of `text`. Adjacent literals are joined, and must not contain `wildcards`.
+pub(super) fn parts<P: From<Part>>(
+    text: &str,
+    wildcards: &[char],
+    placeholder: fn(&str) -> Result<P, TemplateProblem>,
+) -> Result<Vec<P>, InvalidTemplate> {
     let mut parts = Vec::new();
     let mut literal = String::new();
     let mut rest = text;
@@ -33,14 +37,16 @@ pub(super) fn parts(text: &str) -> Result<Vec<Part>, InvalidTemplate> {
                 return Err(wrong(at, rest.len(), TemplateProblem::Unclosed));
             };
             if !literal.is_empty() {
-                parts.push(Part::Literal(std::mem::take(&mut literal)));
+                parts.push(Part::Literal(std::mem::take(&mut literal)).into());
             }
             parts.push(placeholder(inner).map_err(|p| wrong(at, inner.len() + 2, p))?);
             rest = after;
         } else {
             match c {
                 '}' => return Err(wrong(at, 1, TemplateProblem::Unopened)),
-                '+' | '#' => return Err(wrong(at, 1, TemplateProblem::Wildcard(c))),
+                _ if wildcards.contains(&c) => {
+                    return Err(wrong(at, 1, TemplateProblem::Wildcard(c)));
+                }
                 '\0' => return Err(wrong(at, 1, TemplateProblem::Nul)),
                 _ => literal.push(c),
             }
@@ -48,13 +54,13 @@ pub(super) fn parts(text: &str) -> Result<Vec<Part>, InvalidTemplate> {
         }
     }
     if !literal.is_empty() {
-        parts.push(Part::Literal(literal));
+        parts.push(Part::Literal(literal).into());
     }
     Ok(parts)
 }
 
 /// Parses the text between `{` and `}`.
-fn placeholder(inner: &str) -> Result<Part, TemplateProblem> {
+pub(super) fn placeholder(inner: &str) -> Result<Part, TemplateProblem> {
     let unknown = || TemplateProblem::Unknown(inner.to_owned());
     match inner {
         "topic" => Ok(Part::Levels { from: 0, to: None }),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use bridge_core::{Name, Outage, QoS, Quantity, ReasonCode, SourceState};
+use bridge_core::{Link, Name, Outage, QoS, Quantity, ReasonCode, SourceState};
 use bridge_runtime::{BindingSpec, BindingStatus, DeliveryMode, Status};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -95,9 +95,10 @@ pub(crate) struct SessionView {
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Connection {
     client_id: String,
-    /// `down` or `connected`. The connection that reads can also be `subscribed`.
+    /// `down` or `connected`. The connection that reads can also be `subscribed`, and the one that
+    /// writes `overloaded`.
     state: &'static str,
-    /// Why there is no connection; absent while there is one.
+    /// Why the connection is down or overloaded; absent while it works.
     #[serde(skip_serializing_if = "Option::is_none")]
     outage: Option<OutageView>,
 }
@@ -164,7 +165,7 @@ pub(crate) struct BindingView {
     /// The QoS to publish with; absent if messages keep their own.
     #[serde(skip_serializing_if = "Option::is_none")]
     qos: Option<u8>,
-    /// `live`, `replaying`, `blocked`, `link_down`, `recalling` or `paused`.
+    /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`.
     state: &'static str,
     /// Whether an operator has paused it.
     paused: bool,
@@ -289,7 +290,7 @@ pub(crate) async fn bridge(
     let sum = |pick: fn(&BindingStatus) -> u64| bindings.clone().map(pick).sum();
     let down = |name: &Name| {
         status.sources.get(name) == Some(&SourceState::Down)
-            || status.sinks.get(name) == Some(&false)
+            || status.sinks.get(name) == Some(&Link::Down)
     };
     let lease = app.observed.lease();
     let configuration = app.observed.configuration();
@@ -359,7 +360,11 @@ pub(crate) async fn sessions(
             SourceState::Subscribed => "subscribed",
         });
         let sink = status.sinks.get(&session.name);
-        let sink = sink.map(|up| if *up { "connected" } else { "down" });
+        let sink = sink.map(|link| match link {
+            Link::Down => "down",
+            Link::Overloaded => "overloaded",
+            Link::Up { .. } => "connected",
+        });
         SessionView {
             name: session.name.to_string(),
             brokers: session.brokers.clone(),

@@ -180,6 +180,7 @@ fn binding(name_of: &str) -> BindingSpec {
         on_removed: OnRemoved::Keep,
         catch_up: CatchUp::default(),
         max_hops: None,
+        envelope: bridge_runtime::Envelope::default(),
     }
 }
 
@@ -299,7 +300,7 @@ impl Fixture {
     pub(crate) async fn publish(&self, topic: &str, payload: &str) {
         let sink = self.broker.sink(name("publisher"));
         let message = bridge_core::Message::new(topic.parse().unwrap(), payload.to_owned());
-        let admitted = sink.publish(message).await.ok().unwrap();
+        let admitted = sink.publish(message.into()).await.ok().unwrap();
         admitted.await;
     }
 

@@ -6,7 +6,7 @@
 use std::ops::Range;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, Placement, Reason, ReasonCode, StoredMessage, Timestamp,
+    DeadLetterInfo, DeferInfo, Placement, Reason, ReasonCode, Refusal, StoredMessage, Timestamp,
 };
 
 use crate::format::frame::{Frame, Kind};
@@ -322,6 +322,11 @@ fn encode_refusals(
         Reason::BindingRemoved => (9, 0),
         Reason::TooManyHops => (10, 0),
         Reason::GivenUpByOperator => (11, 0),
+        Reason::Refused(Refusal::Forbidden) => (12, 0),
+        Reason::Refused(Refusal::NotFound) => (13, 0),
+        Reason::Refused(Refusal::TooLarge) => (14, 0),
+        Reason::Refused(Refusal::Rejected) => (15, 0),
+        Reason::DestinationFailed => (16, 0),
     };
     out.extend_from_slice(&[tag | flags, code]);
     out.extend_from_slice(&first.as_millis().to_le_bytes());
@@ -343,6 +348,11 @@ fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, Malformed> {
         9 => Reason::BindingRemoved,
         10 => Reason::TooManyHops,
         11 => Reason::GivenUpByOperator,
+        12 => Reason::Refused(Refusal::Forbidden),
+        13 => Reason::Refused(Refusal::NotFound),
+        14 => Reason::Refused(Refusal::TooLarge),
+        15 => Reason::Refused(Refusal::Rejected),
+        16 => Reason::DestinationFailed,
         _ => return Err(Malformed("the reason is unknown")),
     })
 }

@@ -112,6 +112,11 @@ impl Entry {
         self.past.as_ref()?.doubt.as_ref()
     }
 
+    /// Whether the destination has failed on the message without a verdict.
+    pub(super) fn has_failed(&self) -> bool {
+        self.past.as_ref().is_some_and(|past| past.failures > 0)
+    }
+
     /// Takes over what is known about `other`, an entry of the same message.
     pub(super) fn remember(&mut self, other: Self) {
         self.past = self.past.take().or(other.past);

@@ -6,7 +6,9 @@
 
 use std::time::Duration;
 
-use bridge_core::{Link, Message, QoS, Reason, Seq, StoredMessage, Timestamp, Topic, Usage};
+use bridge_core::{
+    Link, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic, Usage,
+};
 
 use super::doubt::Doubt;
 use super::entry::{Entry, Offer, State};
@@ -28,7 +30,7 @@ const FOR_ANNOTATIONS: u64 = 1_024;
 
 /// Whether a message can be sent to the destination now.
 enum Fit {
-    Goes(Message),
+    Goes(Outgoing),
     /// The message was dropped or moved instead.
     Done,
     /// The message has to wait for the answer to another one.
@@ -55,9 +57,9 @@ impl Lane {
             }
             let (place, _) = candidate?;
             match self.fit(place) {
-                Fit::Goes(message) => {
+                Fit::Goes(outgoing) => {
                     let alone = self.share.begin()?;
-                    return Some(self.offered(place, message, alone));
+                    return Some(self.offered(place, outgoing, alone));
                 }
                 Fit::Done => {}
                 Fit::Waits => return None,
@@ -237,8 +239,8 @@ impl Lane {
         }
         let now = stored.received.after(self.ages.age(stored.received));
         let (key, spec) = (&self.terms.key, &self.terms.spec);
-        let message = match mapping::outgoing(stored, &key.route, spec, &limits, now) {
-            Ok(message) => message,
+        let outgoing = match mapping::outgoing(stored, &key.route, spec, &limits, now) {
+            Ok(outgoing) => outgoing,
             Err(Unfit::Expired) => {
                 self.expired(place);
                 return Fit::Done;
@@ -248,7 +250,7 @@ impl Lane {
                 return Fit::Done;
             }
         };
-        let monotonic = self.now.monotonic;
+        let (message, monotonic) = (&outgoing.message, self.now.monotonic);
         match place {
             Place::Stored(seq)
                 if !entry.deferred && self.lines.must_line_up(&message.topic, monotonic) =>
@@ -268,8 +270,8 @@ impl Lane {
                 self.set_aside(place);
                 Fit::Done
             }
-            _ if self.waits_for_an_exact_one(&message) => Fit::Waits,
-            _ => Fit::Goes(message),
+            _ if self.waits_for_an_exact_one(message) => Fit::Waits,
+            _ => Fit::Goes(outgoing),
         }
     }
 
@@ -342,7 +344,8 @@ impl Lane {
         }
     }
 
-    fn offered(&mut self, place: Place, mut message: Message, alone: bool) -> Effect {
+    fn offered(&mut self, place: Place, mut outgoing: Outgoing, alone: bool) -> Effect {
+        let message = &mut outgoing.message;
         let mut largest = None;
         if let Link::Up { epoch, limits, .. } = self.link {
             self.epoch = epoch;
@@ -375,7 +378,7 @@ impl Lane {
                 exact: message.retain && message.qos == QoS::ExactlyOnce,
             }),
         );
-        Effect::Offer(place, message)
+        Effect::Offer(place, outgoing)
     }
 
     /// Whether another replica has sent a newer retained message than this one, which is about to be

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Placement, Timestamp, Usage};
+use bridge_core::{Link, Placement, Timestamp, Usage};
 use tracing::{debug, info};
 
 use super::entry::{Entry, State};
@@ -19,6 +19,8 @@ const SLOWEST_STORE: Duration = Duration::from_secs(60);
 pub(crate) enum Phase {
     /// There is no connection. New messages are queued.
     LinkDown,
+    /// The destination accepts no messages for now. New messages are queued.
+    Overloaded,
     /// The binding sends messages from the queue.
     Replaying,
     /// The queue is empty. New messages are sent as soon as they arrive.
@@ -36,6 +38,7 @@ impl Phase {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::LinkDown => "link_down",
+            Self::Overloaded => "overloaded",
             Self::Replaying => "replaying",
             Self::Live => "live",
             Self::Recalling => "recalling",
@@ -75,6 +78,8 @@ impl Lane {
     pub(crate) fn phase(&self) -> Phase {
         let halted = if self.paused.is_some() {
             Phase::Paused
+        } else if self.link == Link::Overloaded {
+            Phase::Overloaded
         } else if !self.link.is_up() {
             Phase::LinkDown
         } else if self.is_blocked() {
@@ -117,7 +122,7 @@ impl Lane {
         };
         let unburied = self.entries.values().filter_map(given_up);
         let unburied = unburied.filter(is_held);
-        let failed = |entry: &&Entry| entry.past.as_ref().is_some_and(|past| past.failures > 0);
+        let failed = |entry: &&Entry| entry.has_failed();
         let counted = self.entries.values().filter(failed).count() + self.lines.failed();
         Standing {
             phase: self.phase(),
@@ -153,7 +158,7 @@ impl Lane {
             return;
         }
         match phase {
-            Phase::LinkDown | Phase::Blocked | Phase::Paused => {
+            Phase::LinkDown | Phase::Overloaded | Phase::Blocked | Phase::Paused => {
                 if !std::mem::replace(&mut self.logged_held, true) {
                     info!(
                         event = "binding_held",

@@ -28,36 +28,35 @@ impl Lane {
             return;
         };
         self.alone.take_if(|(alone, _)| *alone == place);
-        let (by, code, words) = match answer {
+        let size = entry.message.message.size();
+        let (verdict, reason, words) = match answer {
+            Answer::Accepted => return self.accepted(place, size, Outcome::Delivered),
+            Answer::Answered {
+                by: Acknowledgement::Written,
+                ..
+            } => return self.accepted(place, size, Outcome::Sent),
             Answer::Answered {
                 by,
                 code,
                 reason_string,
-            } => (by, code, reason_string),
+            } => (Verdict::of(by, code), Reason::Broker(code), reason_string),
+            Answer::Refused(refusal, words) => {
+                (refusal.into(), Reason::Refused(refusal), Some(words))
+            }
             Answer::Unanswered(how) => return self.unanswered(place, offer, how),
             Answer::Failed { reason, detail } => {
                 self.share.end(None);
                 return self.failed(place, offer, reason, detail);
             }
         };
-        let verdict = Verdict::of(by, code);
-        let accepted = verdict == Verdict::Accepted;
-        self.share
-            .end(accepted.then(|| entry.message.message.size()));
+        if verdict == Verdict::Accepted {
+            return self.accepted(place, size, Outcome::Delivered);
+        }
+        self.share.end(None);
         let path = match place {
             Place::Stored(_) => Path::Replay,
             Place::Aside(_) | Place::Arrived(_) => Path::Live,
         };
-        let reason = Reason::Broker(code);
-        if accepted {
-            self.refused = None;
-            let outcome = if by == Acknowledgement::Written {
-                Outcome::Sent
-            } else {
-                Outcome::Delivered
-            };
-            return self.accepted(place, outcome);
-        }
         if let Some(past) = self.entries.get_mut(&place).and_then(|e| e.past.as_mut()) {
             past.doubt = None;
         }
@@ -67,7 +66,8 @@ impl Lane {
                 .map(|topic| (topic, reason, self.now.monotonic));
         }
         match verdict.disposition(path) {
-            Disposition::Delivered => self.accepted(place, Outcome::Delivered),
+            // Accepted messages are handled above.
+            Disposition::Delivered => {}
             Disposition::DeadLetter => self.give_up(place, reason, words),
             Disposition::Defer => self.refused_by_policy(place, reason, words),
             Disposition::Keep => self.refused_for_now(place, offer, reason, words),
@@ -91,7 +91,9 @@ impl Lane {
 
     // === accepted ===
 
-    fn accepted(&mut self, place: Place, outcome: Outcome) {
+    fn accepted(&mut self, place: Place, size: u64, outcome: Outcome) {
+        self.share.end(Some(size));
+        self.refused = None;
         self.head_is_done(place);
         let Some(entry) = self.entries.get(&place) else {
             return;
@@ -285,6 +287,18 @@ impl Lane {
         if failures >= self.terms.spec.max_attempts.get() {
             let last = detail.map_or_else(|| reason.to_string(), |d| format!("{reason}: {d}"));
             return self.give_up(place, Reason::RetriesExhausted, Some(last));
+        }
+        let topic = &entry.message.message.topic;
+        if let Some(unnamed) = self.announced.refused(topic, reason, self.now.monotonic) {
+            warn!(
+                event = "attempt_failed",
+                binding = %self.terms.key,
+                %topic,
+                unnamed = (unnamed > 0).then_some(unnamed),
+                reason_string = detail,
+                max_attempts = self.terms.spec.max_attempts,
+                "the destination has failed on a message; retrying, and later messages wait"
+            );
         }
         if !deferred {
             self.block(place, offer, failures, reason, detail);
@@ -571,8 +585,10 @@ impl Lane {
             over |= waited >= send_retry_budget && redelivers;
             over &= cannot_go || self.is_blocked();
             // A message that may end the connection is not left, because the evidence against it
-            // would be lost.
-            if !(at_a_stop || (over && !shared && entry.doubt().is_none())) {
+            // would be lost. A message that has failed is not left either, because it would never
+            // reach `max_attempts`.
+            let may_leave = !shared && entry.doubt().is_none() && !entry.has_failed();
+            if !(at_a_stop || (over && may_leave)) {
                 return;
             }
             let token = self.leave(place);

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::{Inlet, Runtime, StartError};
 use crate::binding::Binding;
-use crate::intake::{Intake, Router, UNSETTLED_KIB, subscriptions_of};
+use crate::intake::{Intake, Router, UNSETTLED_KIB};
 use crate::lane::Terms;
 use crate::serving::Served;
 use crate::{BindingSpec, RouteSpec, worker};
@@ -226,9 +226,6 @@ impl Runtime {
         wanted: &[&RouteSpec],
         bindings: &BTreeMap<BindingKey, Arc<Binding>>,
     ) -> Arc<Semaphore> {
-        for asked in subscriptions_of(wanted.iter().copied()) {
-            source.mark_subscription_owned(&asked.filter, asked.filter.share_group());
-        }
         let known = self.inlets.get(name).zip(before.sources.get(name));
         if let Some((inlet, (_, room))) = known {
             inlet.router.set(wanted.iter().copied(), bindings);
@@ -243,6 +240,7 @@ impl Runtime {
             ids: MessageIds::new(rand::random()),
             source: source.clone(),
             router: router.clone(),
+            backoff: self.backoff,
             metrics: self.overview.metrics.source(name),
             unsettled: room.clone(),
             _ended: ended.clone().drop_guard(),

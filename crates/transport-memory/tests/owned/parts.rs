@@ -143,6 +143,7 @@ impl Running {
             on_removed: OnRemoved::Keep,
             catch_up: CatchUp::default(),
             max_hops: None,
+            envelope: bridge_runtime::Envelope::default(),
         };
         adjust(&mut binding);
         let runtime = Runtime::start(Parts {

@@ -229,7 +229,7 @@ async fn publish_all(plan: &Plan, writer: &Arc<Writer>) -> HashMap<Attempt, (QoS
             }
             match open.front().copied() {
                 Some(message) if !given_up => {
-                    match writer.publish(encode(attempts, message)).await {
+                    match writer.publish(encode(attempts, message).into()).await {
                         Ok(admitted) => {
                             open.pop_front();
                             let attempt = attempts;

@@ -135,7 +135,7 @@ pub(crate) async fn kept_for(broker: &Mosquitto, client_id: &str) -> Vec<Publish
 pub(crate) async fn admit(writer: &Writer, message: Message) -> Admitted {
     within("the message is admitted", async {
         loop {
-            match writer.publish(message.clone()).await {
+            match writer.publish(message.clone().into()).await {
                 Ok(admitted) => return admitted,
                 Err(NotAdmitted::LinkDown) => {
                     up(writer, 0).await;

@@ -140,7 +140,7 @@ async fn i18_it_connects_when_it_is_permitted_and_not_before() {
     assert_eq!(stage.broker.connections(), 0);
     assert!(matches!(
         writer
-            .publish(message("t", "early", QoS::AtLeastOnce))
+            .publish(message("t", "early", QoS::AtLeastOnce).into())
             .await,
         Err(NotAdmitted::LinkDown)
     ));

@@ -73,7 +73,7 @@ async fn a_writer_of_qos_0_alone_notices_that_nobody_listens() {
     let noticed = async {
         while writer.stats().connection_losses == 0 {
             if let Ok(admitted) =
-                bridge_core::Sink::publish(&writer, message("t", "x", QoS::AtMostOnce)).await
+                bridge_core::Sink::publish(&writer, message("t", "x", QoS::AtMostOnce).into()).await
             {
                 admitted.await;
             }

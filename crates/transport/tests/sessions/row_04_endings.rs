@@ -51,7 +51,7 @@ async fn a_takeover_in_the_middle_of_a_burst_is_seen_though_our_writes_fail() {
         up(&writer, 0).await;
         let mut answers = Vec::new();
         while let Ok(admitted) = writer
-            .publish(message("t", vec![7; 4096], QoS::AtLeastOnce))
+            .publish(message("t", vec![7; 4096], QoS::AtLeastOnce).into())
             .await
         {
             answers.push(tokio::spawn(admitted));

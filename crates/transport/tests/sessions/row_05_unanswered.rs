@@ -138,7 +138,9 @@ async fn publishing_without_a_connection_says_so_at_once() {
     let mut proxy = Proxy::start(broker.port()).await;
     proxy.refuse().await;
     let writer = writer(config(proxy.port(), "w"));
-    let refused = writer.publish(message("t", "x", QoS::AtLeastOnce)).await;
+    let refused = writer
+        .publish(message("t", "x", QoS::AtLeastOnce).into())
+        .await;
     assert!(matches!(refused, Err(NotAdmitted::LinkDown)));
     assert_eq!(writer.link(), Link::Down);
     bridge_testkit::wait_until("attempts fail", crate::common::DEADLINE, || {
@@ -161,7 +163,7 @@ async fn who_waits_for_a_place_is_told_when_the_connection_ends() {
         let writer = Arc::clone(&writer);
         async move {
             writer
-                .publish(message("t", "2", QoS::AtLeastOnce))
+                .publish(message("t", "2", QoS::AtLeastOnce).into())
                 .await
                 .err()
         }

@@ -99,7 +99,7 @@ async fn the_window_follows_the_receive_maximum_down_and_up_and_to_its_absence()
 
 async fn refusal(writer: &Writer, message: Message) -> LocalRefusal {
     up(writer, 0).await;
-    match writer.publish(message).await {
+    match writer.publish(message.into()).await {
         Err(NotAdmitted::Refused(why)) => why,
         Err(NotAdmitted::LinkDown) => panic!("the link is down"),
         Ok(_) => panic!("it was admitted"),
@@ -234,7 +234,7 @@ async fn i05_a_large_message_that_waited_is_refused_here_when_the_maximum_has_sh
     let large = message("t", vec![0; 5_000], QoS::AtLeastOnce);
     let waiting = tokio::spawn({
         let (writer, large) = (Arc::clone(&writer), large.clone());
-        async move { writer.publish(large).await.err() }
+        async move { writer.publish(large.into()).await.err() }
     });
     wait_until("the first arrives", DEADLINE, || {
         broker.publish_count() == 1

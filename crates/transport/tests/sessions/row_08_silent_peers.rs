@@ -78,7 +78,7 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline() {
     let mut stuck = Vec::new();
     for _ in 0..40 {
         let large = message("t", vec![0; 1024 * 1024], QoS::AtLeastOnce);
-        match writer.publish(large).await {
+        match writer.publish(large.into()).await {
             Ok(admitted) => stuck.push(admitted),
             Err(_) => break,
         }

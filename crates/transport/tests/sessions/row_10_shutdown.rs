@@ -41,7 +41,7 @@ async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
         let writer = Arc::clone(&writer);
         async move {
             writer
-                .publish(message("t", "11", QoS::AtLeastOnce))
+                .publish(message("t", "11", QoS::AtLeastOnce).into())
                 .await
                 .err()
         }
@@ -55,7 +55,9 @@ async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
         assert!(matches!(answer.await.unwrap(), Answer::Answered { .. }));
     }
     assert_eq!(waiting.await.unwrap(), Some(NotAdmitted::LinkDown));
-    let late = writer.publish(message("t", "12", QoS::AtLeastOnce)).await;
+    let late = writer
+        .publish(message("t", "12", QoS::AtLeastOnce).into())
+        .await;
     assert!(matches!(late, Err(NotAdmitted::LinkDown)));
     wait_until("the broker hears goodbye", DEADLINE, || {
         matches!(broker.packets().last(), Some((_, Packet::Disconnect(_))))
@@ -91,7 +93,7 @@ async fn closing_does_not_wait_for_ever_and_the_sum_is_right() {
             Answer::Answered { .. } => answered += 1,
             Answer::Unanswered(Unanswered::NeverSent) => never += 1,
             Answer::Unanswered(_) => unknown += 1,
-            failed @ Answer::Failed { .. } => panic!("no broker answers {failed:?}"),
+            other => panic!("no broker answers {other:?}"),
         }
     }
     assert_eq!((answered, unknown + never), (3, 7));
@@ -170,7 +172,7 @@ async fn acknowledged_and_unknown_and_never_sent_add_up_when_a_full_window_is_cl
             Answer::Answered { .. } => answered += 1,
             Answer::Unanswered(Unanswered::NeverSent) => never += 1,
             Answer::Unanswered(_) => unknown += 1,
-            failed @ Answer::Failed { .. } => panic!("no broker answers {failed:?}"),
+            other => panic!("no broker answers {other:?}"),
         }
     }
     assert_eq!((answered, answered + unknown + never), (5, COUNT));

@@ -93,7 +93,8 @@ async fn i01_every_code_reaches_its_own_message_by_every_way() {
         up(&writer, 0).await;
         let mut answers = Vec::new();
         for code in 0..=u8::MAX {
-            let admitted = within("admitted", writer.publish(message("t", vec![code]))).await;
+            let admitted =
+                within("admitted", writer.publish(message("t", vec![code]).into())).await;
             answers.push(tokio::spawn(admitted.unwrap()));
         }
         for (code, answer) in (0..=u8::MAX).zip(within("answered", join_all(answers)).await) {
@@ -123,8 +124,8 @@ async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
         let path = Path::to(broker.port(), way).await;
         let writer = writer(path.session("w"));
         up(&writer, 0).await;
-        let refused = writer.publish(message("t", "1")).await.unwrap();
-        let unanswered = writer.publish(message("t", "2")).await.unwrap();
+        let refused = writer.publish(message("t", "1").into()).await.unwrap();
+        let unanswered = writer.publish(message("t", "2").into()).await.unwrap();
         let Answer::Answered { code, .. } = within("the first", refused).await else {
             panic!("{way:?}: the answer before the goodbye was lost");
         };
@@ -181,7 +182,7 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_by_every_way() {
         for _ in 0..20 {
             // The messages are larger than all buffers on the way.
             let large = message("t", vec![0; 1024 * 1024]);
-            match writer.publish(large).await {
+            match writer.publish(large.into()).await {
                 Ok(admitted) => stuck.push(admitted),
                 Err(_) => break,
             }

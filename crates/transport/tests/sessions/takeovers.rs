@@ -38,7 +38,9 @@ fn version(mut settings: SessionConfig, protocol: Protocol) -> SessionConfig {
 async fn publish_until(writer: &Writer, end: Instant) -> u32 {
     let mut accepted = 0;
     while Instant::now() < end {
-        let sent = writer.publish(message("t", "x", QoS::AtLeastOnce)).await;
+        let sent = writer
+            .publish(message("t", "x", QoS::AtLeastOnce).into())
+            .await;
         if let Ok(admitted) = sent
             && let Answer::Answered { .. } = within("an answer or none", admitted).await
         {
@@ -207,7 +209,7 @@ async fn i17_a_burst_that_is_cut_off_again_and_again_is_suspected_too() {
     let writer = writer(config(broker.port(), "w"));
     for epoch in 0..3 {
         up(&writer, epoch).await;
-        let burst = (0..20).map(|_| writer.publish(message("t", "x", QoS::AtLeastOnce)));
+        let burst = (0..20).map(|_| writer.publish(message("t", "x", QoS::AtLeastOnce).into()));
         for admitted in futures_util::future::join_all(burst).await {
             within("it is told", admitted.unwrap()).await;
         }

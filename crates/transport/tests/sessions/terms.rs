@@ -46,7 +46,7 @@ async fn case_15_by_default_it_is_refused_here_and_never_a_reconnect_loop() {
     for _ in 0..20 {
         let mut retained = message("t", "x", QoS::AtLeastOnce);
         retained.retain = true;
-        match writer.publish(retained).await {
+        match writer.publish(retained.into()).await {
             Err(NotAdmitted::Refused(LocalRefusal::RetainUnavailable)) => {}
             Err(other) => panic!("{other:?}"),
             Ok(_) => panic!("it was admitted"),
@@ -95,14 +95,14 @@ async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_ne
     // One message is in flight and fills the window, and the other one waits.
     proxy.stall();
     let first = admit(&writer, large()).await;
-    let waiting = writer.publish(large());
+    let waiting = writer.publish(large().into());
     proxy.cut(Cut::Reset);
     proxy.resume();
     assert!(matches!(waiting.await, Err(NotAdmitted::LinkDown)));
     within("told", first).await;
     up(&writer, 1).await;
     assert!(matches!(
-        writer.publish(large()).await,
+        writer.publish(large().into()).await,
         Err(NotAdmitted::Refused(LocalRefusal::PacketTooLarge {
             maximum: 500,
             ..

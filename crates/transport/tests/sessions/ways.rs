@@ -54,7 +54,7 @@ pub(crate) fn message(topic: &str, payload: impl Into<Vec<u8>>) -> Message {
 pub(crate) async fn deliver(writer: &Writer, message: Message) {
     within("the message is delivered", async {
         loop {
-            match writer.publish(message.clone()).await {
+            match writer.publish(message.clone().into()).await {
                 Ok(admitted) => {
                     if let Answer::Answered { code, .. } = admitted.await {
                         assert!(!code.is_refusal(), "{code}");

@@ -108,7 +108,7 @@ async fn write_to(config: SessionConfig, listener: &UnixListener, script: Script
             let mut message = Message::new(Topic::parse("t").unwrap(), "x");
             message.qos = qos;
             let last = script_is_over.get() && qos != QoS::AtMostOnce;
-            let Ok(admitted) = writer.publish(message).await else {
+            let Ok(admitted) = writer.publish(message.into()).await else {
                 // The limits of a hostile CONNACK do not allow the message, or the link is down.
                 tokio::task::yield_now().await;
                 continue;

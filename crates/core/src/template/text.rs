@@ -1,0 +1,93 @@
+//! Templates for texts that are not topics, such as the value of a header.
+
+use super::{InvalidTemplate, Part, RenderError, TemplateContext, TemplateProblem, parse};
+
+/// A template for any text. It has the placeholders of a [`TopicTemplate`](super::TopicTemplate),
+/// and `{header[name]}`: the first user property with this name, in upper or lower case, or nothing.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TextTemplate(Vec<TextPart>);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum TextPart {
+    Common(Part),
+    Header(String),
+}
+
+impl From<Part> for TextPart {
+    fn from(part: Part) -> Self {
+        Self::Common(part)
+    }
+}
+
+impl TextTemplate {
+    /// Parses and checks a template. It may be empty.
+    pub fn parse(text: &str) -> Result<Self, InvalidTemplate> {
+        if text.is_empty() {
+            return Ok(Self(Vec::new()));
+        }
+        parse::parts(text, &[], placeholder).map(Self)
+    }
+
+    /// The text, if the template has no placeholders.
+    pub fn constant(&self) -> Option<&str> {
+        match self.0.as_slice() {
+            [] => Some(""),
+            [TextPart::Common(Part::Literal(text))] => Some(text),
+            _ => None,
+        }
+    }
+
+    /// The text for a message that has arrived with the user properties `headers`.
+    pub fn render(
+        &self,
+        context: &TemplateContext<'_>,
+        headers: &[(String, String)],
+    ) -> Result<String, RenderError> {
+        let parts = self.0.iter().map(|part| match part {
+            TextPart::Common(part) => part.render(context),
+            TextPart::Header(wanted) => {
+                let found = headers
+                    .iter()
+                    .find(|(name, _)| name.eq_ignore_ascii_case(wanted));
+                Ok(found.map_or("", |(_, value)| value))
+            }
+        });
+        parts.collect()
+    }
+}
+
+fn placeholder(inner: &str) -> Result<TextPart, TemplateProblem> {
+    match inner
+        .strip_prefix("header[")
+        .and_then(|rest| rest.strip_suffix(']'))
+    {
+        Some(name) if !name.is_empty() => Ok(TextPart::Header(name.to_owned())),
+        _ => parse::placeholder(inner).map(TextPart::Common),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_may_contain_wildcards_levels_and_headers() {
+        let name = "plant".parse().unwrap();
+        let context = TemplateContext {
+            topic: &"a/b".parse().unwrap(),
+            session: &name,
+            route: &name,
+        };
+        let headers = [("Unit".to_owned(), "K".to_owned())];
+        let render = |text| {
+            TextTemplate::parse(text)
+                .unwrap()
+                .render(&context, &headers)
+        };
+        assert_eq!(render("ld+json #{topic[1]}").unwrap(), "ld+json #b");
+        assert_eq!(render("{header[unit]}-{header[none]}").unwrap(), "K-");
+        assert_eq!(render("").unwrap(), "");
+        assert!(render("{topic[2]}").is_err());
+        assert!(TextTemplate::parse("{header[]}").is_err());
+    }
+}
