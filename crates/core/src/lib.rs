@@ -44,7 +44,7 @@ pub use reason::{Reason, ReasonCode, Refusal};
 pub use replicas::{Met, Peer, Replicas};
 pub use seq_map::SeqMap;
 pub use sink::{
-    Admitted, Answer, Limits, Link, LocalRefusal, NotAdmitted, Outgoing, Sink, Unanswered,
+    Admitted, Answer, Envelope, Limits, Link, LocalRefusal, NotAdmitted, Outgoing, Sink, Unanswered,
 };
 pub use source::{Acknowledge, Delivery, NotOwned, Remainder, Source, SourceState, Subscription};
 pub use store::{

@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use crate::{Acknowledgement, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, Refusal};
+use crate::{
+    Acknowledgement, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, Refusal, TextTemplate,
+};
 
 /// A session that publishes messages to a broker, or to another system.
 ///
@@ -79,6 +81,18 @@ impl From<Message> for Outgoing {
             parameters: Vec::new(),
         }
     }
+}
+
+/// What a binding adds to each message. The default adds nothing.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Envelope {
+    /// The name of the header for the id of the message.
+    pub id_header: Option<String>,
+    /// Further headers. They replace user properties of the same name; an empty value only removes
+    /// these.
+    pub headers: Vec<(String, TextTemplate)>,
+    /// The templates of [`Outgoing::parameters`].
+    pub parameters: Vec<(String, TextTemplate)>,
 }
 
 /// The second step of a publish: completes with the answer.

@@ -43,7 +43,7 @@ pub use runtime::{
     Annotate, BindingStatus, Failure, Overview, Parts, Runtime, StartError, Status, Stopped,
 };
 pub use spec::{
-    BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode, Envelope,
+    BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,
 };
 pub use tap::{Passage, Passed, TapFilter, Tapped};

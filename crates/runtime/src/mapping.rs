@@ -164,7 +164,7 @@ mod tests {
             on_removed: OnRemoved::Keep,
             catch_up: CatchUp::default(),
             max_hops: None,
-            envelope: crate::Envelope::default(),
+            envelope: bridge_core::Envelope::default(),
         }
     }
 

@@ -5,7 +5,7 @@ use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 use std::time::Duration;
 
 use bridge_core::{
-    Message, Name, QoS, Quantity, Subscription, TextTemplate, Topic, TopicFilter, TopicTemplate,
+    Envelope, Message, Name, QoS, Quantity, Subscription, Topic, TopicFilter, TopicTemplate,
 };
 
 /// One route: what it reads from its source, and where it sends it.
@@ -71,18 +71,6 @@ pub struct BindingSpec {
     pub max_hops: Option<NonZeroU8>,
     /// What the binding adds to each message.
     pub envelope: Envelope,
-}
-
-/// What a binding adds to each message. The default adds nothing.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Envelope {
-    /// The name of the header for the id of the message.
-    pub id_header: Option<String>,
-    /// Further headers. They replace user properties of the same name; an empty value only removes
-    /// these.
-    pub headers: Vec<(String, TextTemplate)>,
-    /// The templates of [`Outgoing::parameters`](bridge_core::Outgoing::parameters).
-    pub parameters: Vec<(String, TextTemplate)>,
 }
 
 /// How waiting messages are sent after an outage.

@@ -78,7 +78,7 @@ fn binding() -> BindingSpec {
         on_removed: OnRemoved::Keep,
         catch_up: CatchUp::default(),
         max_hops: None,
-        envelope: bridge_runtime::Envelope::default(),
+        envelope: bridge_core::Envelope::default(),
     }
 }
 

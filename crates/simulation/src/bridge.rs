@@ -182,7 +182,7 @@ fn spec(binding: &Binding) -> BindingSpec {
         on_removed: OnRemoved::Keep,
         catch_up: CatchUp::default(),
         max_hops: None,
-        envelope: bridge_runtime::Envelope::default(),
+        envelope: bridge_core::Envelope::default(),
     }
 }
 

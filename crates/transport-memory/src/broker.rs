@@ -40,7 +40,7 @@ impl MemoryBroker {
     /// Creates a session of `client` that receives the messages of `subscriptions`. It takes over
     /// from an earlier source of the same client, including the waiting messages.
     pub fn source(&self, client: Name, subscriptions: &[Subscription]) -> MemorySource {
-        let consumer = self.change(|state, _| state.attach(client.clone(), subscriptions));
+        let consumer = self.change(|state, _| state.attach(client, subscriptions));
         MemorySource::new(self.clone(), consumer)
     }
 

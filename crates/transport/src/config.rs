@@ -3,7 +3,6 @@
 mod endpoint;
 mod network;
 
-use std::fmt;
 use std::num::NonZeroU16;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,10 +10,9 @@ use std::time::Duration;
 use bridge_core::{Backoff, Name, Topic};
 use bridge_mqtt::Protocol;
 
-pub use endpoint::{
-    Address, Brokers, ClientCertificate, Endpoint, HttpProxy, Place, Tls, TlsVersion, Trust,
-    WebSocket,
-};
+pub use bridge_transport_kit::Address;
+pub use bridge_transport_kit::keys::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
+pub use endpoint::{Brokers, Endpoint, HttpProxy, Place, WebSocket};
 pub use network::{Dialer, Duplex, Network};
 
 /// The settings of one session: its client id and its broker.
@@ -192,36 +190,4 @@ pub struct Credentials {
     pub username: String,
     /// The password.
     pub password: Option<Password>,
-}
-
-/// The source of a password.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Password {
-    /// From the configuration.
-    Text(Secret),
-    /// From a file, which is read at each connect, and again when it changes. A newline at its end
-    /// is not part of the password.
-    File(PathBuf),
-}
-
-/// A text that is never shown, neither by `Debug` nor in an error.
-#[derive(Clone, PartialEq, Eq)]
-pub struct Secret(String);
-
-impl Secret {
-    /// Wraps a secret text.
-    pub fn new(text: String) -> Self {
-        Self(text)
-    }
-
-    /// The secret itself. Only use it to send it to the server.
-    pub fn expose(&self) -> &str {
-        &self.0
-    }
-}
-
-impl fmt::Debug for Secret {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("•••")
-    }
 }

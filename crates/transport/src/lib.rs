@@ -56,12 +56,12 @@ mod trial;
 mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
+pub use bridge_transport_kit::keys::certificate_unusable;
 pub use config::{
     Address, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint, HttpProxy, Network,
     Oversized, Password, Place, QosUnavailable, RetainUnavailable, Secret, SessionConfig,
     SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
-pub use keys::certificate_unusable;
 pub use reader::{DowngradedSubscription, Reader, ReaderTuning, RefusedSubscription, Wanted};
 pub use stats::SessionStats;
 pub use trial::{BrokerLimits, Trial};

@@ -72,7 +72,7 @@ fn spec() -> BindingSpec {
         on_removed: OnRemoved::Keep,
         catch_up: CatchUp::default(),
         max_hops: None,
-        envelope: crate::Envelope::default(),
+        envelope: bridge_core::Envelope::default(),
     }
 }
 

@@ -144,7 +144,7 @@ impl Setup {
                 on_removed: OnRemoved::Keep,
                 catch_up: CatchUp::default(),
                 max_hops: None,
-                envelope: bridge_runtime::Envelope::default(),
+                envelope: bridge_core::Envelope::default(),
             };
             (self.adjust)(&mut spec);
             spec

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::Password;
+use super::{Address, Password, Tls};
 
 /// The brokers of a session: one, or several of which the session uses one at a time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -100,86 +100,6 @@ pub enum Place {
     Tcp(Address),
     /// A Unix socket on this machine.
     Unix(PathBuf),
-}
-
-/// A host and a TCP port.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Address {
-    /// A host name, or an IPv4 or IPv6 address without brackets. A scope (`fe80::1%eth0`) is kept.
-    pub host: String,
-    /// The TCP port.
-    pub port: u16,
-}
-
-impl fmt::Display for Address {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.host.contains(':') {
-            write!(f, "[{}]:{}", self.host, self.port)
-        } else {
-            write!(f, "{}:{}", self.host, self.port)
-        }
-    }
-}
-
-/// How a connection is encrypted, and how both sides prove their identity.
-///
-/// The files are read at each connect, and again when they change.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Tls {
-    /// The certificates that are trusted to identify the broker.
-    pub trust: Trust,
-    /// The client certificate, if the broker asks for one.
-    pub client: Option<ClientCertificate>,
-    /// The name that the broker's certificate must contain. The default is the host.
-    pub server_name: Option<String>,
-    /// The oldest version of TLS that is accepted.
-    pub minimum: TlsVersion,
-    /// The protocols to offer (ALPN), the preferred one first.
-    pub alpn: Vec<String>,
-}
-
-impl Tls {
-    /// The files with certificates and keys.
-    pub(crate) fn files(&self) -> impl Iterator<Item = &PathBuf> {
-        let trust = match &self.trust {
-            Trust::File(path) => Some(path),
-            Trust::System | Trust::InsecureSkipVerify => None,
-        };
-        let client = self.client.iter();
-        let client = client.flat_map(|client| [&client.certificate, &client.key]);
-        trust.into_iter().chain(client)
-    }
-}
-
-/// How the certificate of a broker is checked.
-#[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub enum Trust {
-    /// The certificates that the operating system trusts.
-    #[default]
-    System,
-    /// Only the certificates of a PEM file.
-    File(PathBuf),
-    /// The certificate is not checked, so anyone on the network path can pose as the broker.
-    InsecureSkipVerify,
-}
-
-/// A client certificate: two PEM files that belong together.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ClientCertificate {
-    /// The certificate, followed by the certificates of its issuers.
-    pub certificate: PathBuf,
-    /// The private key of the certificate.
-    pub key: PathBuf,
-}
-
-/// A version of TLS.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub enum TlsVersion {
-    /// RFC 5246.
-    #[default]
-    V1_2,
-    /// RFC 8446.
-    V1_3,
 }
 
 /// The settings of a WebSocket.

@@ -9,7 +9,7 @@ use tokio_rustls::rustls::{self, AlertDescription, CertificateError};
 use tokio_tungstenite::tungstenite;
 
 use crate::Endpoint;
-use crate::keys::certificate_unusable;
+use crate::certificate_unusable;
 
 /// An endpoint that could not be reached.
 #[derive(Debug, thiserror::Error)]

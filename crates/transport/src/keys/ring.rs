@@ -1,7 +1,6 @@
 //! Keeps the keys in use, and detects when their files change.
 
-use super::files::Contents;
-use super::{KeyError, Keys, Origin};
+use super::{Contents, KeyError, Keys, Origin};
 
 /// The keys of one endpoint, renewed when their files change.
 ///

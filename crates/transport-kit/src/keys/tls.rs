@@ -8,27 +8,26 @@ use tokio_rustls::rustls::client::WantsClientCert;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
-use tokio_rustls::rustls::{self, ClientConfig, ConfigBuilder, RootCertStore};
+use tokio_rustls::rustls::{
+    self, ClientConfig, ConfigBuilder, RootCertStore, ServerConfig, SupportedProtocolVersion,
+};
 
 use super::expiry;
 use super::files::Contents;
 use super::unverified::Unverified;
+use super::{ClientCertificate, TlsVersion, Trust};
 use super::{KeyError, Tls};
-use crate::{ClientCertificate, TlsVersion, Trust};
 
-/// The TLS settings, and when the client certificate expires.
-pub(super) fn build(
+/// The TLS settings of a client, and when the client certificate expires.
+pub fn client_config(
     tls: &Tls,
     contents: &Contents,
 ) -> Result<(ClientConfig, Option<Timestamp>), KeyError> {
     let provider = Arc::new(ring::default_provider());
-    let versions: &[_] = match tls.minimum {
-        TlsVersion::V1_2 => &[&TLS13, &TLS12],
-        TlsVersion::V1_3 => &[&TLS13],
-    };
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
-        .with_protocol_versions(versions)
+        .with_protocol_versions(versions(tls))
         .map_err(KeyError::Tls)?;
     let builder: ConfigBuilder<_, WantsClientCert> = match &tls.trust {
         Trust::System => builder.with_root_certificates(system_roots()?),
@@ -49,6 +48,49 @@ pub(super) fn build(
     Ok((config, expiry))
 }
 
+/// The TLS settings of a listener. It shows the certificate of `tls`. If `tls` has a file of
+/// authorities, each client needs a certificate from one of them.
+pub fn server_config(tls: &Tls, contents: &Contents) -> Result<ServerConfig, KeyError> {
+    let own = tls
+        .client
+        .as_ref()
+        .ok_or(KeyError::Tls(rustls::Error::NoCertificatesPresented))?;
+    let provider = Arc::new(ring::default_provider());
+    let clients = match &tls.trust {
+        Trust::File(path) => WebPkiClientVerifier::builder_with_provider(
+            roots(path, contents)?.into(),
+            Arc::clone(&provider),
+        )
+        .build()
+        .map_err(|_| KeyError::NoCertificate { path: path.clone() })?,
+        Trust::System | Trust::InsecureSkipVerify => WebPkiClientVerifier::no_client_auth(),
+    };
+    ServerConfig::builder_with_provider(provider)
+        .with_protocol_versions(versions(tls))
+        .map_err(KeyError::Tls)?
+        .with_client_cert_verifier(clients)
+        .with_single_cert(
+            certificates(&own.certificate, contents)?,
+            private_key(&own.key, contents)?,
+        )
+        .map_err(KeyError::Tls)
+}
+
+fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
+    static FROM_1_2: [&SupportedProtocolVersion; 2] = [&TLS13, &TLS12];
+    static FROM_1_3: [&SupportedProtocolVersion; 1] = [&TLS13];
+    match tls.minimum {
+        TlsVersion::V1_2 => &FROM_1_2,
+        TlsVersion::V1_3 => &FROM_1_3,
+    }
+}
+
+fn private_key(path: &Path, contents: &Contents) -> Result<PrivateKeyDer<'static>, KeyError> {
+    PrivateKeyDer::from_pem_slice(contents.of(path)?).map_err(|_| KeyError::NoKey {
+        path: path.to_owned(),
+    })
+}
+
 fn identified(
     builder: ConfigBuilder<ClientConfig, WantsClientCert>,
     client: &ClientCertificate,
@@ -58,10 +100,7 @@ fn identified(
     let expiry = chain
         .first()
         .and_then(|certificate| expiry::of(certificate));
-    let key = PrivateKeyDer::from_pem_slice(contents.of(&client.key)?);
-    let key = key.map_err(|_| KeyError::NoKey {
-        path: client.key.clone(),
-    })?;
+    let key = private_key(&client.key, contents)?;
     let usable = ring::default_provider()
         .key_provider
         .load_private_key(key.clone_key());

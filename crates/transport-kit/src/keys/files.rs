@@ -13,11 +13,11 @@ const LARGEST: u64 = 1 << 20;
 
 /// The contents of some files at one moment.
 #[derive(Clone, PartialEq)]
-pub(super) struct Contents(Vec<(PathBuf, Result<Vec<u8>, KeyError>)>);
+pub struct Contents(Vec<(PathBuf, Result<Vec<u8>, KeyError>)>);
 
 impl Contents {
     /// Reads the files. The error of an unreadable file is kept too.
-    pub(super) fn read<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Self {
+    pub fn read<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Self {
         Self(paths.map(|path| (path.clone(), read(path))).collect())
     }
 

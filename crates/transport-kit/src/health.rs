@@ -1,0 +1,162 @@
+//! The faults of one connection of a session: since when, how long to wait, and what to log.
+
+use std::panic::AssertUnwindSafe;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{Clock, Outage};
+use futures_util::FutureExt as _;
+use tracing::{info, warn};
+
+use crate::{Fault, Settings};
+
+/// A fault after this time without one begins a new outage.
+const STABLE: Duration = Duration::from_secs(5);
+/// An overload is logged again only after this time without one. A server that limits the rate is
+/// overloaded every second.
+const CALM: Duration = Duration::from_secs(120);
+/// The bounds of a pause that a server asks for.
+const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(3_600));
+/// How many characters of a server's words are kept.
+const WORDS: usize = 500;
+
+/// The connections of a source or a sink, for the metrics.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ConnectionCounts {
+    /// Whether there is a connection now.
+    pub connected: bool,
+    /// Connections that were established.
+    pub connects: u64,
+    /// Attempts to connect that failed.
+    pub connect_failures: u64,
+    /// Connections that were lost.
+    pub connection_losses: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Health {
+    pub(crate) settings: Arc<Settings>,
+    pub(crate) clock: Arc<dyn Clock>,
+    role: &'static str,
+    history: Mutex<History>,
+}
+
+#[derive(Debug, Default)]
+struct History {
+    counts: ConnectionCounts,
+    /// The current outage. A connection alone does not end it: a proxy accepts connections for a
+    /// server that is away.
+    outage: Option<Outage>,
+    /// The faults of the current outage.
+    faults: u32,
+    /// When the session last began to send or receive, on the monotonic clock.
+    began: Duration,
+    /// When the latest pause for an overload ends, on the monotonic clock.
+    overloaded: Option<Duration>,
+    /// Whether the log has said last that the session is connected.
+    logged_connected: bool,
+}
+
+impl Health {
+    pub(crate) fn new(settings: Arc<Settings>, role: &'static str, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            settings,
+            clock,
+            role,
+            history: Mutex::default(),
+        }
+    }
+
+    fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn counts(&self) -> ConnectionCounts {
+        self.history().counts
+    }
+
+    pub(crate) fn outage(&self) -> Option<Outage> {
+        let mut outage = self.history().outage.clone()?;
+        outage.next_attempt.take_if(|at| *at < self.clock.wall());
+        Some(outage)
+    }
+
+    /// The session has a connection, and begins to send or receive.
+    pub(crate) fn connected(&self) {
+        let mut history = self.history();
+        history.began = self.clock.monotonic();
+        history.counts.connects += u64::from(!history.counts.connected);
+        history.counts.connected = true;
+        if !std::mem::replace(&mut history.logged_connected, true) {
+            info!(event = "session_connected", session = %self.settings.name, role = self.role, address = %self.settings.url, "connected");
+        }
+    }
+
+    /// The server has answered a message, so the outage is over.
+    pub(crate) fn answered(&self) {
+        self.history().outage = None;
+    }
+
+    /// Notes a fault, and returns how long to wait before the next attempt.
+    pub(crate) fn failed(&self, fault: &Fault) -> Duration {
+        let (now, wall) = (self.clock.monotonic(), self.clock.wall());
+        let mut history = self.history();
+        let was_connected = history.counts.connected;
+        let was_stable = was_connected && now.saturating_sub(history.began) >= STABLE;
+        let before = history.outage.take().filter(|_| !was_stable);
+        history.faults = before
+            .as_ref()
+            .map_or(0, |_| history.faults)
+            .saturating_add(1);
+        let mut delay = self.settings.backoff.delay(history.faults, rand::random());
+        let mut reason = fault.to_string();
+        shorten(&mut reason);
+        let (session, role, address) = (
+            &self.settings.name,
+            self.role,
+            self.settings.url.to_string(),
+        );
+        if let Fault::Overloaded { retry_after, .. } = fault {
+            delay = retry_after.map_or(delay, |asked| asked.clamp(PAUSE.0, PAUSE.1));
+            let latest = history.overloaded.replace(now + delay);
+            if latest.is_none_or(|end| now.saturating_sub(end) >= CALM) {
+                warn!(event = "session_overloaded", %session, role, address, reason, "the server accepts no messages for now; they wait, and spend no attempt");
+            }
+        } else {
+            history.counts.connected = false;
+            history.counts.connection_losses += u64::from(was_connected);
+            history.counts.connect_failures += u64::from(!was_connected);
+            if before.as_ref().is_none_or(|before| before.reason != reason) {
+                history.logged_connected = false;
+                if was_connected {
+                    warn!(event = "session_connection_lost", %session, role, address, reason, "the connection was lost; connecting again");
+                } else {
+                    warn!(event = "session_connect_failed", %session, role, address, reason, "cannot connect; retrying; each new reason is logged once");
+                }
+            }
+        }
+        history.outage = Some(Outage {
+            since: before.map_or(wall, |before| before.since),
+            address,
+            reason,
+            next_attempt: Some(wall.after(delay)),
+        });
+        delay
+    }
+}
+
+/// Limits the length of a server's words.
+pub(crate) fn shorten(words: &mut String) {
+    if let Some((end, _)) = words.char_indices().nth(WORDS) {
+        words.truncate(end);
+        words.push('…');
+    }
+}
+
+/// Runs code of a transport. A panic costs the connection, and is shown as the reason of an outage.
+pub(crate) async fn without_panic<T>(
+    work: impl Future<Output = Result<T, Fault>>,
+) -> Result<T, Fault> {
+    let done = AssertUnwindSafe(work).catch_unwind().await;
+    done.unwrap_or_else(|_| Err(Fault::away("the transport has a defect; please report it")))
+}

@@ -1,0 +1,247 @@
+//! The received messages of a session that have not settled.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bridge_core::{Acknowledge, Delivery, Message, Timestamp, TopicFilter};
+use tokio::sync::Notify;
+use tokio::time::{Instant, sleep_until};
+use tokio_util::sync::CancellationToken;
+use tracing::warn;
+
+use crate::RefusedFilters;
+use crate::health::Health;
+
+/// With this many unsettled bytes, there is no room for more messages.
+const UNSETTLED_BYTES: u64 = 64 << 20;
+
+/// Where a [`Receiver`](crate::Receiver) puts its messages. Cheap to clone.
+///
+/// A message that is [left](Acknowledge::leave) returns to its place in the inbox, and is delivered
+/// again from there. The server does not learn of this, and so counts nothing (I19).
+#[derive(Debug, Clone)]
+pub struct Inbox(pub(crate) Arc<InboxParts>);
+
+#[derive(Debug)]
+pub(crate) struct InboxParts {
+    pub(crate) health: Health,
+    pub(crate) closed: CancellationToken,
+    state: Mutex<InboxState>,
+    arrived: Notify,
+    freed: Notify,
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct InboxState {
+    waiting: BTreeMap<u64, Received>,
+    next_number: u64,
+    unsettled: usize,
+    unsettled_bytes: u64,
+    /// The end of the pause after a message was left.
+    not_before: Option<Instant>,
+    pub(crate) winding_down: bool,
+    pub(crate) owned: Vec<TopicFilter>,
+    pub(crate) refused: Vec<TopicFilter>,
+}
+
+#[derive(Debug)]
+struct Received {
+    message: Message,
+    at: Timestamp,
+    redelivered: bool,
+    progress: Arc<Progress>,
+}
+
+/// Tells a receiver whether one of its messages has settled.
+#[derive(Debug, Default)]
+pub struct Progress {
+    settled: AtomicBool,
+    withdrawn: AtomicBool,
+    changed: Notify,
+}
+
+impl Progress {
+    /// Whether every binding has settled the message, so that the server may forget it (I07).
+    pub fn is_settled(&self) -> bool {
+        self.settled.load(Ordering::SeqCst)
+    }
+
+    /// Waits until the message has settled.
+    pub async fn settled(&self) {
+        let changed = self.changed.notified();
+        if !self.is_settled() {
+            changed.await;
+        }
+    }
+
+    /// The message belongs to somebody else now, so the inbox does not deliver it any more.
+    pub fn withdraw(&self) {
+        self.withdrawn.store(true, Ordering::SeqCst);
+    }
+}
+
+impl Inbox {
+    pub(crate) fn new(health: Health) -> Self {
+        Self(Arc::new(InboxParts {
+            health,
+            closed: CancellationToken::new(),
+            state: Mutex::default(),
+            arrived: Notify::new(),
+            freed: Notify::new(),
+        }))
+    }
+
+    pub(crate) fn state(&self) -> MutexGuard<'_, InboxState> {
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The receiver is connected, and reads all filters except the `refused` ones (I27).
+    pub fn subscribed(&self, refused: &RefusedFilters) {
+        let health = &self.0.health;
+        let filters = refused.iter().map(|(filter, _)| filter.clone()).collect();
+        let before = std::mem::replace(&mut self.state().refused, filters);
+        if !health.counts().connected {
+            health.connected();
+        }
+        for (filter, reason) in refused
+            .iter()
+            .filter(|(filter, _)| !before.contains(filter))
+        {
+            warn!(event = "subscription_refused", session = %health.settings.name, %filter, reason, "the bridge cannot read this filter; it reads the others, and asks again");
+        }
+    }
+
+    /// How many more messages the receiver may put in now.
+    pub fn room(&self) -> usize {
+        let state = self.state();
+        if state.winding_down || state.unsettled_bytes >= UNSETTLED_BYTES {
+            return 0;
+        }
+        self.0
+            .health
+            .settings
+            .receive_maximum
+            .saturating_sub(state.unsettled)
+    }
+
+    /// Waits until there is room.
+    pub async fn wait_for_room(&self) {
+        loop {
+            let freed = self.0.freed.notified();
+            if self.room() > 0 {
+                return;
+            }
+            freed.await;
+        }
+    }
+
+    /// Adds a message. `redelivered` says that the server has handed it out before.
+    pub fn put(&self, message: Message, redelivered: bool) -> Arc<Progress> {
+        let (progress, at) = (Arc::<Progress>::default(), self.0.health.clock.wall());
+        let mut state = self.state();
+        state.unsettled += 1;
+        state.unsettled_bytes += message.size();
+        state.next_number += 1;
+        let number = state.next_number;
+        state.waiting.insert(
+            number,
+            Received {
+                message,
+                at,
+                redelivered,
+                progress: progress.clone(),
+            },
+        );
+        drop(state);
+        self.0.arrived.notify_one();
+        progress
+    }
+
+    /// Whether the subscription is [owned](bridge_core::Source::mark_subscription_owned), so that
+    /// the receiver must not give up its messages.
+    pub fn is_owned(&self, filter: &TopicFilter) -> bool {
+        self.state().owned.contains(filter)
+    }
+
+    /// Whether the source is closed: no more messages settle.
+    pub fn is_closed(&self) -> bool {
+        self.0.closed.is_cancelled()
+    }
+
+    /// Waits until the source is closed.
+    pub async fn closed(&self) {
+        self.0.closed.cancelled().await;
+    }
+
+    /// Waits for the oldest message that is not handed out.
+    pub(crate) async fn take(&self) -> Delivery {
+        loop {
+            let pause = self.state().not_before.take();
+            if let Some(end) = pause.filter(|end| *end > Instant::now()) {
+                sleep_until(end).await;
+            }
+            let Some((number, received)) = self.state().waiting.pop_first() else {
+                self.0.arrived.notified().await;
+                continue;
+            };
+            if received.progress.withdrawn.load(Ordering::SeqCst) {
+                self.free(&received);
+                continue;
+            }
+            return Delivery {
+                message: received.message.clone(),
+                received: received.at,
+                redelivered: received.redelivered,
+                acknowledge: Box::new(HandedOut {
+                    inbox: self.clone(),
+                    number,
+                    received: Some(received),
+                }),
+            };
+        }
+    }
+
+    fn free(&self, received: &Received) {
+        let mut state = self.state();
+        state.unsettled -= 1;
+        state.unsettled_bytes -= received.message.size();
+        drop(state);
+        self.0.freed.notify_waiters();
+    }
+}
+
+/// The right to acknowledge a message. Dropping it unused returns the message to the inbox.
+#[derive(Debug)]
+struct HandedOut {
+    inbox: Inbox,
+    number: u64,
+    received: Option<Received>,
+}
+
+impl Acknowledge for HandedOut {
+    fn settled(mut self: Box<Self>) {
+        if let Some(received) = self.received.take() {
+            received.progress.settled.store(true, Ordering::SeqCst);
+            received.progress.changed.notify_waiters();
+            self.inbox.free(&received);
+        }
+    }
+
+    fn leave(self: Box<Self>) {}
+}
+
+impl Drop for HandedOut {
+    fn drop(&mut self) {
+        let Some(mut received) = self.received.take() else {
+            return;
+        };
+        received.redelivered = true;
+        let pause = self.inbox.0.health.settings.backoff.delay(1, 0);
+        let mut state = self.inbox.state();
+        state.not_before = Some(Instant::now() + pause);
+        state.waiting.insert(self.number, received);
+        drop(state);
+        self.inbox.0.arrived.notify_one();
+    }
+}

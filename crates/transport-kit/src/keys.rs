@@ -1,0 +1,125 @@
+//! Passwords and TLS settings. They are read from files that other programs may renew.
+
+mod expiry;
+mod files;
+mod settings;
+mod tls;
+mod unverified;
+
+use std::path::PathBuf;
+
+use tokio_rustls::rustls;
+
+pub use files::Contents;
+pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
+pub use tls::{client_config, server_config};
+
+/// Why the keys cannot be read.
+#[derive(Debug, Clone, PartialEq, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages describe the variants")]
+pub enum KeyError {
+    #[error("cannot read {}: {why}", path.display())]
+    Unreadable { path: PathBuf, why: String },
+    #[error("{} has more than {limit} bytes", path.display())]
+    TooLarge { path: PathBuf, limit: u64 },
+    #[error("{} contains no password: the file is empty", path.display())]
+    Empty { path: PathBuf },
+    #[error("the password in {} is not valid UTF-8", path.display())]
+    NotText { path: PathBuf },
+    #[error("{} contains no certificate in PEM form", path.display())]
+    NoCertificate { path: PathBuf },
+    #[error("{} contains no private key in PEM form (PKCS #8, SEC 1 or PKCS #1)", path.display())]
+    NoKey { path: PathBuf },
+    #[error("the private key in {} cannot be used: {error}", path.display())]
+    Key { path: PathBuf, error: rustls::Error },
+    #[error(
+        "the certificate in {} and the private key in {} do not belong together; \
+         one may have been renewed and the other not yet",
+        certificate.display(),
+        key.display()
+    )]
+    HalfPair { certificate: PathBuf, key: PathBuf },
+    #[error(
+        "the certificate in {} cannot be used: {}",
+        path.display(),
+        certificate_unusable(.error)
+    )]
+    Certificate { path: PathBuf, error: rustls::Error },
+    #[error(
+        "this machine has no trusted certificate authorities{why}; \
+         install them, or set tls.ca_file"
+    )]
+    NoSystemTrust { why: String },
+    #[error("TLS cannot be set up: {0}")]
+    Tls(rustls::Error),
+    #[error("a defect prevented reading the keys: {0}; please report it")]
+    Defect(String),
+}
+
+/// Why a certificate cannot be used. Replaces an unclear text of the TLS library.
+pub fn certificate_unusable(why: &dyn std::fmt::Display) -> String {
+    let why = why.to_string();
+    if why.contains("UnsupportedCertVersion") {
+        "it is of X.509 version 1, but only version 3 is accepted; \
+         `openssl x509 -req` writes version 3 if you give it an -extfile"
+            .to_owned()
+    } else {
+        why
+    }
+}
+
+impl Password {
+    /// The password. `contents` has to contain its file, if it has one.
+    pub fn find_in(&self, contents: &Contents) -> Result<Secret, KeyError> {
+        let path = match self {
+            Self::Text(secret) => return Ok(secret.clone()),
+            Self::File(path) => path,
+        };
+        let text = std::str::from_utf8(contents.of(path)?);
+        let text = text.map_err(|_| KeyError::NotText { path: path.clone() })?;
+        let text = text.strip_suffix('\n').unwrap_or(text);
+        let text = text.strip_suffix('\r').unwrap_or(text);
+        if text.is_empty() {
+            return Err(KeyError::Empty { path: path.clone() });
+        }
+        Ok(Secret::new(text.to_owned()))
+    }
+
+    /// The current password.
+    pub async fn read(&self) -> Result<Secret, KeyError> {
+        match self {
+            Self::Text(secret) => Ok(secret.clone()),
+            Self::File(path) => {
+                let password = self.clone();
+                with_files(vec![path.clone()], move |contents| {
+                    password.find_in(contents)
+                })
+                .await
+            }
+        }
+    }
+}
+
+impl Tls {
+    /// Reads the files and calls `build`: [`client_config`] or [`server_config`].
+    pub async fn read<T: Send + 'static>(
+        &self,
+        build: fn(&Self, &Contents) -> Result<T, KeyError>,
+    ) -> Result<T, KeyError> {
+        let tls = self.clone();
+        with_files(self.files().cloned().collect(), move |contents| {
+            build(&tls, contents)
+        })
+        .await
+    }
+}
+
+/// Reads files on another thread, because a disk may hang.
+async fn with_files<T: Send + 'static>(
+    paths: Vec<PathBuf>,
+    work: impl FnOnce(&Contents) -> Result<T, KeyError> + Send + 'static,
+) -> Result<T, KeyError> {
+    let done = tokio::task::spawn_blocking(move || work(&Contents::read(paths.iter())));
+    done.await
+        .map_err(|error| KeyError::Defect(error.to_string()))?
+}

@@ -1,0 +1,36 @@
+//! What all transports share, so that a transport contains only what its protocol makes different.
+//!
+//! ```text
+//!   configuration file ──► Settings ──► Transport ──► Sender   ──► BatchSink   (a Sink)
+//!     as in its Description                 └───────► Receiver ──► InboxSource (a Source)
+//! ```
+//!
+//! A transport implements [`Transport`], [`Sender`] and, if it can be read from, [`Receiver`].
+//! [`BatchSink`] and [`InboxSource`] add reconnects, back-off, batches, the log and the state of the
+//! link. Nothing here counts attempts or gives up a message (I19).
+//!
+//! The chapter "Write a transport" of the book has a complete example. MQTT uses only [`keys`] and
+//! [`fields`]: its sessions need more rules than this crate has (decision 22).
+
+pub mod fields;
+pub mod headers;
+pub mod keys;
+
+mod dial;
+mod health;
+mod inbox;
+mod settings;
+mod sink;
+mod source;
+mod transport;
+
+pub use dial::Address;
+pub use health::ConnectionCounts;
+pub use inbox::{Inbox, Progress};
+pub use settings::{Setting, Settings, Url};
+pub use sink::BatchSink;
+pub use source::InboxSource;
+pub use transport::{
+    Batching, Description, Fault, Mistake, Receiver, RefusedFilters, Roles, Scheme, Sender, Slot,
+    Transport,
+};

@@ -1,0 +1,178 @@
+//! The checked settings of a session.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use bridge_core::{Backoff, Name};
+use tokio::time::timeout;
+
+use crate::fields::{Field, GROUP};
+use crate::keys::{Password, Secret, Tls};
+use crate::{Address, Fault, Scheme};
+
+/// The settings of one session. A reload reconnects the session if they change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Settings {
+    /// The name of the session.
+    pub name: Name,
+    /// The name of the bridge, which all its replicas have.
+    pub bridge: Name,
+    /// The name of this replica.
+    pub instance: String,
+    /// The URL.
+    pub url: Url,
+    /// The other URLs, if the session has a list. They have the same scheme.
+    pub more_urls: Vec<Url>,
+    /// The encryption, if the scheme means TLS.
+    pub tls: Option<Tls>,
+    /// Whether credentials may cross a network unencrypted.
+    pub allow_plaintext_credentials: bool,
+    /// How long it may take to connect and log in.
+    pub connect_timeout: Duration,
+    /// How long the server may take for an answer.
+    pub answer_timeout: Duration,
+    /// The delays between attempts to connect.
+    pub backoff: Backoff,
+    /// How many received messages may be unsettled.
+    pub receive_maximum: usize,
+    /// The transport's own fields by their names, with defaults. The fields inside a section are
+    /// here too, so all names have to differ.
+    pub values: BTreeMap<&'static str, Setting>,
+}
+
+/// The value of a field.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Setting {
+    /// A text, or the word of a choice.
+    Text(String),
+    /// A list of texts.
+    Texts(Vec<String>),
+    /// A secret, or its file.
+    Secret(Password),
+    /// `true` or `false`.
+    Flag(bool),
+    /// A count, a number of bytes, or a rate per second.
+    Number(u64),
+    /// A duration.
+    Duration(Duration),
+    /// Names with their values.
+    Pairs(Vec<(String, Secret)>),
+}
+
+/// The URL of a session.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Url {
+    /// The scheme.
+    pub scheme: &'static Scheme,
+    /// The host and the port.
+    pub address: Address,
+    /// The path and the query, beginning with a slash. The path of a webhook is often its password.
+    pub path: Secret,
+}
+
+impl fmt::Display for Url {
+    /// The URL without its path.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}://{}", self.scheme.name, self.address)
+    }
+}
+
+impl Settings {
+    /// Settings for a program that has no configuration file. They contain no [`Settings::values`].
+    pub fn new(name: Name, scheme: &'static Scheme, address: Address) -> Self {
+        Self {
+            bridge: name.clone(),
+            instance: name.to_string(),
+            name,
+            url: Url {
+                scheme,
+                address,
+                path: Secret::new("/".to_owned()),
+            },
+            more_urls: Vec::new(),
+            tls: scheme.encrypted.then(Tls::default),
+            allow_plaintext_credentials: false,
+            connect_timeout: Duration::from_secs(10),
+            answer_timeout: Duration::from_secs(20),
+            backoff: Backoff::default(),
+            receive_maximum: 1_000,
+            values: BTreeMap::new(),
+        }
+    }
+
+    /// All URLs.
+    pub fn urls(&self) -> impl Iterator<Item = &Url> {
+        std::iter::once(&self.url).chain(&self.more_urls)
+    }
+
+    /// Whether the field has a value.
+    pub fn has(&self, field: &Field) -> bool {
+        self.values.contains_key(field.name)
+    }
+
+    /// The value of a text or of a choice.
+    pub fn text(&self, field: &Field) -> Option<&str> {
+        match self.values.get(field.name)? {
+            Setting::Text(text) => Some(text),
+            _ => None,
+        }
+    }
+
+    /// The value of a count, a size or a rate.
+    pub fn number(&self, field: &Field) -> Option<u64> {
+        match self.values.get(field.name)? {
+            Setting::Number(number) => Some(*number),
+            _ => None,
+        }
+    }
+
+    /// The value of a duration.
+    pub fn duration(&self, field: &Field) -> Option<Duration> {
+        match self.values.get(field.name)? {
+            Setting::Duration(duration) => Some(*duration),
+            _ => None,
+        }
+    }
+
+    /// The names and values of a field of pairs.
+    pub fn pairs(&self, field: &Field) -> &[(String, Secret)] {
+        match self.values.get(field.name) {
+            Some(Setting::Pairs(pairs)) => pairs,
+            _ => &[],
+        }
+    }
+
+    /// The current value of a secret. If it is in a file, the file is read now.
+    pub async fn secret(&self, field: &Field) -> Result<Option<Secret>, Fault> {
+        match self.values.get(field.name) {
+            Some(Setting::Secret(password)) => Ok(Some(password.read().await?)),
+            _ => Ok(None),
+        }
+    }
+
+    /// The name of the consumer group.
+    pub fn group(&self) -> String {
+        self.text(&GROUP)
+            .map_or_else(|| format!("{}.{}", self.bridge, self.name), str::to_owned)
+    }
+
+    /// Waits for `answer`, at most for `answer_timeout`.
+    pub async fn in_time<T>(&self, answer: impl Future<Output = T>) -> Result<T, Fault> {
+        let limit = self.answer_timeout;
+        timeout(limit, answer)
+            .await
+            .map_err(|_| Fault::Away(format!("no answer within {limit:?} (answer_timeout)")))
+    }
+
+    /// Waits for `connecting`, at most for `connect_timeout`.
+    pub async fn connect_in_time<T>(
+        &self,
+        connecting: impl Future<Output = Result<T, Fault>>,
+    ) -> Result<T, Fault> {
+        let limit = self.connect_timeout;
+        timeout(limit, connecting)
+            .await
+            .map_err(|_| Fault::Away(format!("no connection within {limit:?} (connect_timeout)")))?
+    }
+}

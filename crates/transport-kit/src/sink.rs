@@ -1,0 +1,313 @@
+//! Makes a [`Sink`] of a [`Sender`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Admitted, Answer, BoxFuture, Clock, Limits, Link, NotAdmitted, Outage, Outgoing, Permit, QoS,
+    Sink, Unanswered,
+};
+use futures_util::stream::{FuturesUnordered, StreamExt as _};
+use tokio::sync::{Notify, mpsc, oneshot, watch};
+use tokio::time::{Instant, sleep_until, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::health::{Health, shorten, without_panic};
+use crate::{Batching, ConnectionCounts, Fault, Sender, Settings, Slot, Transport};
+
+/// How many admitted messages may wait for their batch, and the largest number in one batch.
+pub(crate) const WINDOW: u16 = 1_000;
+/// A batch with this many bytes gets no further message.
+const BATCH_BYTES: u64 = 512 * 1024;
+/// The largest number of calls at a time with [`Batching::Single`].
+const CALLS: usize = 256;
+/// How long a close waits for answers.
+const CLOSING: Duration = Duration::from_secs(2);
+
+type Request = (Outgoing, oneshot::Sender<Answer>);
+
+/// A destination session: it connects, collects messages into batches, and waits after a fault.
+#[derive(Debug)]
+pub struct BatchSink {
+    driver: Arc<Driver>,
+    ended: CancellationToken,
+    task: AbortOnDropHandle<()>,
+}
+
+#[derive(Debug)]
+struct Driver {
+    transport: &'static dyn Transport,
+    permit: Option<Arc<dyn Permit>>,
+    health: Health,
+    /// The link, and while it is up the channel for messages. After a fault the channel is new, so
+    /// that no waiting message overtakes an interrupted one.
+    link: watch::Sender<(Link, Option<mpsc::Sender<Request>>)>,
+    hurry: Notify,
+    closing: CancellationToken,
+}
+
+impl BatchSink {
+    /// Starts to connect. With a `permit`, a batch is sent only while the permit is granted.
+    pub fn start(
+        transport: &'static dyn Transport,
+        settings: Arc<Settings>,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Self {
+        let driver = Arc::new(Driver {
+            transport,
+            permit,
+            health: Health::new(settings, "writer", clock),
+            link: watch::Sender::new((Link::Down, None)),
+            hurry: Notify::new(),
+            closing: CancellationToken::new(),
+        });
+        let ended = CancellationToken::new();
+        let (running, guard) = (driver.clone(), ended.clone().drop_guard());
+        let task = AbortOnDropHandle::new(tokio::spawn(async move {
+            running.run().await;
+            drop(guard);
+        }));
+        Self {
+            driver,
+            ended,
+            task,
+        }
+    }
+
+    /// The numbers for the metrics.
+    pub fn counts(&self) -> ConnectionCounts {
+        self.driver.health.counts()
+    }
+}
+
+impl Sink for BatchSink {
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
+        let channel = self.driver.link.borrow().1.clone();
+        Box::pin(async move {
+            let (reply, answer) = oneshot::channel();
+            let channel = channel.ok_or(NotAdmitted::LinkDown)?;
+            channel
+                .send((outgoing, reply))
+                .await
+                .map_err(|_| NotAdmitted::LinkDown)?;
+            let interrupted = Answer::Unanswered(Unanswered::Interrupted);
+            Ok(Box::pin(async { answer.await.unwrap_or(interrupted) }) as Admitted)
+        })
+    }
+
+    fn link(&self) -> Link {
+        self.driver.link.borrow().0
+    }
+
+    fn outage(&self) -> Option<Outage> {
+        self.driver.health.outage().filter(|_| !self.link().is_up())
+    }
+
+    fn hurry(&self) {
+        self.driver.hurry.notify_waiters();
+    }
+
+    fn changed(&self, seen: Link) -> BoxFuture<'_, Link> {
+        Box::pin(async move {
+            let mut link = self.driver.link.subscribe();
+            link.wait_for(|(link, _)| *link != seen)
+                .await
+                .map_or(Link::Down, |now| now.0)
+        })
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            self.driver.closing.cancel();
+            if timeout(CLOSING, self.ended.cancelled()).await.is_err() {
+                self.task.abort();
+            }
+            self.driver.link.send_replace((Link::Down, None));
+        })
+    }
+}
+
+impl Driver {
+    /// Connects and sends until the sink is closed.
+    async fn run(&self) {
+        let mut kept = None;
+        for epoch in 1.. {
+            let connected = self.closing.run_until_cancelled(self.connect(kept.take()));
+            let next_attempt = match connected.await {
+                None => return,
+                Some(Err(fault)) => self.interrupt(&fault),
+                Some(Ok((sender, token))) => {
+                    let next_attempt = self.serve(&*sender, epoch, token).await;
+                    kept = Some(sender).filter(|_| self.link.borrow().0 == Link::Overloaded);
+                    next_attempt
+                }
+            };
+            tokio::select! {
+                () = sleep_until(next_attempt) => {}
+                () = self.hurry.notified() => {}
+                () = self.closing.cancelled() => return,
+            }
+        }
+    }
+
+    /// Waits for the permit, and connects unless a sender was `kept`. Also returns the token of the
+    /// permit.
+    async fn connect(
+        &self,
+        kept: Option<Box<dyn Sender>>,
+    ) -> Result<(Box<dyn Sender>, Option<u64>), Fault> {
+        if let Some(permit) = &self.permit {
+            let mut seen = permit.now();
+            while self.token().is_none() {
+                seen = permit.changed(seen).await;
+            }
+        }
+        let settings = &self.health.settings;
+        let sender = match kept {
+            Some(sender) => sender,
+            None => {
+                settings
+                    .connect_in_time(without_panic(self.transport.connect(settings.clone())))
+                    .await?
+            }
+        };
+        Ok((sender, self.token()))
+    }
+
+    /// The token of the permit, while the permit is granted.
+    fn token(&self) -> Option<u64> {
+        let now = self.health.clock.monotonic();
+        self.permit
+            .as_ref()
+            .map_or(Some(0), |permit| permit.now().to_connect(now))
+    }
+
+    /// Sends batches until a fault or the close. Returns the time of the next attempt.
+    async fn serve(&self, sender: &dyn Sender, epoch: u64, token: Option<u64>) -> Instant {
+        let (batch_size, most_calls) = match self.transport.description().batching {
+            Batching::Ordered => (usize::from(WINDOW), 1),
+            Batching::Single => (1, CALLS),
+        };
+        let limits = Limits {
+            window: WINDOW,
+            maximum_packet_size: None,
+            maximum_qos: QoS::ExactlyOnce,
+            retain_available: false,
+        };
+        let (channel, mut requests) = mpsc::channel(WINDOW.into());
+        self.health.connected();
+        self.link.send_replace((
+            Link::Up {
+                epoch,
+                after_refusal: false,
+                limits,
+            },
+            Some(channel),
+        ));
+        let (mut calls, mut lost) = (FuturesUnordered::new(), sender.lost());
+        // The link always changes before a message is told that it has no answer. Otherwise its
+        // lane would offer it again behind later messages.
+        let next_attempt = loop {
+            tokio::select! {
+                biased;
+                Some((batch, result)) = calls.next() => {
+                    if let Err(fault) = result {
+                        let next_attempt = self.interrupt(&fault);
+                        Batch::reply(batch);
+                        break next_attempt;
+                    }
+                    self.health.answered();
+                    Batch::reply(batch);
+                }
+                fault = &mut lost => {
+                    let next_attempt = self.interrupt(&fault);
+                    calls.clear();
+                    break next_attempt;
+                }
+                () = self.closing.cancelled() => {
+                    self.link.send_replace((Link::Down, None));
+                    break Instant::now();
+                }
+                Some(first) = requests.recv(), if calls.len() < most_calls => {
+                    if token.is_none() || self.token() != token {
+                        break self.interrupt(&Fault::away("this replica did not renew its lease in time"));
+                    }
+                    calls.push(Batch::collect(first, &mut requests, batch_size).send(sender));
+                }
+            }
+        };
+        requests.close();
+        while let Some((_, reply)) = requests.recv().await {
+            // The lane may have ended.
+            let _ = reply.send(Answer::Unanswered(Unanswered::NeverSent));
+        }
+        // Further faults belong to the same outage.
+        while let Some((batch, _)) = calls.next().await {
+            batch.reply();
+        }
+        next_attempt
+    }
+
+    /// Changes the link after a fault. Returns the time of the next attempt.
+    fn interrupt(&self, fault: &Fault) -> Instant {
+        let delay = self.health.failed(fault);
+        let link = match fault {
+            Fault::Away(_) => Link::Down,
+            Fault::Overloaded { .. } => Link::Overloaded,
+        };
+        self.link.send_replace((link, None));
+        Instant::now() + delay
+    }
+}
+
+/// The messages of one call, and where their answers go.
+#[derive(Default)]
+struct Batch {
+    slots: Vec<Slot>,
+    replies: Vec<oneshot::Sender<Answer>>,
+}
+
+impl Batch {
+    /// A batch of `first` and the requests that wait behind it.
+    fn collect(first: Request, requests: &mut mpsc::Receiver<Request>, size: usize) -> Self {
+        let (mut batch, mut bytes) = (Self::default(), 0);
+        let waiting = std::iter::from_fn(|| requests.try_recv().ok());
+        for (outgoing, reply) in std::iter::once(first).chain(waiting).take(size) {
+            bytes += outgoing.message.size();
+            batch.slots.push(Slot {
+                outgoing,
+                answer: None,
+            });
+            batch.replies.push(reply);
+            if bytes >= BATCH_BYTES {
+                break;
+            }
+        }
+        batch
+    }
+
+    async fn send(mut self, sender: &dyn Sender) -> (Self, Result<(), Fault>) {
+        let result = without_panic(sender.send(&mut self.slots)).await;
+        (self, result)
+    }
+
+    fn reply(self) {
+        for (slot, reply) in self.slots.into_iter().zip(self.replies) {
+            let mut answer = slot
+                .answer
+                .unwrap_or(Answer::Unanswered(Unanswered::Interrupted));
+            if let Answer::Refused(_, words)
+            | Answer::Failed {
+                detail: Some(words),
+                ..
+            } = &mut answer
+            {
+                shorten(words);
+            }
+            // The lane may have ended.
+            let _ = reply.send(answer);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Makes a [`Source`] of a [`Receiver`].
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    BoxFuture, Clock, Delivery, NotOwned, Outage, Remainder, Source, SourceState, TopicFilter,
+};
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::health::{Health, without_panic};
+use crate::{ConnectionCounts, Inbox, Receiver, Settings, Transport};
+
+/// How long a close waits for the last acknowledgements.
+const CLOSING: Duration = Duration::from_secs(5);
+
+/// A source session: it runs a receiver, and runs it again after each fault.
+///
+/// It connects at the first [`Source::next`], so its subscriptions are marked as owned before the
+/// receiver could give up a message.
+#[derive(Debug)]
+pub struct InboxSource {
+    inbox: Inbox,
+    filters: Vec<TopicFilter>,
+    asked: Arc<Notify>,
+    ended: CancellationToken,
+    task: AbortOnDropHandle<()>,
+}
+
+impl InboxSource {
+    /// Creates the source; `None` if the transport is only a destination.
+    pub fn start(
+        transport: &dyn Transport,
+        settings: Arc<Settings>,
+        filters: Vec<TopicFilter>,
+        clock: Arc<dyn Clock>,
+    ) -> Option<Self> {
+        let receiver = transport.receiver(settings.clone(), &filters)?;
+        let inbox = Inbox::new(Health::new(settings, "reader", clock));
+        let (asked, ended) = (Arc::new(Notify::new()), CancellationToken::new());
+        let (work, guard) = (
+            receive(receiver, inbox.clone(), asked.clone()),
+            ended.clone().drop_guard(),
+        );
+        let task = AbortOnDropHandle::new(tokio::spawn(async move {
+            work.await;
+            drop(guard);
+        }));
+        Some(Self {
+            inbox,
+            filters,
+            asked,
+            ended,
+            task,
+        })
+    }
+
+    /// The numbers for the metrics.
+    pub fn counts(&self) -> ConnectionCounts {
+        self.inbox.0.health.counts()
+    }
+}
+
+async fn receive(mut receiver: Box<dyn Receiver>, inbox: Inbox, asked: Arc<Notify>) {
+    let closed = &inbox.0.closed;
+    closed.run_until_cancelled(asked.notified()).await;
+    while !inbox.is_closed()
+        && let Err(fault) = without_panic(receiver.run(&inbox)).await
+    {
+        // A receiver connects anew after every fault, also after an overload.
+        let delay = inbox.0.health.failed(&crate::Fault::away(fault));
+        closed.run_until_cancelled(sleep(delay)).await;
+    }
+}
+
+impl Source for InboxSource {
+    fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
+        self.asked.notify_one();
+        Box::pin(self.ended.run_until_cancelled(self.inbox.take()))
+    }
+
+    fn mark_subscription_owned<'a>(
+        &'a self,
+        stream: &'a TopicFilter,
+        _: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+        Box::pin(async move {
+            if !self.filters.contains(stream) {
+                return Err(NotOwned::NoSuchSubscription);
+            }
+            if !self.inbox.is_owned(stream) {
+                self.inbox.state().owned.push(stream.clone());
+            }
+            Ok(())
+        })
+    }
+
+    fn state(&self) -> SourceState {
+        if self.inbox.is_closed() || !self.counts().connected {
+            SourceState::Down
+        } else if self.refused().is_empty() {
+            SourceState::Subscribed
+        } else {
+            SourceState::Connected
+        }
+    }
+
+    fn outage(&self) -> Option<Outage> {
+        self.inbox
+            .0
+            .health
+            .outage()
+            .filter(|_| !self.counts().connected)
+    }
+
+    fn refused(&self) -> Vec<TopicFilter> {
+        self.inbox.state().refused.clone()
+    }
+
+    fn wind_down(&self) -> Remainder {
+        self.inbox.state().winding_down = true;
+        Remainder::Kept
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            self.inbox.0.closed.cancel();
+            if timeout(CLOSING, self.ended.cancelled()).await.is_err() {
+                self.task.abort();
+            }
+        })
+    }
+}
+
+impl Drop for InboxSource {
+    fn drop(&mut self) {
+        // The abort of the task does not reach a thread of the receiver.
+        self.inbox.0.closed.cancel();
+    }
+}

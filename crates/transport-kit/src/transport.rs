@@ -1,0 +1,209 @@
+//! What a transport implements.
+
+use std::fmt;
+use std::num::NonZeroU16;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Topic, TopicFilter};
+
+use crate::fields::Field;
+use crate::keys::KeyError;
+use crate::{Inbox, Settings};
+
+/// One protocol. The checks do no I/O: they run whenever the configuration is read.
+pub trait Transport: Send + Sync + fmt::Debug {
+    /// The name, the URL schemes and the fields of the transport.
+    fn description(&self) -> &'static Description;
+
+    /// Checks the rules between the fields of a session. The types of the fields are already checked.
+    fn check_session(&self, settings: &Settings, roles: Roles) -> Vec<Mistake> {
+        let _ = (settings, roles);
+        Vec::new()
+    }
+
+    /// Checks a binding. `example` is the result of its [target](Description::target) for a topic
+    /// that its route takes.
+    fn check_binding(&self, example: &Topic, envelope: &Envelope) -> Result<(), Mistake> {
+        let _ = (example, envelope);
+        Ok(())
+    }
+
+    /// Checks a filter of a route that reads from this transport.
+    fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
+        let _ = filter;
+        Ok(())
+    }
+
+    /// Connects to a destination and logs in. The caller limits the time.
+    fn connect(&self, settings: Arc<Settings>) -> BoxFuture<'_, Result<Box<dyn Sender>, Fault>>;
+
+    /// Creates a receiver, which does not connect yet. `None` if the transport is only a destination.
+    fn receiver(
+        &self,
+        settings: Arc<Settings>,
+        filters: &[TopicFilter],
+    ) -> Option<Box<dyn Receiver>> {
+        let _ = (settings, filters);
+        None
+    }
+}
+
+/// How a transport appears in the configuration file.
+#[derive(Debug)]
+pub struct Description {
+    /// The name for people, for example `Redis Streams`.
+    pub name: &'static str,
+    /// A session belongs to the transport if its URL has one of these schemes.
+    pub schemes: &'static [Scheme],
+    /// Whether a session may have a list of URLs.
+    pub several_urls: bool,
+    /// The fields of a session, beside those that every session has. See [`Settings::values`].
+    pub session_fields: &'static [&'static Field],
+    /// The field of a binding that says where a message goes, for example `stream`. It is a topic
+    /// template, and its result is the topic of the [`Outgoing`] message.
+    pub target: &'static Field,
+    /// Further fields of a binding: templates, pairs of them, choices and counts. They become
+    /// [`Outgoing::parameters`], a pair under the name `<field>.<name>`.
+    pub binding_fields: &'static [&'static Field],
+    /// How messages are given to [`Sender::send`].
+    pub batching: Batching,
+}
+
+/// The scheme of a URL.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Scheme {
+    /// The text before `://`.
+    pub name: &'static str,
+    /// The default port.
+    pub port: u16,
+    /// Whether the scheme means TLS.
+    pub encrypted: bool,
+}
+
+/// How messages are given to [`Sender::send`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Batching {
+    /// Many messages in each call, and one call at a time. So the messages keep their order.
+    Ordered,
+    /// One message in each call, and many calls at a time. To keep the order, the default
+    /// `max_in_flight` of a binding is 1.
+    Single,
+}
+
+impl Batching {
+    /// The default `max_in_flight` of a binding.
+    pub const fn default_window(self) -> NonZeroU16 {
+        match self {
+            Self::Ordered => NonZeroU16::MIN.saturating_add(crate::sink::WINDOW - 1),
+            Self::Single => NonZeroU16::MIN,
+        }
+    }
+}
+
+/// How the routes use a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Roles {
+    /// A route reads from the session.
+    pub source: bool,
+    /// A binding sends to the session.
+    pub destination: bool,
+}
+
+/// Something that is wrong in the configuration. The texts must not contain a secret.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mistake {
+    /// The name of the field at which the mistake is shown.
+    pub field: &'static str,
+    /// What is wrong.
+    pub problem: String,
+    /// What would be right.
+    pub remedy: String,
+    /// Whether the bridge can run in spite of the mistake.
+    pub is_warning: bool,
+}
+
+impl Mistake {
+    /// A mistake that prevents the start.
+    pub fn new(field: &'static str, problem: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self {
+            field,
+            problem: problem.into(),
+            remedy: remedy.into(),
+            is_warning: false,
+        }
+    }
+}
+
+/// A connection to a destination.
+pub trait Sender: Send + Sync {
+    /// Sends the messages in their order, and writes the answer of the destination into each slot.
+    /// A message without an answer is sent again later, and spends no attempt.
+    ///
+    /// Every wait needs a limit: see [`Settings::in_time`].
+    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>>;
+
+    /// Completes when the connection is lost. With the default, only the next message finds this out.
+    fn lost(&self) -> BoxFuture<'_, Fault> {
+        Box::pin(std::future::pending())
+    }
+}
+
+/// One message of a batch.
+#[derive(Debug)]
+pub struct Slot {
+    /// The message.
+    pub outgoing: Outgoing,
+    /// The answer of the destination, as soon as it is known.
+    pub answer: Option<Answer>,
+}
+
+/// The filters that a server refuses, each with the words of the server.
+pub type RefusedFilters = Vec<(TopicFilter, String)>;
+
+/// Reads from a source. It is kept across connections, so it can remember its unsettled messages.
+pub trait Receiver: Send {
+    /// Connects, calls [`Inbox::subscribed`], puts messages into `inbox` while there is room, and
+    /// acknowledges those that have settled. Returns `Ok` when the inbox is closed, after the last
+    /// acknowledgements. After a fault, it is called again.
+    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>>;
+
+    /// Tries whether [`Receiver::run`] would work. This must not take a message, change the server
+    /// or disturb a running bridge.
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>>;
+}
+
+/// Why a server cannot be used now. A fault says nothing about a message.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum Fault {
+    /// The server cannot be reached, or refuses the login. The session connects again later.
+    #[error("{0}")]
+    Away(String),
+    /// The server is full, or limits the rate. The session keeps its [`Sender`], and pauses.
+    #[error("{words}")]
+    Overloaded {
+        /// What the server has said.
+        words: String,
+        /// The pause that the server asks for.
+        retry_after: Option<Duration>,
+    },
+}
+
+impl Fault {
+    /// The server is away because of `error`.
+    pub fn away(error: impl fmt::Display) -> Self {
+        Self::Away(error.to_string())
+    }
+}
+
+impl From<std::io::Error> for Fault {
+    fn from(error: std::io::Error) -> Self {
+        Self::away(error)
+    }
+}
+
+impl From<KeyError> for Fault {
+    fn from(error: KeyError) -> Self {
+        Self::away(error)
+    }
+}
