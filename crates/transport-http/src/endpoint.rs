@@ -1,0 +1,240 @@
+//! Makes a message of a request, and answers when all bindings have settled it (I07).
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{Message, Topic, TopicFilter};
+use bridge_transport_kit::fields::USERNAME;
+use bridge_transport_kit::{Inbox, Progress, Settings, headers};
+use bytes::Bytes;
+use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
+use hyper::body::{Body as _, Incoming};
+use hyper::header::{ACCEPT, ALLOW, AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
+use hyper::http::request::Parts;
+use hyper::{Method, Request, Response, StatusCode};
+use percent_encoding::percent_decode_str;
+use serde_json::json;
+use subtle::ConstantTimeEq as _;
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+
+use crate::fields::{MAX_BODY_SIZE, SETTLE_TIMEOUT};
+use crate::idempotency::{KeyedRequest, KnownKeys};
+use crate::login::Authorization;
+use crate::request::is_of_the_message;
+
+/// How many bytes of bodies may be on their way into the inbox.
+const BODY_BYTES: usize = 256 << 20;
+
+/// The status of a request that is not accepted, and the explanation for its client.
+type Declined = (StatusCode, &'static str);
+
+const NOT_SETTLED: Declined = (
+    StatusCode::SERVICE_UNAVAILABLE,
+    "the message is not safe yet, but may still be delivered; send it again with the same Idempotency-Key",
+);
+const TOO_LARGE: Declined = (
+    StatusCode::PAYLOAD_TOO_LARGE,
+    "the body is larger than max_body_size",
+);
+
+pub(crate) struct HttpEndpoint {
+    settings: Arc<Settings>,
+    filters: Vec<TopicFilter>,
+    pub(crate) inbox: Inbox,
+    authorization: Authorization,
+    keys: Mutex<KnownKeys>,
+    bodies: Semaphore,
+}
+
+impl HttpEndpoint {
+    pub(crate) fn new(settings: Arc<Settings>, filters: Vec<TopicFilter>, inbox: Inbox) -> Self {
+        Self {
+            settings,
+            filters,
+            inbox,
+            authorization: Authorization::default(),
+            keys: Mutex::default(),
+            bodies: Semaphore::new(BODY_BYTES),
+        }
+    }
+
+    pub(crate) async fn answer(
+        &self,
+        request: Request<Incoming>,
+    ) -> hyper::http::Result<Response<Full<Bytes>>> {
+        let accepted = tokio::select! {
+            biased;
+            accepted = self.accept(request) => accepted,
+            () = self.inbox.closed() => Err(NOT_SETTLED),
+        };
+        let Err((status, detail)) = accepted else {
+            return Response::builder()
+                .status(StatusCode::ACCEPTED)
+                .body(Full::default());
+        };
+        let response = Response::builder()
+            .status(status)
+            .header(CONTENT_TYPE, "application/problem+json");
+        let response = match status {
+            StatusCode::SERVICE_UNAVAILABLE => response.header(RETRY_AFTER, 5),
+            StatusCode::METHOD_NOT_ALLOWED => response.header(ALLOW, "POST, PUT"),
+            StatusCode::UNAUTHORIZED if self.settings.has(&USERNAME) => {
+                response.header(WWW_AUTHENTICATE, "Basic realm=\"bridge\"")
+            }
+            StatusCode::UNAUTHORIZED => response.header(WWW_AUTHENTICATE, "Bearer"),
+            _ => response,
+        };
+        let problem = json!({ "status": status.as_u16(), "title": status.canonical_reason(), "detail": detail });
+        response.body(format!("{problem}\n").into())
+    }
+
+    async fn accept(&self, request: Request<Incoming>) -> Result<(), Declined> {
+        let (head, body) = request.into_parts();
+        self.check_login(&head).await?;
+        if head.method != Method::POST && head.method != Method::PUT {
+            return Err((
+                StatusCode::METHOD_NOT_ALLOWED,
+                "send a message with POST or PUT",
+            ));
+        }
+        let topic = self.topic(head.uri.path())?;
+        let limit = self.settings.number(&MAX_BODY_SIZE).unwrap_or(4 << 20);
+        let size = Some(body.size_hint().exact().unwrap_or(limit)).filter(|size| *size <= limit);
+        let size = size
+            .and_then(|size| u32::try_from(size).ok())
+            .ok_or(TOO_LARGE)?;
+        let patience = self
+            .settings
+            .duration(&SETTLE_TIMEOUT)
+            .unwrap_or(Duration::from_secs(10));
+        let memory = timeout(patience, self.bodies.acquire_many(size))
+            .await
+            .map_err(|_| NOT_SETTLED)?;
+        let message = message(&head, topic, self.read(body, size).await?);
+        let key = head
+            .headers
+            .get("idempotency-key")
+            .filter(|key| !key.is_empty());
+        let key = key.map(|key| KeyedRequest::new(key.as_bytes(), &message));
+        let settled = timeout(patience, async {
+            let progress = self.put(message, key).await?;
+            drop(memory);
+            progress.settled().await;
+            Ok(())
+        });
+        settled.await.unwrap_or(Err(NOT_SETTLED))
+    }
+
+    async fn check_login(&self, head: &Parts) -> Result<(), Declined> {
+        let expected = self.authorization.get(&self.settings, None).await;
+        let Some(expected) = expected.map_err(|_| {
+            (
+                StatusCode::SERVICE_UNAVAILABLE,
+                "the bridge cannot use the file with its token or password",
+            )
+        })?
+        else {
+            return Ok(());
+        };
+        // The name of the scheme may be in upper or lower case (RFC 9110 §11.1).
+        let [expected, given] = [Some(&expected), head.headers.get(AUTHORIZATION)]
+            .map(|value| std::str::from_utf8(value?.as_bytes()).ok()?.split_once(' '));
+        let agree = expected.zip(given).is_some_and(|(expected, given)| {
+            expected.0.eq_ignore_ascii_case(given.0)
+                && expected.1.as_bytes().ct_eq(given.1.as_bytes()).into()
+        });
+        agree.then_some(()).ok_or((
+            StatusCode::UNAUTHORIZED,
+            "the header Authorization is missing or wrong",
+        ))
+    }
+
+    /// The topic of a message is its path below the URL of the session.
+    fn topic(&self, path: &str) -> Result<Topic, Declined> {
+        const NO_ROUTE: Declined = (StatusCode::NOT_FOUND, "no route takes this path as a topic");
+        let below = path.strip_prefix(self.settings.url.path.expose().trim_end_matches('/'));
+        let below = below
+            .and_then(|below| below.strip_prefix('/'))
+            .filter(|below| !below.is_empty())
+            .ok_or(NO_ROUTE)?;
+        let bytes: Vec<u8> = percent_decode_str(below).collect();
+        let topic = Topic::from_bytes(&bytes)
+            .ok()
+            .filter(|topic| headers::to_text(&bytes) == topic.as_str());
+        let topic = topic.ok_or((
+            StatusCode::BAD_REQUEST,
+            "the path is not a topic: use UTF-8 without +, # and control characters",
+        ))?;
+        let is_taken = self.filters.iter().any(|filter| filter.matches(&topic));
+        is_taken.then_some(topic).ok_or(NO_ROUTE)
+    }
+
+    async fn read(&self, body: Incoming, limit: u32) -> Result<Bytes, Declined> {
+        match self
+            .settings
+            .in_time(Limited::new(body, limit as usize).collect())
+            .await
+        {
+            // A copy, so that the message does not keep the whole buffer of the connection.
+            Ok(Ok(body)) => Ok(Bytes::copy_from_slice(&body.to_bytes())),
+            Ok(Err(error)) if error.is::<LengthLimitError>() => Err(TOO_LARGE),
+            Ok(Err(_)) => Err((StatusCode::BAD_REQUEST, "the body is incomplete")),
+            Err(_) => Err((
+                StatusCode::REQUEST_TIMEOUT,
+                "the body did not arrive within answer_timeout",
+            )),
+        }
+    }
+
+    /// Puts the message into the inbox as soon as there is room, unless its request has come before.
+    async fn put(
+        &self,
+        message: Message,
+        key: Option<KeyedRequest>,
+    ) -> Result<Arc<Progress>, Declined> {
+        loop {
+            {
+                let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
+                let known = key.map_or(Ok(None), |key| keys.find(key));
+                if let Some(progress) = known.map_err(|_| {
+                    (
+                        StatusCode::UNPROCESSABLE_ENTITY,
+                        "this Idempotency-Key was used for another body",
+                    )
+                })? {
+                    return Ok(progress);
+                }
+                if self.inbox.room() > 0 {
+                    let progress = self.inbox.put(message, false);
+                    if let Some(key) = key {
+                        keys.add(key, progress.clone());
+                    }
+                    return Ok(progress);
+                }
+            }
+            self.inbox.wait_for_room().await;
+        }
+    }
+}
+
+fn message(head: &Parts, topic: Topic, payload: Bytes) -> Message {
+    let mut message = Message::new(topic, payload);
+    for (name, value) in &head.headers {
+        if is_of_the_message(name) && name != ACCEPT {
+            // Another bridge may have encoded the value.
+            let value = value
+                .to_str()
+                .map_or(value.as_bytes().into(), headers::to_bytes);
+            headers::add(&mut message.properties, name.as_ref(), &value);
+        }
+    }
+    if let Some(query) = head.uri.query() {
+        headers::set(
+            &mut message.properties,
+            "http-query",
+            headers::to_text(query.as_bytes()),
+        );
+    }
+    message
+}

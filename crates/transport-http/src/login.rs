@@ -1,0 +1,158 @@
+//! The header `Authorization` of a session: basic, bearer, or a token by OAuth 2.
+
+use std::time::Duration;
+
+use bridge_transport_kit::fields::{PASSWORD, USERNAME};
+use bridge_transport_kit::keys::{Secret, Tls};
+use bridge_transport_kit::{Address, Fault, Settings, Url};
+use bytes::Bytes;
+use data_encoding::BASE64;
+use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
+use hyper::{Request, Uri};
+use serde_json::Value;
+use tokio::sync::Mutex;
+use tokio::time::Instant;
+
+use crate::connection::HttpConnection;
+use crate::fields::{
+    AUDIENCE, CLIENT_AUTHENTICATION, CLIENT_ID, CLIENT_SECRET, DESCRIPTION, SCOPE, TOKEN, TOKEN_URL,
+};
+
+/// After this time, files with secrets and certificates are read again.
+pub(crate) const READ_AGAIN: Duration = Duration::from_secs(10);
+/// For how many seconds a token is used at most, also if its server names no lifetime.
+const LONGEST_LIFETIME: u64 = 3_600;
+
+/// The current value of `Authorization`, and when it has to be renewed. The lock is held during a
+/// renewal, so that many requests cause only one.
+#[derive(Default)]
+pub(crate) struct Authorization(Mutex<Option<(Option<HeaderValue>, Instant)>>);
+
+impl Authorization {
+    /// The value of the header; `None` if the session has no login. It is renewed if it is due, or
+    /// if it is the value that the server has `refused`.
+    pub(crate) async fn get(
+        &self,
+        settings: &Settings,
+        refused: Option<&HeaderValue>,
+    ) -> Result<Option<HeaderValue>, Fault> {
+        let mut current = self.0.lock().await;
+        if let Some((value, due)) = &*current
+            && Instant::now() < *due
+            && (refused.is_none() || refused != value.as_ref())
+        {
+            return Ok(value.clone());
+        }
+        let (text, lifetime) = obtain(settings).await?;
+        let value = text.map(HeaderValue::try_from).transpose();
+        let value = value
+            .map_err(|_| Fault::away("the token contains a character that a header cannot have"))?;
+        *current = Some((value.clone(), Instant::now() + lifetime));
+        Ok(value)
+    }
+}
+
+async fn obtain(settings: &Settings) -> Result<(Option<String>, Duration), Fault> {
+    if let Some(url) = settings.text(&TOKEN_URL).and_then(parse_url) {
+        let token = fetch_token(settings, &url).await;
+        let (token, lifetime) =
+            token.map_err(|fault| Fault::Away(format!("no OAuth 2 token from {url}: {fault}")))?;
+        return Ok((Some(format!("Bearer {token}")), lifetime));
+    }
+    let text = match settings.text(&USERNAME) {
+        Some(user) => Some(basic(
+            user,
+            settings
+                .secret(&PASSWORD)
+                .await?
+                .as_ref()
+                .map_or("", Secret::expose),
+        )),
+        None => settings
+            .secret(&TOKEN)
+            .await?
+            .map(|token| format!("Bearer {}", token.expose())),
+    };
+    Ok((text, READ_AGAIN))
+}
+
+fn basic(user: &str, password: &str) -> String {
+    format!(
+        "Basic {}",
+        BASE64.encode(format!("{user}:{password}").as_bytes())
+    )
+}
+
+/// Asks for a token. Returns it with the time after which it should be renewed.
+async fn fetch_token(settings: &Settings, url: &Url) -> Result<(String, Duration), Fault> {
+    let secret = settings.secret(&CLIENT_SECRET).await?;
+    let request = token_request(settings, url, secret.as_ref().map_or("", Secret::expose))
+        .map_err(Fault::away)?;
+    let tls = url.scheme.encrypted.then(|| Tls {
+        server_name: None,
+        ..settings.tls.clone().unwrap_or_default()
+    });
+    let mut connection = HttpConnection::open(settings, url, tls.as_ref()).await?;
+    let response = connection.exchange(settings, request).await?;
+    let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+    let text = |name| body.get(name).and_then(Value::as_str);
+    let Some(token) = text("access_token").filter(|_| response.status().is_success()) else {
+        // The rest of the body is not shown, because it may contain a secret.
+        let error = text("error").unwrap_or("the answer has no `access_token`");
+        return Err(Fault::Away(format!("HTTP {}: {error}", response.status())));
+    };
+    // Some servers send the number as a text.
+    let seconds = body
+        .get("expires_in")
+        .and_then(Value::as_u64)
+        .or_else(|| text("expires_in")?.parse().ok());
+    let seconds = seconds
+        .unwrap_or(LONGEST_LIFETIME)
+        .clamp(1, LONGEST_LIFETIME);
+    Ok((token.to_owned(), Duration::from_secs(seconds) * 4 / 5))
+}
+
+/// RFC 6749 §4.4.2 and §2.3.1.
+fn token_request(
+    settings: &Settings,
+    url: &Url,
+    secret: &str,
+) -> hyper::http::Result<Request<Bytes>> {
+    let id = settings.text(&CLIENT_ID).unwrap_or_default();
+    let mut form = form_urlencoded::Serializer::new(String::new());
+    form.append_pair("grant_type", "client_credentials");
+    for field in [&SCOPE, &AUDIENCE] {
+        form.extend_pairs(settings.text(field).map(|value| (field.name, value)));
+    }
+    let mut request = Request::post(url.path.expose())
+        .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
+        .header(ACCEPT, "application/json");
+    if settings.text(&CLIENT_AUTHENTICATION) == Some("body") {
+        form.extend_pairs([("client_id", id), ("client_secret", secret)]);
+    } else {
+        let encoded =
+            |text: &str| form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>();
+        request = request.header(AUTHORIZATION, basic(&encoded(id), &encoded(secret)));
+    }
+    request.body(form.finish().into())
+}
+
+/// Parses `token_url`.
+pub(crate) fn parse_url(text: &str) -> Option<Url> {
+    let uri: Uri = text.parse().ok()?;
+    let scheme = DESCRIPTION
+        .schemes
+        .iter()
+        .find(|scheme| uri.scheme_str() == Some(scheme.name))?;
+    let authority = uri
+        .authority()
+        .filter(|authority| !authority.as_str().contains('@'))?;
+    Some(Url {
+        scheme,
+        address: Address {
+            host: authority.host().trim_matches(['[', ']']).to_owned(),
+            port: authority.port_u16().unwrap_or(scheme.port),
+        },
+        path: Secret::new(uri.path_and_query()?.to_string()),
+    })
+}

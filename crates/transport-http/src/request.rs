@@ -1,0 +1,167 @@
+//! Makes a request of a message.
+
+use bridge_core::Outgoing;
+use bridge_transport_kit::{Settings, headers};
+use bytes::Bytes;
+use hyper::Request;
+use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+use crate::fields::{HEADERS, METHOD};
+
+/// The characters that are encoded in a query and in the name of a header.
+const IN_WORD: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
+/// The characters that are encoded in a path.
+const IN_PATH: &AsciiSet = &IN_WORD
+    .remove(b'/')
+    .remove(b':')
+    .remove(b'@')
+    .remove(b'$')
+    .remove(b',')
+    .remove(b'=');
+
+/// Why a message cannot become a request.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum NoRequest {
+    #[error("not sent: with a level `.` or `..`, the path could leave the URL of the session")]
+    DotLevel,
+    #[error("not sent: {0}")]
+    Invalid(#[from] hyper::http::Error),
+}
+
+/// Whether a header describes the connection or the framing of one request (RFC 9110 §7.6.1).
+pub(crate) fn is_of_the_connection(name: &HeaderName) -> bool {
+    const NAMES: [&str; 8] = [
+        "connection",
+        "content-length",
+        "expect",
+        "keep-alive",
+        "te",
+        "trailer",
+        "transfer-encoding",
+        "upgrade",
+    ];
+    NAMES.contains(&name.as_str())
+}
+
+/// Whether a header belongs to the message. Other headers are neither stored nor sent for a
+/// publisher, who could otherwise log in as somebody else or redirect the request.
+pub(crate) fn is_of_the_message(name: &HeaderName) -> bool {
+    const NAMES: [&str; 10] = [
+        "accept-encoding",
+        "authorization",
+        "cookie",
+        "forwarded",
+        "host",
+        "user-agent",
+        "x-method-override",
+        "x-original-url",
+        "x-real-ip",
+        "x-rewrite-url",
+    ];
+    const PREFIXES: [&str; 3] = ["proxy-", "x-forwarded-", "x-http-method"];
+    let text = name.as_str();
+    !is_of_the_connection(name)
+        && !NAMES.contains(&text)
+        && !PREFIXES.iter().any(|prefix| text.starts_with(prefix))
+}
+
+/// The request for a message, without its login.
+pub(crate) fn of(settings: &Settings, outgoing: &Outgoing) -> Result<Request<Bytes>, NoRequest> {
+    let mut request = Request::builder()
+        .method(outgoing.parameter(METHOD.name).unwrap_or("POST"))
+        .uri(target(settings.url.path.expose(), outgoing)?);
+    let fixed = settings.pairs(&HEADERS);
+    for (name, value) in fixed {
+        request = request.header(name, value.expose());
+    }
+    for (name, value) in headers::of(&outgoing.message.properties) {
+        let is_fixed = fixed
+            .iter()
+            .any(|(fixed, _)| fixed.eq_ignore_ascii_case(name));
+        let name = HeaderName::try_from(name)
+            .or_else(|_| utf8_percent_encode(name, IN_WORD).to_string().try_into());
+        // HTTP has no header with an empty name.
+        if let Some(name) = name
+            .ok()
+            .filter(|name| is_of_the_message(name) && !is_fixed)
+        {
+            request = request.header(name, headers::to_text(&value));
+        }
+    }
+    if request
+        .headers_ref()
+        .is_some_and(|headers| !headers.contains_key(CONTENT_TYPE))
+    {
+        request = request.header(
+            CONTENT_TYPE,
+            HeaderValue::from_static("application/octet-stream"),
+        );
+    }
+    // Some servers require the length also for an empty body.
+    let payload = outgoing.message.payload.clone();
+    Ok(request
+        .header("content-length", payload.len())
+        .body(payload)?)
+}
+
+/// The path and the query of the request. `base` contains those of the session's URL.
+fn target(base: &str, outgoing: &Outgoing) -> Result<String, NoRequest> {
+    let path = outgoing.message.topic.as_str();
+    if path
+        .split(['/', '\\'])
+        .any(|level| matches!(level, "." | ".."))
+    {
+        return Err(NoRequest::DotLevel);
+    }
+    let (base, fixed_query) = base.split_once('?').unwrap_or((base, ""));
+    let mut target = match path.strip_prefix('/').unwrap_or(path) {
+        "" => base.to_owned(),
+        path => format!(
+            "{}/{}",
+            base.trim_end_matches('/'),
+            utf8_percent_encode(path, IN_PATH)
+        ),
+    };
+    let pairs = outgoing.parameters.iter().filter_map(|(name, value)| {
+        let [name, value] =
+            [name.strip_prefix("query.")?, value].map(|text| utf8_percent_encode(text, IN_WORD));
+        Some(format!("{name}={value}"))
+    });
+    let query = Some(fixed_query.to_owned())
+        .filter(|query| !query.is_empty())
+        .into_iter()
+        .chain(pairs);
+    for (index, part) in query.enumerate() {
+        target.push(if index == 0 { '?' } else { '&' });
+        target.push_str(&part);
+    }
+    Ok(target)
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::Message;
+
+    use super::*;
+
+    #[test]
+    fn a_topic_cannot_leave_the_url_of_the_session() {
+        for (base, path, expected) in [
+            ("/hook/", "/", Some("/hook/")),
+            ("/", "a/b", Some("/a/b")),
+            ("/v1/?code=7", "/a b/ä", Some("/v1/a%20b/%C3%A4?code=7")),
+            ("/v1", "a?admin=1", Some("/v1/a%3Fadmin=1")),
+            ("/v1", "%2e%2e/..;/x", Some("/v1/%252e%252e/..%3B/x")),
+            ("/v1", "../admin", None),
+            ("/v1", "a\\..\\admin", None),
+        ] {
+            let outgoing = Message::new(path.parse().unwrap(), "").into();
+            assert_eq!(target(base, &outgoing).ok().as_deref(), expected, "{path}");
+        }
+    }
+}
