@@ -1,0 +1,106 @@
+//! One connection to a Redis server.
+
+use std::sync::Arc;
+
+use bridge_transport_kit::fields::{PASSWORD, USERNAME};
+use bridge_transport_kit::{Fault, Settings};
+use redis::aio::MultiplexedConnection;
+use redis::{
+    AsyncConnectionConfig, Cmd, FromRedisValue, Pipeline, RedisConnectionInfo, ServerError, Value,
+    cmd,
+};
+use tokio_util::task::AbortOnDropHandle;
+
+pub(crate) struct RedisConnection {
+    pub(crate) settings: Arc<Settings>,
+    commands: MultiplexedConnection,
+    _task: AbortOnDropHandle<()>,
+}
+
+impl RedisConnection {
+    /// Connects, logs in and selects the database.
+    pub(crate) async fn open(settings: Arc<Settings>) -> Result<Self, Fault> {
+        let stream = settings
+            .connect_in_time(settings.url.address.dial(settings.tls.as_ref()))
+            .await?;
+        let info = RedisConnectionInfo::default().set_skip_set_lib_name();
+        let config = AsyncConnectionConfig::new().set_response_timeout(None);
+        let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)
+            .await
+            .map_err(Fault::away)?;
+        let connection = Self {
+            settings: settings.clone(),
+            commands,
+            _task: AbortOnDropHandle::new(tokio::spawn(task)),
+        };
+        // The library could log in, but its error would not contain the words of the server.
+        if let Some(password) = settings.secret(&PASSWORD).await? {
+            connection
+                .ask::<()>(
+                    cmd("AUTH")
+                        .arg(settings.text(&USERNAME))
+                        .arg(password.expose()),
+                )
+                .await?;
+        }
+        if let Some(database @ 1..) = database(&settings) {
+            connection.ask::<()>(cmd("SELECT").arg(database)).await?;
+        }
+        connection.ping().await?;
+        Ok(connection)
+    }
+
+    /// Succeeds if the server is ready, also for a user who may not ping.
+    pub(crate) async fn ping(&self) -> Result<(), Fault> {
+        match self.call(&cmd("PING")).await? {
+            Value::ServerError(error) if error.code() != "NOPERM" => {
+                Err(Fault::Away(words(&error)))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Sends a command. An error of the server is a value.
+    pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, Fault> {
+        let mut commands = self.commands.clone();
+        self.settings
+            .in_time(commands.send_packed_command(command))
+            .await?
+            .map_err(Fault::away)
+    }
+
+    /// Sends commands together, and returns one value for each.
+    pub(crate) async fn call_all(&self, pipeline: &Pipeline) -> Result<Vec<Value>, Fault> {
+        let mut commands = self.commands.clone();
+        self.settings
+            .in_time(commands.send_packed_commands(pipeline, 0, pipeline.len()))
+            .await?
+            .map_err(Fault::away)
+    }
+
+    /// Sends a command that has to succeed.
+    pub(crate) async fn ask<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, Fault> {
+        match self.call(command).await? {
+            Value::ServerError(error) => Err(Fault::Away(words(&error))),
+            value => T::from_redis_value(value).map_err(|_| unexpected()),
+        }
+    }
+}
+
+/// The number of the database; `None` if the path of the URL is not a number.
+pub(crate) fn database(settings: &Settings) -> Option<u32> {
+    match settings.url.path.expose().strip_prefix('/')? {
+        "" => Some(0),
+        number => number.parse().ok(),
+    }
+}
+
+/// An error as the server has sent it.
+pub(crate) fn words(error: &ServerError) -> String {
+    format!("{} {}", error.code(), error.details().unwrap_or_default())
+}
+
+/// The answer itself is not shown, because it may contain a payload.
+pub(crate) fn unexpected() -> Fault {
+    Fault::away("the server has sent an answer that Redis does not send")
+}

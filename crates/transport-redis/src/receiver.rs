@@ -1,0 +1,395 @@
+//! Reads streams as one consumer of a group. An entry is acknowledged when it has settled.
+//!
+//! Each stream is read in this order: the entries that are pending for this consumer, those that
+//! another consumer has left, and new ones.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{BoxFuture, Topic, TopicFilter};
+use bridge_transport_kit::fields::START;
+use bridge_transport_kit::{Fault, Inbox, Progress, Receiver, RefusedFilters, Settings};
+use redis::{Cmd, Value, cmd};
+use tokio::time::{Instant, timeout};
+use tracing::{error, warn};
+
+use crate::CLAIM_AFTER;
+use crate::connection::{RedisConnection, unexpected, words};
+use crate::entry::StreamEntry;
+
+/// The longest wait for new entries or for room. Acknowledgements wait as long.
+const WAIT: Duration = Duration::from_millis(50);
+/// Without an owner, an entry is given up after this many deliveries.
+const MAX_DELIVERIES: u64 = 5;
+/// The id before all entries.
+const BEGINNING: &str = "0-0";
+/// An id after all entries.
+const END: &str = "18446744073709551615-0";
+
+pub(crate) struct RedisReceiver {
+    settings: Arc<Settings>,
+    streams: Vec<StreamState>,
+}
+
+struct StreamState {
+    filter: TopicFilter,
+    key: Topic,
+    step: ReadStep,
+    /// The entries that were put into the inbox and are not acknowledged, by their ids.
+    open: HashMap<String, Arc<Progress>>,
+}
+
+/// What is read next from a stream.
+#[derive(Clone, PartialEq, Eq)]
+enum ReadStep {
+    /// Nothing: the server has not allowed it yet.
+    Join,
+    /// The entries of this consumer after this id.
+    Pending(String),
+    /// Entries that other consumers have left, from this id on.
+    Claim(String),
+    New,
+}
+
+/// This consumer, on one connection.
+struct Member<'a> {
+    redis: RedisConnection,
+    inbox: &'a Inbox,
+    group: String,
+    name: &'a str,
+    claim_after: Duration,
+}
+
+impl RedisReceiver {
+    pub(crate) fn new(settings: Arc<Settings>, filters: &[TopicFilter]) -> Self {
+        let stream = |filter: &TopicFilter| {
+            Some(StreamState {
+                filter: filter.clone(),
+                key: Topic::parse(filter.as_str()).ok()?,
+                step: ReadStep::Join,
+                open: HashMap::new(),
+            })
+        };
+        Self {
+            settings,
+            streams: filters.iter().filter_map(stream).collect(),
+        }
+    }
+
+    async fn receive(&mut self, inbox: &Inbox) -> Result<(), Fault> {
+        let Self { settings, streams } = self;
+        let member = Member {
+            redis: RedisConnection::open(settings.clone()).await?,
+            inbox,
+            group: settings.group(),
+            name: &settings.instance,
+            claim_after: settings
+                .duration(&CLAIM_AFTER)
+                .unwrap_or(Duration::from_secs(30)),
+        };
+        for stream in &mut *streams {
+            stream.step = ReadStep::Join;
+        }
+        let mut next_upkeep = Instant::now();
+        loop {
+            if next_upkeep <= Instant::now() {
+                member.upkeep(streams).await?;
+                next_upkeep =
+                    Instant::now() + (member.claim_after / 3).min(Duration::from_secs(10));
+            }
+            let is_last_round = inbox.is_closed();
+            for stream in streams
+                .iter_mut()
+                .filter(|stream| stream.step != ReadStep::Join)
+            {
+                member.acknowledge(stream).await?;
+            }
+            if is_last_round {
+                return Ok(());
+            }
+            if timeout(WAIT, inbox.wait_for_room()).await.is_ok() {
+                member.read(streams).await?;
+            }
+        }
+    }
+}
+
+impl Receiver for RedisReceiver {
+    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>> {
+        Box::pin(self.receive(inbox))
+    }
+
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>> {
+        Box::pin(async {
+            let redis = RedisConnection::open(self.settings.clone()).await?;
+            let mut refused = Vec::new();
+            for stream in &self.streams {
+                // Redis checks the permission and the type of the key before it misses the group.
+                let read = read_nothing("bridge-check", "bridge-check", &stream.key);
+                if let Value::ServerError(error) = redis.call(&read).await?
+                    && error.code() != "NOGROUP"
+                {
+                    refused.push((stream.filter.clone(), words(&error)));
+                }
+            }
+            Ok(refused)
+        })
+    }
+}
+
+impl Member<'_> {
+    /// A command that begins with the stream and the group.
+    fn command(&self, name: &str, stream: &StreamState) -> Cmd {
+        let mut command = cmd(name);
+        command.arg(stream.key.as_str()).arg(&self.group);
+        command
+    }
+
+    /// Joins the groups, keeps others from claiming the open entries, and plans the next claim.
+    async fn upkeep(&self, streams: &mut [StreamState]) -> Result<(), Fault> {
+        let mut refused = Vec::new();
+        for stream in streams {
+            match stream.step {
+                ReadStep::Join => {
+                    if let Some(why) = self.join(stream).await? {
+                        refused.push((stream.filter.clone(), why));
+                        continue;
+                    }
+                    stream.step = ReadStep::Pending(BEGINNING.to_owned());
+                }
+                ReadStep::New => stream.step = ReadStep::Claim(BEGINNING.to_owned()),
+                ReadStep::Pending(_) | ReadStep::Claim(_) => {}
+            }
+            if self.inbox.is_owned(&stream.filter) && !stream.open.is_empty() {
+                // With JUSTID, Redis resets the idle time and counts no delivery.
+                let ids: Vec<_> = stream.open.keys().collect();
+                self.redis
+                    .ask::<()>(
+                        self.command("XCLAIM", stream)
+                            .arg((self.name, 0, ids, "JUSTID")),
+                    )
+                    .await?;
+            }
+        }
+        self.inbox.subscribed(&refused);
+        Ok(())
+    }
+
+    /// Returns why the stream cannot be read. The group is created only if it is missing, because a
+    /// full server refuses that command.
+    async fn join(&self, stream: &StreamState) -> Result<Option<String>, Fault> {
+        let mut reply = self
+            .redis
+            .call(&read_nothing(&self.group, self.name, &stream.key))
+            .await?;
+        if matches!(&reply, Value::ServerError(error) if error.code() == "NOGROUP") {
+            let start = if self.redis.settings.text(&START) == Some("latest") {
+                "$"
+            } else {
+                BEGINNING
+            };
+            reply = self
+                .redis
+                .call(cmd("XGROUP").arg((
+                    "CREATE",
+                    stream.key.as_str(),
+                    &self.group,
+                    start,
+                    "MKSTREAM",
+                )))
+                .await?;
+        }
+        let Value::ServerError(error) = reply else {
+            return Ok(None);
+        };
+        match error.code() {
+            // Another replica has just created the group.
+            "BUSYGROUP" => Ok(None),
+            "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(words(&error))),
+            _ => Err(Fault::Away(words(&error))),
+        }
+    }
+
+    async fn acknowledge(&self, stream: &mut StreamState) -> Result<(), Fault> {
+        let settled = stream
+            .open
+            .iter()
+            .filter(|(_, progress)| progress.is_settled());
+        let ids: Vec<String> = settled.map(|(id, _)| id.clone()).collect();
+        if !ids.is_empty() {
+            self.redis
+                .ask::<()>(self.command("XACK", stream).arg(&ids))
+                .await?;
+        }
+        for id in &ids {
+            stream.open.remove(id);
+        }
+        Ok(())
+    }
+
+    /// Reads once: older entries of one stream if there may be some, otherwise new entries of all.
+    async fn read(&self, streams: &mut [StreamState]) -> Result<(), Fault> {
+        let room = self.inbox.room().max(1);
+        let mut keys = Vec::new();
+        for stream in &mut *streams {
+            match stream.step.clone() {
+                ReadStep::Pending(after) => return self.read_pending(stream, &after, room).await,
+                ReadStep::Claim(from) => return self.claim(stream, &from, room).await,
+                ReadStep::New => keys.push(stream.key.to_string()),
+                ReadStep::Join => {}
+            }
+        }
+        if keys.is_empty() {
+            tokio::time::sleep(WAIT).await;
+            return Ok(());
+        }
+        for (key, entries) in self
+            .read_group(&keys, ">", room.div_ceil(keys.len()))
+            .await?
+        {
+            let stream = streams
+                .iter_mut()
+                .find(|stream| stream.key.as_str() == key)
+                .ok_or_else(unexpected)?;
+            self.put(stream, StreamEntry::list(entries)?, false).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the entries after `after` for each key.
+    async fn read_group(
+        &self,
+        keys: &[String],
+        after: &str,
+        count: usize,
+    ) -> Result<Vec<(String, Value)>, Fault> {
+        let mut command = cmd("XREADGROUP");
+        command.arg((
+            "GROUP",
+            &self.group,
+            self.name,
+            "COUNT",
+            count,
+            "BLOCK",
+            WAIT.as_millis(),
+        ));
+        self.redis
+            .ask(command.arg(("STREAMS", keys, vec![after; keys.len()])))
+            .await
+    }
+
+    async fn read_pending(
+        &self,
+        stream: &mut StreamState,
+        after: &str,
+        room: usize,
+    ) -> Result<(), Fault> {
+        let found = self
+            .read_group(&[stream.key.to_string()], after, room)
+            .await?
+            .pop();
+        let entries = StreamEntry::list(found.map_or(Value::Nil, |(_, entries)| entries))?;
+        stream.step = match entries.last() {
+            Some(last) => ReadStep::Pending(last.id.clone()),
+            None => ReadStep::Claim(BEGINNING.to_owned()),
+        };
+        self.put(stream, entries, true).await
+    }
+
+    async fn claim(&self, stream: &mut StreamState, from: &str, room: usize) -> Result<(), Fault> {
+        let mut command = self.command("XAUTOCLAIM", stream);
+        command.arg((self.name, self.claim_after.as_millis(), from, "COUNT", room));
+        let mut reply: Vec<Value> = self.redis.ask(&command).await?;
+        // Redis 6.2 does not list the deleted entries.
+        reply.resize(3, Value::Nil);
+        let (next, entries, deleted): (String, Value, Vec<String>) =
+            redis::from_redis_value(Value::Array(reply)).map_err(|_| unexpected())?;
+        stream.step = if next == BEGINNING {
+            ReadStep::New
+        } else {
+            ReadStep::Claim(next)
+        };
+        let mut kept: Vec<_> = deleted
+            .into_iter()
+            .map(|id| StreamEntry {
+                id,
+                fields: Vec::new(),
+            })
+            .collect();
+        for entry in StreamEntry::list(entries)? {
+            if self.inbox.is_owned(&stream.filter) || !self.give_up_at_limit(stream, &entry).await?
+            {
+                kept.push(entry);
+            }
+        }
+        self.put(stream, kept, true).await
+    }
+
+    /// Puts entries into the inbox unless they are there already, and reports deleted ones (I29).
+    async fn put(
+        &self,
+        stream: &mut StreamState,
+        entries: Vec<StreamEntry>,
+        redelivered: bool,
+    ) -> Result<(), Fault> {
+        let (settings, mut deleted) = (&self.redis.settings, Vec::new());
+        for entry in entries {
+            if redelivered && stream.open.contains_key(&entry.id) {
+                continue;
+            }
+            if entry.fields.is_empty() {
+                deleted.push(entry.id);
+            } else {
+                let id = entry.id.clone();
+                let message = entry.into_message(settings, stream.key.clone());
+                stream.open.insert(id, self.inbox.put(message, redelivered));
+            }
+        }
+        if let Some(first) = deleted.first() {
+            error!(event = "entries_deleted", session = %settings.name, stream = %stream.key, entries = deleted.len(), first, "entries were deleted before they were acknowledged, and may be lost; let the stream keep more entries");
+            self.redis
+                .ask::<()>(self.command("XACK", stream).arg(&deleted))
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Moves an entry to `<stream>:dead` if it was delivered too often, and returns whether it did.
+    async fn give_up_at_limit(
+        &self,
+        stream: &mut StreamState,
+        entry: &StreamEntry,
+    ) -> Result<bool, Fault> {
+        let id = &entry.id;
+        let pending: Vec<(String, String, u64, u64)> = self
+            .redis
+            .ask(self.command("XPENDING", stream).arg((id, id, 1)))
+            .await?;
+        if pending
+            .iter()
+            .all(|(.., deliveries)| *deliveries <= MAX_DELIVERIES)
+        {
+            return Ok(false);
+        }
+        let dead = format!("{}:dead", stream.key);
+        self.redis
+            .ask::<()>(cmd("XADD").arg((&dead, "*", &entry.fields)))
+            .await?;
+        self.redis
+            .ask::<()>(self.command("XACK", stream).arg(id))
+            .await?;
+        if let Some(progress) = stream.open.remove(id) {
+            progress.withdraw();
+        }
+        warn!(event = "entry_given_up", stream = %stream.key, id, to = dead, "an entry of a subscription without an owner was delivered too often");
+        Ok(true)
+    }
+}
+
+/// A read that returns no entry, but fails if a real one would.
+fn read_nothing(group: &str, consumer: &str, key: &Topic) -> Cmd {
+    let mut command = cmd("XREADGROUP");
+    command.arg(("GROUP", group, consumer, "STREAMS", key.as_str(), END));
+    command
+}

@@ -1,0 +1,104 @@
+//! Adds messages to streams.
+//!
+//! A batch is one transaction. In a plain pipeline, a server that is almost full could refuse one
+//! message and accept the next, which would change their order.
+
+use std::time::Duration;
+
+use bridge_core::{Answer, BoxFuture, Refusal};
+use bridge_transport_kit::{Fault, Sender, Slot};
+use redis::Value;
+
+use crate::connection::{RedisConnection, unexpected, words};
+use crate::entry;
+
+/// The time between two pings, which find a lost connection while no message is sent.
+const PING: Duration = Duration::from_secs(2);
+
+impl RedisConnection {
+    /// Sends the messages in one transaction. If Redis refuses one of them before the transaction
+    /// runs, it runs none, and the others get no answer.
+    async fn transact(&self, slots: Vec<&mut Slot>) -> Result<(), Fault> {
+        let mut pipeline = redis::pipe();
+        pipeline.cmd("MULTI");
+        for slot in &slots {
+            pipeline.add_command(entry::add(&self.settings, &slot.outgoing));
+        }
+        let replies = self.call_all(pipeline.cmd("EXEC")).await?;
+        let [_, queued @ .., executed] = replies.as_slice() else {
+            return Err(unexpected());
+        };
+        // If the user may not use MULTI, each command has run at once and has its own reply.
+        let replies = match executed {
+            Value::Array(results) => results,
+            _ => queued,
+        };
+        let (mut fault, mut answered) = (None, false);
+        for (slot, reply) in slots.into_iter().zip(replies) {
+            match answer(reply) {
+                Ok(answer) => slot.answer = answer,
+                Err(new) => fault = fault.or(Some(new)),
+            }
+            answered |= slot.answer.is_some();
+        }
+        match (fault, executed) {
+            (Some(fault), _) => Err(fault),
+            (None, _) if answered => Ok(()),
+            // The server became full or read-only after the last command.
+            (None, Value::ServerError(error)) => Err(Fault::Away(words(error))),
+            (None, _) => Err(unexpected()),
+        }
+    }
+}
+
+impl Sender for RedisConnection {
+    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>> {
+        Box::pin(async move {
+            while batch.iter().any(|slot| slot.answer.is_none()) {
+                self.transact(
+                    batch
+                        .iter_mut()
+                        .filter(|slot| slot.answer.is_none())
+                        .collect(),
+                )
+                .await?;
+            }
+            Ok(())
+        })
+    }
+
+    fn lost(&self) -> BoxFuture<'_, Fault> {
+        Box::pin(async {
+            loop {
+                tokio::time::sleep(PING).await;
+                // An error is an answer too. Only the reply to a message decides what it means.
+                if let Err(fault) = self.call(&redis::cmd("PING")).await {
+                    return fault;
+                }
+            }
+        })
+    }
+}
+
+/// What the reply to an `XADD` means. Only the code of an error decides this (I01).
+fn answer(reply: &Value) -> Result<Option<Answer>, Fault> {
+    let error = match reply {
+        Value::BulkString(_) => return Ok(Some(Answer::Accepted)),
+        Value::ServerError(error) => error,
+        _ => return Ok(None),
+    };
+    let words = words(error);
+    match error.code() {
+        "NOPERM" => Ok(Some(Answer::Refused(Refusal::Forbidden, words))),
+        "WRONGTYPE" | "ERR" => Ok(Some(Answer::Refused(Refusal::Rejected, words))),
+        "OOM" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Err(Fault::Overloaded {
+            words,
+            retry_after: None,
+        }),
+        "MOVED" | "ASK" | "CROSSSLOT" => Err(Fault::Away(format!(
+            "{words}; the bridge does not support Redis Cluster"
+        ))),
+        // For example READONLY: a new connection may reach the new primary.
+        _ => Err(Fault::Away(words)),
+    }
+}
