@@ -1,0 +1,246 @@
+//! What producer and consumer share: the settings of librdkafka, its errors and its log.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use bridge_transport_kit::fields::{PASSWORD, USERNAME};
+use bridge_transport_kit::keys::{TlsVersion, Trust};
+use bridge_transport_kit::{Fault, Mistake, Settings};
+use rdkafka::client::Client;
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
+use rdkafka::{ClientConfig, ClientContext};
+use tracing::{debug, error};
+
+use crate::{PROPERTIES, SASL_MECHANISM};
+
+/// The properties that the guarantees depend on, or that have a field of their own.
+const RESERVED: [&str; 19] = [
+    "acks",
+    "auto.commit.enable",
+    "auto.offset.reset",
+    "bootstrap.servers",
+    "delivery.report.only.error",
+    "delivery.timeout.ms",
+    "enable.auto.commit",
+    "enable.auto.offset.store",
+    "enable.gapless.guarantee",
+    "enable.idempotence",
+    "group.id",
+    "message.send.max.retries",
+    "message.timeout.ms",
+    "metadata.broker.list",
+    "request.required.acks",
+    "retries",
+    "sasl.password",
+    "security.protocol",
+    "transactional.id",
+];
+
+pub(crate) fn check(settings: &Settings) -> Vec<Mistake> {
+    let mut mistakes = Vec::new();
+    if settings.urls().any(|url| url.path.expose() != "/") {
+        mistakes.push(Mistake::new(
+            "url",
+            "the URL of a Kafka broker has no path",
+            "name the topic in the route",
+        ));
+    }
+    if settings.has(&USERNAME) != settings.has(&PASSWORD) {
+        mistakes.push(Mistake::new(
+            "username",
+            "a login needs a user name and a password",
+            "write both",
+        ));
+    }
+    if settings.tls.as_ref().is_some_and(|tls| {
+        tls.server_name.is_some() || !tls.alpn.is_empty() || tls.minimum != TlsVersion::V1_2
+    }) {
+        mistakes.push(Mistake::new(
+            "tls",
+            "librdkafka does not support `server_name`, `alpn` and `minimum_version`",
+            "remove them",
+        ));
+    }
+    for (name, value) in settings.pairs(&PROPERTIES) {
+        // librdkafka also accepts the properties of a topic with this prefix.
+        if RESERVED.contains(&name.trim_start_matches("topic.")) {
+            mistakes.push(Mistake::new(
+                "properties",
+                format!("the bridge sets `{name}` itself"),
+                "remove it",
+            ));
+        } else if ClientConfig::new()
+            .set(name, value.expose())
+            .create_native_config()
+            .is_err()
+        {
+            let problem =
+                format!("librdkafka does not know `{name}`, or does not accept its value");
+            mistakes.push(Mistake::new(
+                "properties",
+                problem,
+                "see CONFIGURATION.md of librdkafka; some names differ from the Java client",
+            ));
+        }
+    }
+    mistakes
+}
+
+/// The settings for librdkafka, with those of a `role`. The user's `properties` come last.
+pub(crate) async fn config(
+    settings: &Settings,
+    role: &[(&str, &str)],
+) -> Result<ClientConfig, Fault> {
+    // Started by librdkafka, OpenSSL would free its memory when the process exits. A thread of
+    // librdkafka that still runs then would crash the process.
+    openssl_sys::init();
+    let servers: Vec<_> = settings.urls().map(|url| url.address.to_string()).collect();
+    let mut config = ClientConfig::new();
+    config.set_log_level(RDKafkaLogLevel::Warning);
+    config
+        .set("bootstrap.servers", servers.join(","))
+        .set("client.id", settings.bridge.as_str());
+    config
+        .set("socket.keepalive.enable", "true")
+        .set("reconnect.backoff.max.ms", "1000");
+    let mut protocol = if settings.tls.is_some() {
+        "ssl"
+    } else {
+        "plaintext"
+    }
+    .to_owned();
+    if let Some((user, password)) = settings
+        .text(&USERNAME)
+        .zip(settings.secret(&PASSWORD).await?)
+    {
+        protocol.insert_str(0, "sasl_");
+        config.set(
+            "sasl.mechanism",
+            settings.text(&SASL_MECHANISM).unwrap_or("PLAIN"),
+        );
+        config
+            .set("sasl.username", user)
+            .set("sasl.password", password.expose());
+    }
+    config.set("security.protocol", protocol);
+    if let Some(tls) = &settings.tls {
+        match &tls.trust {
+            Trust::System => &mut config,
+            Trust::File(path) => config.set("ssl.ca.location", path.to_string_lossy()),
+            Trust::InsecureSkipVerify => config
+                .set("enable.ssl.certificate.verification", "false")
+                .set("ssl.endpoint.identification.algorithm", "none"),
+        };
+        if let Some(own) = &tls.client {
+            config.set(
+                "ssl.certificate.location",
+                own.certificate.to_string_lossy(),
+            );
+            config.set("ssl.key.location", own.key.to_string_lossy());
+        }
+    }
+    let properties = settings
+        .pairs(&PROPERTIES)
+        .iter()
+        .map(|(name, value)| (name.as_str(), value.expose()));
+    for (name, value) in role.iter().copied().chain(properties) {
+        config.set(name, value);
+    }
+    Ok(config)
+}
+
+/// Collects the errors that librdkafka reports from its threads.
+#[derive(Clone)]
+pub(crate) struct ClientErrors {
+    pub(crate) settings: Arc<Settings>,
+    latest: Arc<Mutex<Option<String>>>,
+    unchecked: Arc<AtomicBool>,
+}
+
+impl ClientErrors {
+    pub(crate) fn new(settings: Arc<Settings>) -> Self {
+        Self {
+            settings,
+            latest: Arc::default(),
+            unchecked: Arc::default(),
+        }
+    }
+
+    /// Whether there was an error since the last call. librdkafka recovers from most errors by
+    /// itself, so an error is only a reason to ask whether the cluster answers.
+    pub(crate) fn take_unchecked(&self) -> bool {
+        self.unchecked.swap(false, Ordering::Relaxed)
+    }
+
+    /// The fault for a failed request. The error of the connection says more than that of the request.
+    pub(crate) fn explain(&self, error: &KafkaError) -> Fault {
+        let latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
+        Fault::Away(latest.clone().unwrap_or_else(|| error.to_string()))
+    }
+
+    /// How long a request for metadata may take. It ends before `connect_timeout`, so that the outage
+    /// shows the error of librdkafka.
+    pub(crate) fn patience(&self) -> Duration {
+        self.settings.connect_timeout / 2
+    }
+
+    fn note(&self, reason: &str) {
+        // The rest differs each time, and each new reason is logged.
+        let reason = reason.split(" (after ").next().unwrap_or(reason);
+        *self.latest.lock().unwrap_or_else(PoisonError::into_inner) = Some(reason.to_owned());
+    }
+}
+
+impl ClientContext for ClientErrors {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
+        let session = &self.settings.name;
+        if facility == "OFFSET" && matches!(level, RDKafkaLogLevel::Warning) {
+            error!(event = "offset_reset", %session, words, "Kafka does not have the next record any more, so records may be lost; raise the retention of the topic");
+        } else {
+            debug!(event = "librdkafka", %session, facility, words);
+        }
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        debug!(event = "librdkafka", session = %self.settings.name, %error, reason);
+        self.unchecked.store(true, Ordering::Relaxed);
+        if error.rdkafka_error_code() != Some(RDKafkaErrorCode::AllBrokersDown) {
+            self.note(reason);
+        }
+    }
+}
+
+/// Asks the cluster for a topic, and returns its error if it has one. This blocks.
+pub(crate) fn topic_error(
+    client: &Client<impl ClientContext>,
+    topic: &str,
+    patience: Duration,
+) -> KafkaResult<Option<RDKafkaErrorCode>> {
+    let metadata = client.fetch_metadata(Some(topic), patience)?;
+    Ok(metadata
+        .topics()
+        .first()
+        .and_then(|topic| topic.error().map(Into::into)))
+}
+
+/// Runs a call of librdkafka that blocks.
+pub(crate) async fn blocking<T: Send + 'static>(
+    call: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Fault> {
+    let (done, result) = tokio::sync::oneshot::channel();
+    // The end of the process would wait for a blocking task of tokio, but not for this thread.
+    std::thread::Builder::new()
+        .name("kafka".to_owned())
+        .spawn(move || drop(done.send(call())))?;
+    result
+        .await
+        .map_err(|_| Fault::away("the Kafka client has a defect; please report it"))
+}
+
+/// Drops a client on another thread, because this waits for the cluster.
+pub(crate) fn drop_elsewhere(client: impl Send + 'static) {
+    // Without a thread, the client is dropped here.
+    let _ = std::thread::Builder::new().spawn(move || drop(client));
+}

@@ -1,0 +1,311 @@
+//! Consumes records as a member of a group, on a thread of its own.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use bridge_core::{BoxFuture, Message, Topic, TopicFilter};
+use bridge_transport_kit::fields::START;
+use bridge_transport_kit::{Fault, Inbox, Receiver, RefusedFilters, Settings, headers};
+use rdkafka::config::RDKafkaLogLevel;
+use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext, Rebalance};
+use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
+use rdkafka::message::{BorrowedMessage, Headers as _};
+use rdkafka::{ClientContext, Message as _, Offset, TopicPartitionList};
+use tracing::{debug, warn};
+
+use crate::TOMBSTONE;
+use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
+use crate::offsets::Offsets;
+
+/// The longest wait for a record, and the time between two updates of the offsets.
+const ROUND: Duration = Duration::from_millis(50);
+/// The time between two looks at a full inbox.
+const FULL: Duration = Duration::from_micros(500);
+/// After this time with a full inbox, the partitions are paused. A member has to poll to stay in its
+/// group, but a pause discards the records that were fetched ahead.
+const PAUSE_AFTER: Duration = Duration::from_secs(2);
+/// The shortest and the longest time between two requests for the topics.
+const CHECK: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(10));
+
+type GroupConsumer = BaseConsumer<GroupContext>;
+
+#[derive(Clone)]
+pub(crate) struct KafkaReceiver {
+    settings: Arc<Settings>,
+    topics: Vec<TopicFilter>,
+}
+
+struct GroupContext {
+    errors: ClientErrors,
+    offsets: Mutex<Offsets>,
+    /// The error of the latest commit, so that it is logged once.
+    commit_error: Mutex<Option<KafkaError>>,
+}
+
+impl KafkaReceiver {
+    pub(crate) fn new(settings: Arc<Settings>, topics: &[TopicFilter]) -> Self {
+        Self {
+            settings,
+            topics: topics.to_vec(),
+        }
+    }
+
+    /// Runs `work` with a new consumer.
+    async fn with_consumer<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&Self, &GroupConsumer) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<T, Fault> {
+        let group = self.settings.group();
+        let role = [
+            ("group.id", group.as_str()),
+            (
+                "auto.offset.reset",
+                self.settings.text(&START).unwrap_or("earliest"),
+            ),
+            // librdkafka commits the offsets that `store_settled` gives it: at this interval, before
+            // it gives a partition away, and when it closes.
+            ("enable.auto.offset.store", "false"),
+            ("auto.commit.interval.ms", "200"),
+            // So long nobody reads the partitions of a replica that was killed. The default is 45 s.
+            ("session.timeout.ms", "10000"),
+            ("topic.metadata.refresh.interval.ms", "10000"),
+            ("fetch.queue.backoff.ms", "10"),
+            ("queued.max.messages.kbytes", "16384"),
+        ];
+        let (config, receiver) = (client::config(&self.settings, &role).await?, self.clone());
+        let done = blocking(move || {
+            let context = GroupContext {
+                errors: ClientErrors::new(receiver.settings.clone()),
+                offsets: Mutex::default(),
+                commit_error: Mutex::default(),
+            };
+            let consumer = config.create_with_context(context).map_err(Fault::away)?;
+            let result = work(&receiver, &consumer);
+            if result.is_err() {
+                drop_elsewhere(consumer);
+            }
+            result
+        });
+        done.await?
+    }
+
+    /// Asks the cluster for each topic.
+    fn refused(&self, consumer: &GroupConsumer) -> KafkaResult<RefusedFilters> {
+        let mut refused = Vec::new();
+        for topic in &self.topics {
+            let error = topic_error(
+                consumer.client(),
+                topic.as_str(),
+                consumer.context().errors.patience(),
+            )?;
+            refused.extend(error.map(|code| (topic.clone(), code.to_string())));
+        }
+        Ok(refused)
+    }
+
+    /// Like `refused`, before the consumer has subscribed.
+    fn first_contact(&self, consumer: &GroupConsumer) -> Result<RefusedFilters, Fault> {
+        self.refused(consumer).map_err(|error| {
+            // The errors of the connections arrive only by polling.
+            let until = Instant::now() + ROUND;
+            while Instant::now() < until {
+                consumer.poll(ROUND);
+            }
+            consumer.context().errors.explain(&error)
+        })
+    }
+
+    fn consume(&self, consumer: &GroupConsumer, inbox: &Inbox) -> Result<(), Fault> {
+        let context = consumer.context();
+        inbox.subscribed(&self.first_contact(consumer)?);
+        let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
+        consumer.subscribe(&topics).map_err(Fault::away)?;
+        let [mut stored, mut checked, mut had_room] = [Instant::now(); 3];
+        let (mut paused, mut logged) = (false, None);
+        while !inbox.is_closed() {
+            let now = Instant::now();
+            if now - stored >= ROUND {
+                context.store_settled(consumer);
+                stored = now;
+            }
+            if now - checked >= CHECK.1
+                || (now - checked >= CHECK.0 && context.errors.take_unchecked())
+            {
+                // The first request may be on a connection that has just broken.
+                let refused = self.refused(consumer).or_else(|_| self.refused(consumer));
+                inbox.subscribed(&refused.map_err(|error| context.errors.explain(&error))?);
+                checked = Instant::now();
+            }
+            if inbox.room() > 0 {
+                had_room = now;
+                if std::mem::take(&mut paused) {
+                    consumer
+                        .assignment()
+                        .and_then(|all| consumer.resume(&all))
+                        .map_err(Fault::away)?;
+                }
+            } else if now - had_room < PAUSE_AFTER {
+                std::thread::park_timeout(FULL);
+                continue;
+            }
+            match consumer.poll(ROUND) {
+                Some(Ok(record)) => {
+                    if had_room != now {
+                        consumer
+                            .assignment()
+                            .and_then(|all| consumer.pause(&all))
+                            .map_err(Fault::away)?;
+                        paused = true;
+                    }
+                    let topic = Topic::parse(record.topic()).map_err(Fault::away)?;
+                    let progress = inbox.put(message(topic.clone(), &record), false);
+                    context
+                        .offsets()
+                        .add(topic, record.partition(), record.offset(), progress);
+                }
+                Some(Err(error)) if ends_the_membership(&error) => {
+                    return Err(context.errors.explain(&error));
+                }
+                Some(Err(error)) if !is_checked(&error) && logged.as_ref() != Some(&error) => {
+                    warn!(event = "consume_failed", session = %self.settings.name, reason = %context.errors.explain(&error), "some records cannot be read; retrying");
+                    logged = Some(error);
+                }
+                Some(Err(_)) | None => {}
+            }
+        }
+        context.store_settled(consumer);
+        Ok(())
+    }
+}
+
+impl Receiver for KafkaReceiver {
+    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>> {
+        let inbox = inbox.clone();
+        Box::pin(self.with_consumer(move |receiver, consumer| receiver.consume(consumer, &inbox)))
+    }
+
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>> {
+        Box::pin(self.with_consumer(Self::first_contact))
+    }
+}
+
+impl GroupContext {
+    fn offsets(&self) -> MutexGuard<'_, Offsets> {
+        self.offsets.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Gives librdkafka the offsets for its next commit.
+    fn store_settled(&self, consumer: &GroupConsumer) {
+        for (topic, partition, next) in self.offsets().take_settled() {
+            let mut list = TopicPartitionList::new();
+            let added = list.add_partition_offset(topic.as_str(), partition, Offset::Offset(next));
+            // This fails if another member has the partition now. That member reads the records again.
+            if let Err(error) = added.and_then(|()| consumer.store_offsets(&list)) {
+                debug!(event = "offset_not_stored", %topic, partition, %error);
+            }
+        }
+    }
+}
+
+impl ClientContext for GroupContext {
+    fn log(&self, level: RDKafkaLogLevel, facility: &str, words: &str) {
+        self.errors.log(level, facility, words);
+    }
+
+    fn error(&self, error: KafkaError, reason: &str) {
+        self.errors.error(error, reason);
+    }
+}
+
+impl ConsumerContext for GroupContext {
+    fn pre_rebalance(&self, consumer: &GroupConsumer, rebalance: &Rebalance<'_>) {
+        let Rebalance::Revoke(partitions) = rebalance else {
+            return;
+        };
+        self.store_settled(consumer);
+        for partition in partitions.elements() {
+            self.offsets()
+                .revoke(partition.topic(), partition.partition());
+        }
+        // A partition would still be paused when it returns to this member.
+        if let Err(error) = consumer.resume(partitions) {
+            debug!(event = "partitions_not_resumed", %error);
+        }
+    }
+
+    fn commit_callback(&self, result: KafkaResult<()>, _: &TopicPartitionList) {
+        let error = result
+            .err()
+            .filter(|error| error.rdkafka_error_code() != Some(Code::NoOffset));
+        let mut before = self
+            .commit_error
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if let Some(error) = error.as_ref().filter(|_| *before != error) {
+            warn!(event = "commit_failed", session = %self.errors.settings.name, %error, "offsets could not be committed; their records may be read again");
+        }
+        *before = error;
+    }
+}
+
+/// Whether this consumer cannot read any topic.
+fn ends_the_membership(error: &KafkaError) -> bool {
+    matches!(error, KafkaError::MessageConsumptionFatal(_))
+        || matches!(
+            error.rdkafka_error_code(),
+            Some(
+                Code::GroupAuthorizationFailed
+                    | Code::InvalidGroupId
+                    | Code::InvalidSessionTimeout
+                    | Code::InconsistentGroupProtocol
+                    | Code::GroupMaxSizeReached
+            )
+        )
+}
+
+/// Whether the next request for the topics reports this error, if it lasts.
+fn is_checked(error: &KafkaError) -> bool {
+    matches!(
+        error.rdkafka_error_code(),
+        Some(
+            Code::AllBrokersDown
+                | Code::BrokerTransportFailure
+                | Code::Resolve
+                | Code::UnknownTopicOrPartition
+        )
+    )
+}
+
+fn message(topic: Topic, record: &BorrowedMessage<'_>) -> Message {
+    let mut message = Message::new(topic, record.payload().unwrap_or_default().to_vec());
+    let properties = &mut message.properties;
+    if let Some(all) = record.headers() {
+        for index in 0..all.count() {
+            // The library panics on a name that is not UTF-8. This must not stop the partition.
+            match catch_unwind(AssertUnwindSafe(|| all.try_get(index))) {
+                Ok(Some(header)) => headers::add(
+                    properties,
+                    header.key.as_bytes(),
+                    header.value.unwrap_or_default(),
+                ),
+                Ok(None) | Err(_) => {
+                    headers::set(properties, "kafka-unreadable-header", index.to_string());
+                }
+            }
+        }
+    }
+    if let Some(key) = record.key() {
+        headers::set(properties, "kafka-key", headers::to_text(key));
+    }
+    if record.payload().is_none() {
+        headers::set(properties, TOMBSTONE, "true".to_owned());
+    }
+    headers::set(
+        properties,
+        "kafka-partition",
+        record.partition().to_string(),
+    );
+    headers::set(properties, "kafka-offset", record.offset().to_string());
+    message
+}

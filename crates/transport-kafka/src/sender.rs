@@ -1,0 +1,272 @@
+//! Produces records.
+//!
+//! librdkafka repeats a request after a lost connection or a new leader, and Kafka recognises the
+//! repeat. Only after `answer_timeout` do the messages go back to their lanes.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
+use bridge_transport_kit::{Fault, Sender, Settings, Slot, headers};
+use rdkafka::error::RDKafkaErrorCode as Code;
+use rdkafka::message::{Header, OwnedHeaders};
+use rdkafka::producer::{FutureProducer, FutureRecord, Producer as _};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::client::{self, ClientErrors, blocking, drop_elsewhere};
+use crate::{KEY, NAME_RULE, PARTITION, is_topic_name, partition_number};
+
+const PRODUCER: [(&str, &str); 6] = [
+    ("acks", "all"),
+    ("enable.idempotence", "true"),
+    ("message.timeout.ms", "0"),
+    // The same key has the same partition as with the Java client.
+    ("partitioner", "murmur2_random"),
+    // All messages wait so long when a topic is unknown, because the cluster may be creating it.
+    // The default is 30 s.
+    ("topic.metadata.propagation.max.ms", "2000"),
+    // So long a topic stays refused after somebody has created or allowed it. The default is 5 min.
+    ("topic.metadata.refresh.interval.ms", "5000"),
+];
+
+type KafkaProducer = FutureProducer<ClientErrors>;
+
+pub(crate) struct KafkaSender {
+    errors: ClientErrors,
+    /// `None` after a fault: the old producer must not send messages that are back in their lanes.
+    producer: Mutex<Option<KafkaProducer>>,
+}
+
+impl KafkaSender {
+    pub(crate) async fn connect(settings: Arc<Settings>) -> Result<Self, Fault> {
+        let sender = Self {
+            errors: ClientErrors::new(settings),
+            producer: Mutex::default(),
+        };
+        sender.ask_cluster().await?;
+        Ok(sender)
+    }
+
+    fn current(&self) -> MutexGuard<'_, Option<KafkaProducer>> {
+        self.producer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    async fn producer(&self) -> Result<KafkaProducer, Fault> {
+        if let Some(producer) = &*self.current() {
+            return Ok(producer.clone());
+        }
+        let (config, errors) = (
+            client::config(&self.errors.settings, &PRODUCER).await?,
+            self.errors.clone(),
+        );
+        let producer = blocking(move || config.create_with_context(errors))
+            .await?
+            .map_err(Fault::away)?;
+        Ok(self.current().get_or_insert(producer).clone())
+    }
+
+    fn end_producer(&self) {
+        if let Some(producer) = self.current().take() {
+            producer.purge(
+                rdkafka::producer::PurgeConfig::default()
+                    .queue()
+                    .inflight()
+                    .non_blocking(),
+            );
+            drop_elsewhere(producer);
+        }
+    }
+
+    /// Succeeds if a broker answers.
+    async fn ask_cluster(&self) -> Result<(), Fault> {
+        let (producer, patience) = (self.producer().await?, self.errors.patience());
+        let answered = blocking(move || producer.client().fetch_metadata(None, patience).map(drop));
+        answered.await?.map_err(|error| self.errors.explain(&error))
+    }
+
+    /// Kafka refuses all records that were sent together to one partition if one of them is bad.
+    /// So refused records are sent again in halves, until each bad one is alone (I02).
+    async fn send_all(&self, batch: &mut [Slot]) -> Result<(), Fault> {
+        for slot in &mut *batch {
+            slot.answer =
+                impossible(&slot.outgoing).map(|why| Answer::Refused(Refusal::Rejected, why));
+        }
+        let mut groups: Vec<Vec<&mut Slot>> = vec![batch.iter_mut().collect()];
+        while let Some(mut group) = groups.pop() {
+            let mut refusal = self.produce(&mut group).await;
+            if matches!(refusal, Err(Fault::Away(_))) {
+                // Some brokers do not accept a producer any more after they have refused a batch.
+                self.end_producer();
+                refusal = self.produce(&mut group).await;
+            }
+            let Some(refusal) = refusal? else { continue };
+            group.retain(|slot| slot.answer.is_none());
+            if let [slot] = group.as_mut_slice() {
+                slot.answer = Some(refusal);
+            } else {
+                groups.push(group.split_off(group.len() / 2));
+                groups.push(group);
+            }
+        }
+        Ok(())
+    }
+
+    /// Produces the records that have no answer yet, and waits for their answers. A refusal that may
+    /// be the fault of another record is returned, and its slots stay without an answer.
+    async fn produce(&self, slots: &mut Vec<&mut Slot>) -> Result<Option<Answer>, Fault> {
+        let producer = self.producer().await?;
+        let patience = self.errors.settings.answer_timeout;
+        let deadline = Instant::now() + patience;
+        slots.retain(|slot| slot.answer.is_none());
+        // The records are prepared first, so that they all reach librdkafka within `linger.ms`.
+        let keys: Vec<_> = slots
+            .iter()
+            .map(|slot| headers::to_bytes(slot.outgoing.parameter(KEY.name).unwrap_or_default()))
+            .collect();
+        let records: Vec<_> = slots
+            .iter()
+            .zip(&keys)
+            .map(|(slot, key)| record(&slot.outgoing, key))
+            .collect();
+        let reports: Vec<_> = records
+            .into_iter()
+            .map(|record| producer.send_result(record).map_err(|(error, _)| error))
+            .collect();
+        let (mut doubtful, mut fault, mut stuck) = (None, None, None);
+        for (slot, report) in slots.iter_mut().zip(reports) {
+            let (error, was_sent) = match report {
+                Err(error) => (error, false),
+                Ok(report) => match timeout_at(deadline, report).await {
+                    Ok(Ok(Ok(_))) => {
+                        slot.answer = Some(Answer::Accepted);
+                        continue;
+                    }
+                    Ok(Ok(Err((error, _)))) => (error, true),
+                    Ok(Err(_)) | Err(_) => {
+                        stuck.get_or_insert_with(|| slot.outgoing.message.topic.clone());
+                        continue;
+                    }
+                },
+            };
+            match answer(error.rdkafka_error_code().unwrap_or(Code::Fail)) {
+                Ok(answer @ Answer::Refused(Refusal::Forbidden | Refusal::NotFound, _)) => {
+                    slot.answer = Some(answer);
+                }
+                Ok(answer) if was_sent => doubtful = Some(answer),
+                Ok(answer) => slot.answer = Some(answer),
+                Err(new) => fault = fault.or(Some(new)),
+            }
+        }
+        if let Some((_, words)) = producer.client().fatal_error() {
+            return Err(Fault::Away(words));
+        }
+        if let Some(topic) = stuck {
+            self.ask_cluster().await?;
+            let words = format!(
+                "the cluster has not stored records of `{topic}` within {patience:?}; check its disks, leaders and in-sync replicas"
+            );
+            return Err(Fault::Overloaded {
+                words,
+                retry_after: None,
+            });
+        }
+        fault.map_or(Ok(doubtful), Err)
+    }
+}
+
+impl Sender for KafkaSender {
+    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>> {
+        Box::pin(async {
+            self.send_all(batch)
+                .await
+                .inspect_err(|_| self.end_producer())
+        })
+    }
+
+    fn lost(&self) -> BoxFuture<'_, Fault> {
+        Box::pin(async {
+            loop {
+                sleep(Duration::from_secs(1)).await;
+                // The first request may be on the connection that has just broken.
+                if self.errors.take_unchecked()
+                    && self.ask_cluster().await.is_err()
+                    && let Err(fault) = self.ask_cluster().await
+                {
+                    return fault;
+                }
+            }
+        })
+    }
+}
+
+impl Drop for KafkaSender {
+    fn drop(&mut self) {
+        self.end_producer();
+    }
+}
+
+/// Why no cluster can accept the message (I05).
+fn impossible(outgoing: &Outgoing) -> Option<String> {
+    if !is_topic_name(outgoing.message.topic.as_str()) {
+        return Some(format!("not sent: {NAME_RULE}"));
+    }
+    let partition = outgoing
+        .parameter(PARTITION.name)
+        .filter(|text| !text.is_empty())?;
+    partition_number(partition)
+        .is_none()
+        .then(|| format!("not sent: `{partition}` is not the number of a partition"))
+}
+
+fn record<'a>(outgoing: &'a Outgoing, key: &'a [u8]) -> FutureRecord<'a, [u8], [u8]> {
+    let message = &outgoing.message;
+    let (mut all, mut is_tombstone) = (OwnedHeaders::new(), false);
+    for (key, value) in headers::of(&message.properties) {
+        is_tombstone |= key == crate::TOMBSTONE && message.payload.is_empty();
+        all = all.insert(Header {
+            key,
+            value: Some(&*value),
+        });
+    }
+    FutureRecord {
+        topic: message.topic.as_str(),
+        partition: outgoing
+            .parameter(PARTITION.name)
+            .and_then(partition_number),
+        payload: (!is_tombstone).then_some(&message.payload),
+        key: (!key.is_empty()).then_some(key),
+        timestamp: None,
+        headers: Some(all),
+    }
+}
+
+/// What the error of a record means. Only its code decides this (I01).
+fn answer(code: Code) -> Result<Answer, Fault> {
+    let words = code.to_string();
+    let refusal = match code {
+        Code::TopicAuthorizationFailed => Refusal::Forbidden,
+        Code::UnknownTopic | Code::UnknownPartition | Code::UnknownTopicOrPartition => {
+            Refusal::NotFound
+        }
+        Code::MessageSizeTooLarge | Code::MessageBatchTooLarge => Refusal::TooLarge,
+        Code::InvalidRecord
+        | Code::InvalidMessage
+        | Code::InvalidMessageSize
+        | Code::InvalidTimestamp
+        | Code::InvalidTopic
+        | Code::PolicyViolation
+        | Code::UnsupportedForMessageFormat => Refusal::Rejected,
+        Code::QueueFull
+        | Code::KafkaStorageError
+        | Code::NotEnoughReplicas
+        | Code::NotEnoughReplicasAfterAppend
+        | Code::ThrottlingQuotaExceeded => {
+            return Err(Fault::Overloaded {
+                words,
+                retry_after: None,
+            });
+        }
+        _ => return Err(Fault::Away(words)),
+    };
+    Ok(Answer::Refused(refusal, words))
+}

@@ -1,0 +1,172 @@
+//! What one Tansu cannot show: error codes on demand, and the offsets of a group. These tests use the
+//! cluster that librdkafka has for its own tests.
+#![allow(
+    clippy::unwrap_used,
+    clippy::indexing_slicing,
+    reason = "a failed unwrap or index fails the test"
+)]
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Answer, Link, Message, Permission, Refusal, Sink as _, Source as _, SystemClock,
+};
+use bridge_testkit::transport_conformance::PATIENCE;
+use bridge_testkit::{ScriptedPermit, wait_until};
+use bridge_transport_kafka::Kafka;
+use bridge_transport_kit::{Address, BatchSink, InboxSource, Settings, Transport as _};
+use rdkafka::consumer::{BaseConsumer, Consumer as _};
+use rdkafka::mocking::MockCluster;
+use rdkafka::producer::DefaultProducerContext;
+use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr as Error};
+use rdkafka::{ClientConfig, Offset, TopicPartitionList};
+
+fn cluster() -> (MockCluster<'static, DefaultProducerContext>, Arc<Settings>) {
+    let cluster = MockCluster::new(3).unwrap();
+    cluster.create_topic("t", 1, 3).unwrap();
+    let port = cluster
+        .bootstrap_servers()
+        .rsplit(':')
+        .next()
+        .unwrap()
+        .parse()
+        .unwrap();
+    let address = Address {
+        host: "127.0.0.1".to_owned(),
+        port,
+    };
+    let settings = Settings::new(
+        "k".parse().unwrap(),
+        &Kafka.description().schemes[0],
+        address,
+    );
+    (
+        cluster,
+        Arc::new(Settings {
+            answer_timeout: Duration::from_secs(6),
+            receive_maximum: 3,
+            ..settings
+        }),
+    )
+}
+
+async fn send(sink: &BatchSink, topic: &str) -> Answer {
+    wait_until("the link is up", PATIENCE, || sink.link().is_up()).await;
+    sink.publish(Message::new(topic.parse().unwrap(), "x").into())
+        .await
+        .unwrap()
+        .await
+}
+
+#[tokio::test]
+async fn i01_an_error_of_a_topic_is_a_verdict_and_a_lack_of_replicas_is_an_overload() {
+    let (cluster, settings) = cluster();
+    cluster
+        .topic_error(
+            "secret",
+            Error::RD_KAFKA_RESP_ERR_TOPIC_AUTHORIZATION_FAILED,
+        )
+        .unwrap();
+    cluster
+        .topic_error("missing", Error::RD_KAFKA_RESP_ERR_UNKNOWN_TOPIC_OR_PART)
+        .unwrap();
+    let sink = BatchSink::start(&Kafka, settings, Arc::new(SystemClock::new()), None);
+    // A known error costs no time, or the test would not end (I06).
+    for (topic, expected) in [
+        ("secret", Refusal::Forbidden),
+        ("missing", Refusal::NotFound),
+    ]
+    .repeat(200)
+    {
+        let answer = send(&sink, topic).await;
+        assert!(
+            matches!(answer, Answer::Refused(refusal, _) if refusal == expected),
+            "{topic}: {answer:?}"
+        );
+    }
+    cluster.request_errors(
+        RDKafkaApiKey::Produce,
+        &[Error::RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS; 200],
+    );
+    assert!(matches!(send(&sink, "t").await, Answer::Unanswered(_)));
+    assert_eq!(sink.link(), Link::Overloaded);
+    cluster.clear_request_errors(RDKafkaApiKey::Produce);
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    assert_eq!(sink.counts().connects, 1);
+}
+
+#[tokio::test]
+async fn i18_nothing_is_sent_without_the_permit() {
+    let (_cluster, settings) = cluster();
+    let permit = Arc::new(ScriptedPermit::new(Permission::Withheld));
+    let sink = BatchSink::start(
+        &Kafka,
+        settings,
+        Arc::new(SystemClock::new()),
+        Some(permit.clone()),
+    );
+    for token in [1, 2] {
+        permit.grant(token, PATIENCE, PATIENCE);
+        assert_eq!(send(&sink, "t").await, Answer::Accepted);
+        permit.withhold();
+        assert!(matches!(send(&sink, "t").await, Answer::Unanswered(_)));
+        assert_eq!(sink.link(), Link::Down);
+    }
+}
+
+#[tokio::test]
+async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
+    let (cluster, settings) = cluster();
+    let clock = Arc::new(SystemClock::new());
+    let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
+    for _ in 0..40 {
+        assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    }
+    let observer: BaseConsumer = ClientConfig::new()
+        .set("bootstrap.servers", cluster.bootstrap_servers())
+        .set("group.id", "k.k")
+        .create()
+        .unwrap();
+    let committed = || {
+        let mut asked = TopicPartitionList::new();
+        asked.add_partition("t", 0);
+        observer
+            .committed_offsets(asked, PATIENCE)
+            .unwrap()
+            .elements()[0]
+            .offset()
+    };
+    let source = InboxSource::start(&Kafka, settings, vec!["t".parse().unwrap()], clock).unwrap();
+    let next = async |offset: u32| {
+        let delivery = tokio::time::timeout(PATIENCE, source.next())
+            .await
+            .unwrap()
+            .unwrap();
+        assert!(
+            delivery
+                .message
+                .properties
+                .user_properties
+                .contains(&("kafka-offset".to_owned(), offset.to_string()))
+        );
+        delivery.acknowledge
+    };
+    // The fourth record comes with the pause of the partition, because the inbox stays full.
+    let [first, held, third, fourth] = [next(0).await, next(1).await, next(2).await, next(3).await];
+    third.settled();
+    fourth.settled();
+    for offset in 4..40 {
+        next(offset).await.settled();
+    }
+    first.settled();
+    wait_until("the first record is committed", PATIENCE, || {
+        committed() != Offset::Invalid
+    })
+    .await;
+    assert_eq!(committed(), Offset::Offset(1));
+    held.leave();
+    next(1).await.settled();
+    source.close().await;
+    assert_eq!(committed(), Offset::Offset(40));
+}
