@@ -1,6 +1,6 @@
 # All fields, with an explanation of each. You can leave out every field that is not marked as required. The values are
 # the defaults. Only where a comment says "Required", "Example", "The default is …" or "Without this …", the value is an
-# example.
+# example. The fields of other systems than MQTT are in http.yaml, kafka.yaml and redis.yaml.
 #
 # Durations need a unit: 250ms, 30s, 15m, 12h, 7d, 1h30m. Sizes too: 500 B, 64 KiB, 8 MiB, 1 GiB.
 # ${NAME} and ${NAME:-default} in any value are replaced with the environment variable. $${ is the text ${.
@@ -398,6 +398,18 @@ routes:
         # of them has the setting. The count is in the user property `bridge-hops`, so every connection on the way needs
         # MQTT 5. Without this field there is no limit.
         max_hops: 8
+
+        # How often the destination may fail on a message without a verdict, as an HTTP server does with 500. Then the
+        # message becomes a dead letter. An outage or an overload spends no attempt. An MQTT broker never fails like this.
+        max_attempts: 10
+
+        # Example. Headers for each message; in MQTT 5 they are user properties. The values have the placeholders of `topic`,
+        # and {header[name]} for a header of the received message. An empty value removes the header.
+        headers: { origin: "{session}" }
+
+        # The header for the id of the message, so that receivers can drop duplicates. "" means none. The default is
+        # bridge-message-id, and none for MQTT.
+        id_header: message-id
 
   # Example of a route with `delivery: direct_hold`.
   alarms:

@@ -1179,7 +1179,7 @@ components:
             - string
             - "null"
         state:
-          description: "`live`, `replaying`, `blocked`, `link_down`, `recalling` or `paused`."
+          description: "`live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`."
           type: string
         topic:
           description: "The template for the topic at the destination."
@@ -1362,6 +1362,7 @@ components:
       description: "One connection of a session."
       properties:
         client_id:
+          description: "The MQTT client id, or the consumer group; empty if the connection has neither."
           type: string
         outage:
           oneOf:
@@ -1369,9 +1370,9 @@ components:
               type: "null"
             -
               "$ref": "#/components/schemas/OutageView"
-              description: "Why there is no connection; absent while there is one."
+              description: "Why the connection is down or overloaded; absent while it works."
         state:
-          description: "`down` or `connected`. The connection that reads can also be `subscribed`."
+          description: "`down` or `connected`. The connection that reads can also be `subscribed`, and the one that\nwrites `overloaded`."
           type: string
       required:
         - client_id
@@ -1979,7 +1980,7 @@ components:
                   - string
                   - "null"
               state:
-                description: "`live`, `replaying`, `blocked`, `link_down`, `recalling` or `paused`."
+                description: "`live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`."
                 type: string
               topic:
                 description: "The template for the topic at the destination."
@@ -2212,12 +2213,12 @@ components:
                     "$ref": "#/components/schemas/Connection"
                     description: "The connection that writes. Absent if nothing is written, and for an exclusive session on\nstandby."
               mode:
-                description: "What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`."
+                description: "What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`.\nEmpty for other transports than MQTT."
                 type: string
               name:
                 type: string
               protocol:
-                description: "The version of MQTT."
+                description: "The version of MQTT; empty for other transports."
                 type: string
               source:
                 oneOf:
@@ -2226,9 +2227,13 @@ components:
                   -
                     "$ref": "#/components/schemas/Connection"
                     description: "The connection that reads. Absent if nothing is read, and for an exclusive session on\nstandby."
+              transport:
+                description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+                type: string
             required:
               - name
               - brokers
+              - transport
               - protocol
               - mode
             type: object
@@ -2986,12 +2991,12 @@ components:
               "$ref": "#/components/schemas/Connection"
               description: "The connection that writes. Absent if nothing is written, and for an exclusive session on\nstandby."
         mode:
-          description: "What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`."
+          description: "What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`.\nEmpty for other transports than MQTT."
           type: string
         name:
           type: string
         protocol:
-          description: "The version of MQTT."
+          description: "The version of MQTT; empty for other transports."
           type: string
         source:
           oneOf:
@@ -3000,9 +3005,13 @@ components:
             -
               "$ref": "#/components/schemas/Connection"
               description: "The connection that reads. Absent if nothing is read, and for an exclusive session on\nstandby."
+        transport:
+          description: "`MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport."
+          type: string
       required:
         - name
         - brokers
+        - transport
         - protocol
         - mode
       type: object

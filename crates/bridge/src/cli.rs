@@ -304,7 +304,10 @@ fn check(
             "{refused}: {file}: --deny-warnings counts a warning as an error\n"
         ))?;
     } else if let Some(config) = config {
-        let (sessions, routes) = (config.sessions.len(), config.routes.len());
+        let (sessions, routes) = (
+            config.sessions.len() + config.other_sessions.len(),
+            config.routes.len(),
+        );
         let bindings: usize = config.routes.iter().map(|route| route.bindings.len()).sum();
         let ok = paint.green("ok");
         print(&format!(
@@ -337,6 +340,7 @@ fn explain(
     };
     if let Some(session) = session
         && !config.sessions.contains_key(session)
+        && !config.other_sessions.contains_key(session)
     {
         anyhow::bail!("there is no session `{session}` in {}", path.display());
     }

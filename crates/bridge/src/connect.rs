@@ -4,6 +4,8 @@
 //! Each connection has a client id of its own, no will, and no session that the broker keeps. So it
 //! does not disturb a running bridge with the same configuration.
 
+mod other;
+
 use std::fmt::Write as _;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,15 +13,15 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_config::{Config, Paint, show_size};
 use bridge_core::{
-    Answer, Clock, Message, Name, NotAdmitted, QoS, Sink as _, Source as _, Subscription,
-    SystemClock, TemplateContext, Topic, TopicFilter,
+    Answer, Clock, Message, Name, NotAdmitted, Outgoing, QoS, Sink as _, Source as _, Subscription,
+    SystemClock, TemplateContext, TextTemplate, Topic, TopicFilter,
 };
 use bridge_postgres::{Connector, Failure};
 use bridge_transport::{
     BrokerLimits, Brokers, Reader, SessionConfig, SessionKind, Trial, Writer, WriterIdentity,
 };
 use clap::Args;
-use futures_util::future::{join, join_all};
+use futures_util::future::{join_all, join3};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -64,7 +66,10 @@ struct DatabaseReport {
 struct SessionReport {
     session: Name,
     broker: String,
-    trial: Trial,
+    /// The steps of connecting, and how long each took.
+    steps: Vec<(&'static str, Duration)>,
+    /// Why the session cannot connect; otherwise the limits, which only an MQTT broker has.
+    result: Result<Option<BrokerLimits>, String>,
     /// Each filter, and why it is not granted, if it is not.
     filters: Vec<(String, Option<String>)>,
     /// Each topic, and why the broker refused a message to it, if it did.
@@ -98,7 +103,13 @@ impl ConnectArgs {
                 why_not: connected.err().map(|failure| failure.to_string()),
             })
         };
-        let (sessions, database) = runtime.block_on(join(join_all(sessions), database));
+        let others = config
+            .other_sessions
+            .values()
+            .map(|session| other::ask(config, session, self.publish));
+        let (mut sessions, others, database) =
+            runtime.block_on(join3(join_all(sessions), join_all(others), database));
+        sessions.extend(others);
         Ok(Some(ConnectReport { sessions, database }))
     }
 
@@ -116,16 +127,18 @@ impl ConnectArgs {
         test_session.kind = SessionKind::Ephemeral;
         test_session.status = None;
         test_session.brokers = broker;
+        let trial = Trial::run(test_session.clone(), clock.clone()).await;
         let mut report = SessionReport {
             session: name.clone(),
             broker: test_session.brokers.to_string(),
-            trial: Trial::run(test_session.clone(), clock.clone()).await,
+            steps: trial.steps,
+            result: trial.result.map(Some),
             filters: Vec::new(),
             topics: Vec::new(),
             tried_topics: self.publish,
             advice: Vec::new(),
         };
-        if report.trial.result.is_err() {
+        if report.result.is_err() {
             return report;
         }
         let reads = sources(config).contains(name);
@@ -149,12 +162,11 @@ impl ConnectArgs {
         test_session: SessionConfig,
         clock: &Arc<dyn Clock>,
     ) -> Vec<(String, Option<String>)> {
-        let topics = topics(config, &test_session.name);
+        let topics = test_messages(config, &test_session.name)
+            .into_iter()
+            .map(|test| test.message.topic);
         if !self.publish {
-            return topics
-                .into_iter()
-                .map(|topic| (topic.to_string(), None))
-                .collect();
+            return topics.map(|topic| (topic.to_string(), None)).collect();
         }
         let writer = Writer::start(test_session, WriterIdentity::ClientId, clock.clone());
         let publish = async |topic: Topic| {
@@ -234,10 +246,9 @@ async fn subscribe(
     (said, version)
 }
 
-/// The topics of the test messages: one for each binding of the session and each topic filter of
-/// its route.
-fn topics(config: &Config, session: &Name) -> Vec<Topic> {
-    let mut topics = Vec::new();
+/// The test messages: one for each binding of the session and each topic filter of its route.
+fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
+    let mut tests = Vec::new();
     for route in &config.routes {
         for binding in route
             .bindings
@@ -258,13 +269,33 @@ fn topics(config: &Config, session: &Name) -> Vec<Topic> {
                     session: &route.source,
                     route: &route.name,
                 };
-                topics.extend(binding.topic.render(&context).ok());
+                let Ok(target) = binding.topic.render(&context) else {
+                    continue;
+                };
+                let render = |(name, template): &(String, TextTemplate)| {
+                    Some((name.clone(), template.render(&context, &[]).ok()?))
+                };
+                let mut message = Message::new(target, Vec::new());
+                message
+                    .properties
+                    .user_properties
+                    .extend(binding.envelope.headers.iter().filter_map(render));
+                let parameters = binding
+                    .envelope
+                    .parameters
+                    .iter()
+                    .filter_map(render)
+                    .collect();
+                tests.push(Outgoing {
+                    message,
+                    parameters,
+                });
             }
         }
     }
-    topics.sort_unstable();
-    topics.dedup();
-    topics
+    tests.sort_by_key(|test| test.message.topic.clone());
+    tests.dedup();
+    tests
 }
 
 /// How to configure the broker, so that it does not drop messages while the bridge is away.
@@ -285,12 +316,12 @@ fn advice(version: Option<&str>) -> String {
 impl SessionReport {
     fn is_fine(&self) -> bool {
         let mut answers = self.filters.iter().chain(&self.topics);
-        self.trial.result.is_ok() && answers.all(|(_, why)| why.is_none())
+        self.result.is_ok() && answers.all(|(_, why)| why.is_none())
     }
 
     fn render(&self, out: &mut String, paint: Paint) {
         let _ = writeln!(out, "{} {}", self.session, self.broker);
-        let steps = self.trial.steps.iter();
+        let steps = self.steps.iter();
         let steps = steps.map(|(step, took)| format!("{step} {:.1} ms", took.as_secs_f64() * 1e3));
         let steps: Vec<_> = steps.collect();
         let mut line = |name: &str, text: &str| {
@@ -298,14 +329,15 @@ impl SessionReport {
             let _ = writeln!(out, "  {name:<10} {text}");
         };
         line("steps", &steps.join(", "));
-        match &self.trial.result {
-            Ok(limits) => line("limits", &render_limits(limits)),
+        match &self.result {
+            Ok(None) => {}
+            Ok(Some(limits)) => line("limits", &render_limits(limits)),
             Err(why) => line("failed", &paint.red(&show::text(why))),
         }
         for (filter, why) in &self.filters {
             let answer = match why {
                 None => paint.green("granted"),
-                Some(why) => paint.red(&format!("not granted: {why}")),
+                Some(why) => paint.red(&format!("not granted: {}", show::text(why))),
             };
             line("read", &format!("{filter}  {answer}"));
         }
@@ -313,7 +345,7 @@ impl SessionReport {
             let answer = match why {
                 None if self.tried_topics => paint.green("accepted"),
                 None => "not tried: see --publish".to_owned(),
-                Some(why) => paint.red(&format!("refused: {why}")),
+                Some(why) => paint.red(&format!("refused: {}", show::text(why))),
             };
             line("publish", &format!("{topic}  {answer}"));
         }
@@ -323,10 +355,10 @@ impl SessionReport {
     }
 
     fn to_json(&self) -> Value {
-        let steps = self.trial.steps.iter();
+        let steps = self.steps.iter();
         let steps =
             steps.map(|(step, took)| json!({ "step": step, "ms": took.as_secs_f64() * 1e3 }));
-        let limits = self.trial.result.as_ref().ok();
+        let limits = self.result.as_ref().ok().and_then(Option::as_ref);
         let answers = |answers: &[(String, Option<String>)], asked: bool| -> Value {
             let answers = answers.iter().map(|(topic, why)| {
                 let fine = asked.then_some(why.is_none());
@@ -338,8 +370,8 @@ impl SessionReport {
             "session": self.session.as_str(),
             "broker": self.broker,
             "steps": steps.collect::<Vec<_>>(),
-            "connected": self.trial.result.is_ok(),
-            "why_not": self.trial.result.as_ref().err(),
+            "connected": self.result.is_ok(),
+            "why_not": self.result.as_ref().err(),
             "limits": limits.map(|limits| json!({
                 "maximum_qos": limits.maximum_qos as u8,
                 "retain": limits.retain_available,

@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
-use bridge_config::{Config, Paint, show_duration, show_size};
-use bridge_core::{Name, TemplateContext, Topic, TopicFilter};
+use bridge_config::{Config, Paint, is_credential_header, show_duration, show_size};
+use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter};
 use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
     RouteSpec,
@@ -32,6 +32,9 @@ struct Bound<'a> {
     binding: &'a BindingSpec,
     /// The topic at the destination, or why the topic template gives none.
     topic: Result<Topic, String>,
+    /// The parameters and the headers, for a message that has no headers of its own.
+    parameters: Vec<(String, String)>,
+    headers: Vec<(String, String)>,
 }
 
 impl<'a> Explanation<'a> {
@@ -57,6 +60,14 @@ impl<'a> Explanation<'a> {
     }
 
     fn broker(&self, session: &Name) -> String {
+        if let Some(other) = self.config.other_sessions.get(session) {
+            return other
+                .settings
+                .urls()
+                .map(ToString::to_string)
+                .collect::<Vec<_>>()
+                .join(", ");
+        }
         let config = self.config.sessions.get(session);
         config.map_or_else(String::new, |s| s.brokers.to_string())
     }
@@ -102,7 +113,14 @@ impl<'a> Explanation<'a> {
                 taken.filters.join(" and "),
                 acknowledged(route.mode),
             );
-            for Bound { binding, topic } in &taken.bindings {
+            for Bound {
+                binding,
+                topic,
+                parameters,
+                headers,
+            } in &taken.bindings
+            {
+                let other = self.config.other_sessions.get(&binding.sink);
                 let published = match topic {
                     Ok(topic) => paint.green(topic.as_str()),
                     Err(why) => paint.red(&format!("cannot be published: {why}")),
@@ -114,16 +132,28 @@ impl<'a> Explanation<'a> {
                 );
                 let _ = writeln!(
                     out,
-                    "      to {} ({}), {}, {}, {}",
+                    "      to {} ({}), {}, {}",
                     binding.sink,
                     self.broker(&binding.sink),
-                    qos(binding),
-                    retain(binding),
+                    match other {
+                        Some(other) => format!(
+                            "{}, up to {} attempts",
+                            other.transport.description().name,
+                            binding.max_attempts
+                        ),
+                        None => format!("{}, {}", qos(binding), retain(binding)),
+                    },
                     match binding.max_in_flight.get() {
                         1 => "one at a time".to_owned(),
                         window => format!("up to {window} in flight"),
                     },
                 );
+                for (name, value) in parameters {
+                    let _ = writeln!(out, "      {name}: {value}");
+                }
+                for (name, value) in headers {
+                    let _ = writeln!(out, "      header {name}: {value}");
+                }
                 if !matches!(route.mode, DeliveryMode::DirectHold { .. }) {
                     let _ = writeln!(
                         out,
@@ -182,51 +212,61 @@ impl<'a> Explanation<'a> {
         let bindings: Vec<Value> = taken
             .bindings
             .iter()
-            .map(|Bound { binding, topic }| {
-                json!({
-                    "binding": binding.name.as_str(),
-                    "session": binding.sink.as_str(),
-                    "broker": self.broker(&binding.sink),
-                    "topic": topic.as_ref().ok().map(Topic::as_str),
-                    "problem": topic.as_ref().err(),
-                    "qos": binding.qos.map_or(json!("keep"), |qos| json!(qos as u8)),
-                    "retain": match binding.retain {
-                        RetainPolicy::Keep => "keep",
-                        RetainPolicy::Always => "always",
-                        RetainPolicy::Never => "never",
-                    },
-                    "max_in_flight": binding.max_in_flight,
-                    "queue": queued.then(|| json!({
-                        "max_entries": binding.queue.max_entries,
-                        "max_bytes": binding.queue.max_bytes,
-                        "on_full": on_full(binding),
-                        "max_age": binding.queue.max_age.map(show_duration),
-                    })),
-                    "deferred": queued.then(|| json!({
-                        "window": show_duration(binding.deferral.window),
-                        "retry_interval": show_duration(binding.deferral.retry_interval),
-                        "max_entries": binding.deferral.max_entries,
-                        "max_bytes": binding.deferral.max_bytes,
-                    })),
-                    "dead_letters": {
-                        "max_entries": binding.dead_letters.max_entries,
-                        "max_bytes": binding.dead_letters.max_bytes,
-                        "on_full": on_dead_letters_full(binding),
-                    },
-                    "catch_up": {
-                        "rate": binding.catch_up.rate.map(|rate| format!("{rate}/s")),
-                        "order": match binding.catch_up.order {
-                            CatchUpOrder::OldestFirst => "oldest_first",
-                            CatchUpOrder::LiveFirst => "live_first",
+            .map(
+                |Bound {
+                     binding,
+                     topic,
+                     parameters,
+                     headers,
+                 }| {
+                    json!({
+                        "binding": binding.name.as_str(),
+                        "session": binding.sink.as_str(),
+                        "broker": self.broker(&binding.sink),
+                        "topic": topic.as_ref().ok().map(Topic::as_str),
+                        "problem": topic.as_ref().err(),
+                        "qos": binding.qos.map_or(json!("keep"), |qos| json!(qos as u8)),
+                        "retain": match binding.retain {
+                            RetainPolicy::Keep => "keep",
+                            RetainPolicy::Always => "always",
+                            RetainPolicy::Never => "never",
                         },
-                    },
-                    "max_hops": binding.max_hops,
-                    "on_expired": match binding.on_expired {
-                        OnExpired::Drop => "drop",
-                        OnExpired::DeadLetter => "dead_letter",
-                    },
-                })
-            })
+                        "max_in_flight": binding.max_in_flight,
+                        "queue": queued.then(|| json!({
+                            "max_entries": binding.queue.max_entries,
+                            "max_bytes": binding.queue.max_bytes,
+                            "on_full": on_full(binding),
+                            "max_age": binding.queue.max_age.map(show_duration),
+                        })),
+                        "deferred": queued.then(|| json!({
+                            "window": show_duration(binding.deferral.window),
+                            "retry_interval": show_duration(binding.deferral.retry_interval),
+                            "max_entries": binding.deferral.max_entries,
+                            "max_bytes": binding.deferral.max_bytes,
+                        })),
+                        "dead_letters": {
+                            "max_entries": binding.dead_letters.max_entries,
+                            "max_bytes": binding.dead_letters.max_bytes,
+                            "on_full": on_dead_letters_full(binding),
+                        },
+                        "catch_up": {
+                            "rate": binding.catch_up.rate.map(|rate| format!("{rate}/s")),
+                            "order": match binding.catch_up.order {
+                                CatchUpOrder::OldestFirst => "oldest_first",
+                                CatchUpOrder::LiveFirst => "live_first",
+                            },
+                        },
+                        "max_hops": binding.max_hops,
+                        "max_attempts": binding.max_attempts,
+                        "parameters": parameters.iter().cloned().collect::<Value>(),
+                        "headers": headers.iter().cloned().collect::<Value>(),
+                        "on_expired": match binding.on_expired {
+                            OnExpired::Drop => "drop",
+                            OnExpired::DeadLetter => "dead_letter",
+                        },
+                    })
+                },
+            )
             .collect();
         json!({
             "route": route.name.as_str(),
@@ -270,12 +310,31 @@ impl<'a> Taken<'a> {
             session: &route.source,
             route: &route.name,
         };
+        let render = |(name, template): &(String, TextTemplate)| {
+            let value = match template.render(&context, &[]) {
+                _ if is_credential_header(name) && template.constant().is_some() => {
+                    "•••".to_owned()
+                }
+                Ok(value) => value,
+                Err(why) => format!("cannot be filled in: {why}"),
+            };
+            (name.clone(), value)
+        };
+        let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
         let bindings = route
             .bindings
             .iter()
             .map(|binding| Bound {
                 binding,
                 topic: binding.topic.render(&context).map_err(|e| e.to_string()),
+                parameters: binding.envelope.parameters.iter().map(render).collect(),
+                headers: binding
+                    .envelope
+                    .headers
+                    .iter()
+                    .map(render)
+                    .chain(binding.envelope.id_header.iter().map(id))
+                    .collect(),
             })
             .collect();
         Some(Self {

@@ -18,7 +18,8 @@ use bridge_dlq_admin::{
 use bridge_queue::{BindingInfo, Journal, Locked, RecoveryReport, Snapshot, lock_folder};
 use bridge_runtime::{Annotate, Obstacle, Overview, Parts, Runtime, Status, Stopped};
 use bridge_trail::{Keeper, Trail};
-use bridge_transport::{Reader, SessionConfig, SessionKind, Writer};
+use bridge_transport::{SessionConfig, SessionKind};
+use bridge_transport_kit::fields::GROUP;
 use prometheus::proto::MetricFamily;
 use prometheus::{Histogram, Registry};
 use tokio::runtime::Handle;
@@ -33,7 +34,7 @@ use crate::process_metrics::{self, ProcessMetrics};
 use crate::reload::{Reloaded, Reloads};
 use crate::replica::{Change, Changes, Replica};
 use crate::resources::Resources;
-use crate::sessions::{Sessions, sinks, sources};
+use crate::sessions::{AnyReader, AnyWriter, Sessions, sinks, sources};
 use crate::storage::Storage;
 use crate::traces::{self, Exporter, Traces};
 
@@ -435,8 +436,8 @@ struct Configured {
     described: Arc<Described>,
     /// The source session of each route.
     sources: BTreeMap<Name, Name>,
-    readers: BTreeMap<Name, Arc<Reader>>,
-    writers: BTreeMap<Name, Arc<Writer>>,
+    readers: BTreeMap<Name, AnyReader>,
+    writers: BTreeMap<Name, AnyWriter>,
 }
 
 impl Configured {
@@ -589,6 +590,7 @@ pub(crate) fn describe(config: &Config) -> Described {
         SessionFacts {
             name: session.name.clone(),
             brokers: session.brokers.iter().map(ToString::to_string).collect(),
+            transport: "MQTT",
             protocol: session.protocol.to_string(),
             reads_as: read.then(|| session.client_id.clone()),
             writes_as: written.then(|| writes_as.clone()),
@@ -598,11 +600,33 @@ pub(crate) fn describe(config: &Config) -> Described {
             },
         }
     };
+    let others = config.other_sessions.iter().map(|(name, session)| {
+        let (description, settings) = (session.transport.description(), &session.settings);
+        let has_group = description
+            .session_fields
+            .iter()
+            .any(|field| field.name == GROUP.name);
+        SessionFacts {
+            name: name.clone(),
+            brokers: settings.urls().map(ToString::to_string).collect(),
+            transport: description.name,
+            protocol: String::new(),
+            reads_as: sources.contains(name).then(|| {
+                if has_group {
+                    settings.group()
+                } else {
+                    String::new()
+                }
+            }),
+            writes_as: sinks.contains(name).then(String::new),
+            mode: String::new(),
+        }
+    });
     Described {
         bridge: config.bridge_id.clone(),
         version: env!("CARGO_PKG_VERSION"),
         routes: config.routes.clone(),
-        sessions: config.sessions.values().map(facts).collect(),
+        sessions: config.sessions.values().map(facts).chain(others).collect(),
     }
 }
 

@@ -1,28 +1,24 @@
 //! Starts and closes the connections of a configuration. A reload keeps the connections whose
 //! settings have not changed.
 
+mod side;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::Config;
-use bridge_core::{Clock, Name, Permit, Sink, Source, SourceState, Subscription};
+use bridge_core::{Clock, Name, Permit, Sink, Source, SourceState, Subscription, TopicFilter};
 use bridge_runtime::{RouteSpec, Runtime, subscriptions_of};
-use bridge_transport::{Reader, SessionConfig, Wanted, Writer, WriterIdentity};
+use bridge_transport::{Wanted, WriterIdentity};
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
+use self::side::Side;
+pub(crate) use self::side::{AnyReader, AnyWriter};
+
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const ANSWERS: Duration = Duration::from_secs(2);
-
-/// How one side of a session (reading or writing) connects. A reload keeps the connection if this
-/// is unchanged.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Side {
-    session: SessionConfig,
-    identity: WriterIdentity,
-    exclusive: bool,
-}
 
 /// How every session connects. A session that both reads and writes is in both maps.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,19 +31,20 @@ impl Sides {
     /// The sides of all sessions in the configuration.
     pub(crate) fn of(config: &Config) -> Self {
         let (sources, sinks) = (sources(config), sinks(config));
-        let side = |name: &Name, session: &SessionConfig, identity| Side {
-            session: session.clone(),
+        let side = |name: &Name, session, identity| Side::Mqtt {
+            session: Box::new(session),
             identity,
             exclusive: config.is_exclusive(name),
         };
         let reading = config.sessions.iter().filter_map(|(name, session)| {
-            let mut reader = side(name, session, WriterIdentity::ClientId);
+            let mut session = session.clone();
             let filters = format!("{name}.filters");
-            reader.session.filters_file = Some(config.data_dir.join("sessions").join(filters));
+            session.filters_file = Some(config.data_dir.join("sessions").join(filters));
             if sinks.contains(name) {
                 // If a session has two connections, only the writing one publishes the status.
-                reader.session.status = None;
+                session.status = None;
             }
+            let reader = side(name, session, WriterIdentity::ClientId);
             sources.contains(name).then(|| (name.clone(), reader))
         });
         let writing = config.sessions.iter().filter_map(|(name, session)| {
@@ -56,23 +53,35 @@ impl Sides {
             } else {
                 WriterIdentity::ClientId
             };
-            let writer = side(name, session, identity);
+            let writer = side(name, session.clone(), identity);
             sinks.contains(name).then(|| (name.clone(), writer))
         });
-        Self {
+        let mut sides = Self {
             reading: reading.collect(),
             writing: writing.collect(),
+        };
+        for (name, session) in &config.other_sessions {
+            if sources.contains(name) {
+                sides.reading.insert(
+                    name.clone(),
+                    Side::Other(session.clone(), filters(config, name)),
+                );
+            }
+            if sinks.contains(name) {
+                sides
+                    .writing
+                    .insert(name.clone(), Side::Other(session.clone(), Vec::new()));
+            }
         }
+        sides
     }
 
     /// The client ids of all connections.
     fn client_ids(&self) -> impl Iterator<Item = &str> {
-        let reading = self.reading.values().map(|side| &side.session.client_id);
-        let writing = self.writing.values().map(|side| match side.identity {
-            WriterIdentity::ClientId => &side.session.client_id,
-            WriterIdentity::PublisherClientId => &side.session.publisher_client_id,
-        });
-        reading.chain(writing).map(String::as_str)
+        self.reading
+            .values()
+            .chain(self.writing.values())
+            .filter_map(Side::client_id)
     }
 }
 
@@ -97,11 +106,11 @@ pub(crate) type Permits<'a> = &'a (dyn Fn(&Name) -> Option<Arc<dyn Permit>> + Sy
 #[derive(Debug, Clone)]
 pub(crate) struct Sessions {
     sides: Sides,
-    pub(crate) readers: BTreeMap<Name, Arc<Reader>>,
-    pub(crate) writers: BTreeMap<Name, Arc<Writer>>,
+    pub(crate) readers: BTreeMap<Name, AnyReader>,
+    pub(crate) writers: BTreeMap<Name, AnyWriter>,
     /// Sessions that are not in the current configuration. The runtime closes each one when it has
     /// no more messages to send.
-    leaving: BTreeMap<Name, Arc<Writer>>,
+    leaving: BTreeMap<Name, AnyWriter>,
 }
 
 impl Sessions {
@@ -156,16 +165,20 @@ impl Sessions {
         // Two connections with one client id would take over from each other. So a removed binding
         // loses its session when another session gets that client id, and its messages stay in the
         // queue.
-        let is_taken = |(name, writer): &(Name, Arc<Writer>)| {
-            new.writing.contains_key(name) || new.client_ids().any(|id| id == writer.client_id())
+        let is_taken = |(name, writer): &(Name, AnyWriter)| {
+            new.writing.contains_key(name) || new.client_ids().any(|id| writer.has_client_id(id))
         };
         let leaving = std::mem::take(&mut self.leaving).into_iter();
         let (again, leaving): (Vec<_>, Vec<_>) = leaving.partition(is_taken);
         self.leaving = leaving.into_iter().collect();
-        join_all(again.iter().map(|(_, writer)| writer.close())).await;
+        join_all(
+            again
+                .iter()
+                .map(|(_, writer)| async { writer.sink().close().await }),
+        )
+        .await;
         // Forget the sessions that the runtime has already closed.
-        self.leaving
-            .retain(|_, writer| Arc::strong_count(writer) > 1);
+        self.leaving.retain(|_, writer| writer.is_in_use());
     }
 
     /// Starts the connections that do not exist yet. Connections that publish need the permit
@@ -181,25 +194,20 @@ impl Sessions {
         let sides = Sides::of(config);
         for (name, side) in &sides.reading {
             if !self.readers.contains_key(name) {
-                let (session, wanted, clock) =
-                    (side.session.clone(), wanted(config, name), clock.clone());
-                let reader = match permits(name) {
-                    Some(permit) => Reader::start_with_permit(session, wanted, clock, permit),
-                    None => Reader::start(session, wanted, clock),
-                };
-                self.readers.insert(name.clone(), Arc::new(reader));
+                let reader =
+                    side.clone()
+                        .start_reader(wanted(config, name), clock.clone(), permits(name));
+                self.readers
+                    .extend(reader.map(|reader| (name.clone(), reader)));
             }
         }
         for (name, side) in &sides.writing {
             if !self.writers.contains_key(name) {
-                let (session, identity) = (side.session.clone(), side.identity);
-                let writer = match permits(name).or_else(|| publishing.cloned()) {
-                    Some(permit) => {
-                        Writer::start_with_permit(session, identity, clock.clone(), permit)
-                    }
-                    None => Writer::start(session, identity, clock.clone()),
-                };
-                self.writers.insert(name.clone(), Arc::new(writer));
+                let permit = permits(name).or_else(|| publishing.cloned());
+                self.writers.insert(
+                    name.clone(),
+                    side.clone().start_writer(clock.clone(), permit),
+                );
             }
         }
         self.sides = sides;
@@ -213,22 +221,26 @@ impl Sessions {
     }
 
     pub(crate) fn sources(&self) -> BTreeMap<Name, Arc<dyn Source>> {
-        let source = |(name, reader): (&Name, &Arc<Reader>)| {
-            (name.clone(), reader.clone() as Arc<dyn Source>)
-        };
-        self.readers.iter().map(source).collect()
+        self.readers
+            .iter()
+            .map(|(name, reader)| (name.clone(), reader.source()))
+            .collect()
     }
 
     pub(crate) fn sinks(&self) -> BTreeMap<Name, Arc<dyn Sink>> {
-        let sink =
-            |(name, writer): (&Name, &Arc<Writer>)| (name.clone(), writer.clone() as Arc<dyn Sink>);
-        self.writers.iter().map(sink).collect()
+        self.writers
+            .iter()
+            .map(|(name, writer)| (name.clone(), writer.sink()))
+            .collect()
     }
 }
 
-/// Changes the subscriptions of a session. If the session is connected, waits a short time for the
+/// Changes the subscriptions of an MQTT session. If the session is connected, waits a short time for the
 /// answer of the broker.
-async fn ask(reader: &Reader, wanted: Wanted) {
+async fn ask(reader: &AnyReader, wanted: Wanted) {
+    let AnyReader::Mqtt(reader) = reader else {
+        return;
+    };
     reader.want(wanted);
     if reader.state() != SourceState::Down {
         // Without an answer the reload continues, and `/readyz` shows the session as not
@@ -245,6 +257,12 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> Wanted {
         audiences: audiences(&subscriptions, &routes),
         subscriptions,
     }
+}
+
+/// The filters that a session reads.
+pub(crate) fn filters(config: &Config, name: &Name) -> Vec<TopicFilter> {
+    let subscriptions = wanted(config, name).subscriptions.into_iter();
+    subscriptions.map(|asked| asked.filter).collect()
 }
 
 /// For each topic filter, the bindings that get its messages, one line each. If a line is new, the

@@ -3,8 +3,10 @@
 mod admin;
 mod binding;
 mod credentials;
+mod envelope;
 mod identity;
 mod lease;
+mod other;
 mod place;
 mod reach;
 mod route;
@@ -21,6 +23,7 @@ use bridge_core::Name;
 use bridge_runtime::RouteSpec;
 use bridge_trail::Limits;
 use bridge_transport::SessionConfig;
+use bridge_transport_kit::{Roles, Transport};
 
 use super::fields;
 use super::loops;
@@ -29,8 +32,9 @@ use super::problem::{Doubt, Problem};
 use super::reader::{Found, Map, Reader, Text};
 use super::report::Diagnostic;
 use super::source::Source;
+use super::transports::{self, UrlKind};
 use super::yaml::Node;
-use super::{AdminAccess, Config, Host, JournalOptions, Lease, Mode};
+use super::{AdminAccess, Config, Host, JournalOptions, Lease, Mode, OtherSession};
 
 /// Returns the configuration that `root` describes, and every problem. The configuration is `None`
 /// if there is an error.
@@ -86,13 +90,29 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
     let threads = reader.count(root, &fields::THREADS);
     let log_level = reader.choice(root, &fields::LOG_LEVEL);
 
-    let session_maps = reader.named(root, &fields::SESSIONS);
+    let mut kinds = BTreeMap::new();
+    let session_maps = reader.named_with(root, &fields::SESSIONS, |reader, name, map| {
+        let kind = UrlKind::of(&reader.peek(map, &fields::URL));
+        kinds.insert(name, kind);
+        match kind {
+            UrlKind::Mqtt => Some(fields::SESSION.fields.to_vec()),
+            UrlKind::Other(transport, _) => {
+                Some(transports::session_fields(transport.description()))
+            }
+            UrlKind::NotBuilt(feature) => {
+                reader.report(&map.key(&fields::URL), Problem::NotBuilt(feature));
+                None
+            }
+        }
+    });
     let route_maps = reader.named(root, &fields::ROUTES);
     let sessions: Vec<session::Checked> = session_maps
         .iter()
+        .filter(|(name, _)| matches!(kinds.get(name.as_str()), Some(UrlKind::Mqtt)))
         .filter_map(|(name, map)| session::check(reader, name, map, folder))
         .collect();
     let known = Sessions {
+        kinds,
         names: Reader::names(root, &fields::SESSIONS),
         checked: sessions.iter().map(|s| &s.config).collect(),
     };
@@ -108,6 +128,29 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
     let read = uses(|route| vec![route.spec.source.clone()]);
     let written = uses(|route| route.spec.bindings.iter().map(|b| b.sink.clone()).collect());
     let complete = routes.len() == Reader::names(root, &fields::ROUTES).len();
+    let instance = identity
+        .as_ref()
+        .map(|section| reader.peek(section, &fields::INSTANCE_ID))
+        .filter(|id| !id.is_empty());
+    let instance = instance
+        .or_else(|| reader.host.hostname().ok())
+        .unwrap_or_else(|| reader.host.nonce().digits().to_owned());
+    let other_sessions: BTreeMap<_, _> = session_maps
+        .iter()
+        .filter_map(|(name, map)| {
+            let roles = Roles {
+                source: read.contains(name),
+                destination: written.contains(name),
+            };
+            let around = other::Surroundings {
+                bridge: bridge_id.as_ref(),
+                instance: &instance,
+                folder,
+                roles,
+            };
+            Some((name.clone(), other::check(reader, name, map, &around)?))
+        })
+        .collect();
     together::identities(reader, &sessions, &read, &written);
     if complete {
         for (name, map) in &session_maps {
@@ -130,12 +173,12 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
     let known = shared.clone().map(|(source, _)| source).collect();
     together::shared(reader, &sessions, shared);
     together::one_id(reader, root, &sessions, &known);
-    report_loops(reader, &sessions, &routes);
+    report_loops(reader, &sessions, &other_sessions, &routes);
     together::exclusive(
         reader,
         root,
         &sessions,
-        sessions.len() == session_maps.len(),
+        sessions.len() + other_sessions.len() == session_maps.len(),
     );
 
     let shared_queue = shared_queue.ok()?;
@@ -168,6 +211,7 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
             .into_iter()
             .map(|session| (session.config.name.clone(), session.config))
             .collect::<BTreeMap<_, _>>(),
+        other_sessions,
         lease,
         shared_queue,
         routes: routes.into_iter().map(|route| route.spec).collect(),
@@ -245,10 +289,20 @@ fn monitor(reader: &mut Reader<'_>, root: &Map<'_>) -> Option<SocketAddr> {
         .and_then(|listen| address(reader, &listen))
 }
 
-fn report_loops(reader: &mut Reader<'_>, sessions: &[session::Checked], routes: &[route::Checked]) {
+fn report_loops(
+    reader: &mut Reader<'_>,
+    sessions: &[session::Checked],
+    others: &BTreeMap<Name, OtherSession>,
+    routes: &[route::Checked],
+) {
     let brokers: BTreeMap<Name, Vec<String>> = sessions
         .iter()
         .map(|s| (s.config.name.clone(), place::brokers(&s.config.brokers)))
+        .chain(
+            others
+                .iter()
+                .map(|(name, other)| (name.clone(), place::servers(&other.settings))),
+        )
         .collect();
     let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
     for found in loops::find(&specs, &brokers) {
@@ -262,9 +316,10 @@ fn report_loops(reader: &mut Reader<'_>, sessions: &[session::Checked], routes: 
     }
 }
 
-/// The sessions of the file: the names of all, and the sessions without errors.
+/// The sessions of the file: the names of all, and the MQTT sessions without errors.
 struct Sessions<'a> {
     names: Vec<&'a str>,
+    kinds: BTreeMap<&'a str, UrlKind>,
     checked: Vec<&'a SessionConfig>,
 }
 
@@ -283,6 +338,14 @@ impl Sessions<'_> {
         };
         reader.report(&reference.at, problem);
         None
+    }
+
+    /// The transport of a session; `None` for MQTT.
+    fn transport(&self, name: &Name) -> Option<&'static dyn Transport> {
+        match self.kinds.get(name.as_str())? {
+            UrlKind::Other(transport, _) => Some(*transport),
+            UrlKind::Mqtt | UrlKind::NotBuilt(_) => None,
+        }
     }
 
     fn get(&self, name: &Name) -> Option<&SessionConfig> {

@@ -4,6 +4,9 @@
 use std::fmt;
 use std::ops::Deref;
 
+pub(crate) use bridge_transport_kit::fields::{Field, Kind, Presence, Section};
+use bridge_transport_kit::fields::{Word, field};
+
 use super::LogLevel;
 
 mod admin;
@@ -19,31 +22,6 @@ pub(crate) use reach::*;
 pub(crate) use route::*;
 pub(crate) use session::*;
 pub(crate) use store::*;
-
-/// A group of fields.
-#[derive(Debug)]
-pub(crate) struct Section {
-    pub(crate) doc: &'static str,
-    pub(crate) fields: &'static [&'static Field],
-}
-
-/// One field.
-#[derive(Debug)]
-pub(crate) struct Field {
-    pub(crate) name: &'static str,
-    pub(crate) kind: Kind,
-    pub(crate) presence: Presence,
-    pub(crate) doc: &'static str,
-}
-
-/// Whether a field may be left out.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Presence {
-    Required,
-    Optional,
-    /// A field that is left out has this value.
-    Default(&'static str),
-}
 
 /// Says where the field `name` belongs if it is misplaced in the section at `path`: in an outer
 /// section, or in an inner one.
@@ -83,66 +61,6 @@ pub(crate) fn home(path: &str, name: &str) -> Option<String> {
     Some(format!("it belongs in `{}`", inner.name))
 }
 
-/// The type of a field.
-#[derive(Debug, Clone, Copy)]
-pub(crate) enum Kind {
-    Text,
-    /// Text that is never shown, such as a password.
-    Secret,
-    Flag,
-    Count {
-        min: u64,
-        max: u64,
-    },
-    /// The bounds are written as in the configuration file.
-    Duration {
-        min: &'static str,
-        max: &'static str,
-    },
-    Size {
-        min: &'static str,
-        max: &'static str,
-    },
-    /// Messages per second.
-    Rate {
-        min: &'static str,
-        max: &'static str,
-    },
-    /// One of these words.
-    Choice(&'static dyn Words),
-    /// A list of at least one text. The string names one item, for example `topic filter`.
-    Texts(&'static str),
-    /// Like `Texts`, but a single text needs no list.
-    OneOrMore(&'static str),
-    /// A map from names to texts, with at least one entry.
-    Pairs {
-        what: &'static str,
-        /// The texts are never shown.
-        secret: bool,
-    },
-    Section(&'static Section),
-    /// A section, or the word `off`.
-    SectionOrOff(&'static Section),
-    /// A map from names to sections, with at least one entry. The string names one entry, for
-    /// example `session`.
-    Named(&'static Section, &'static str),
-}
-
-/// The possible values of a choice, as they are written in the file.
-pub(crate) trait Words: fmt::Debug + Sync {
-    /// Each word with its description.
-    fn words(&self) -> Vec<(&'static str, &'static str)>;
-}
-
-/// A word in the file, the value that it stands for, and its description.
-type Word<T> = (&'static str, T, &'static str);
-
-impl<T: fmt::Debug + Sync, const N: usize> Words for [Word<T>; N] {
-    fn words(&self) -> Vec<(&'static str, &'static str)> {
-        self.iter().map(|(word, _, doc)| (*word, *doc)).collect()
-    }
-}
-
 /// A field that takes one of a few words. Each word stands for a `T`.
 #[derive(Debug)]
 pub(crate) struct Choice<T: 'static> {
@@ -151,11 +69,6 @@ pub(crate) struct Choice<T: 'static> {
 }
 
 impl<T: Copy> Choice<T> {
-    /// All possible words.
-    pub(crate) fn words(&self) -> impl Iterator<Item = &'static str> {
-        self.words.iter().map(|(word, ..)| *word)
-    }
-
     /// The value that the word `text` stands for.
     pub(crate) fn value(&self, text: &str) -> Option<T> {
         let mut words = self.words.iter();
@@ -181,15 +94,6 @@ const fn choice<T: fmt::Debug + Sync, const N: usize>(
     Choice {
         field: field(name, Kind::Choice(words), presence, doc),
         words,
-    }
-}
-
-const fn field(name: &'static str, kind: Kind, presence: Presence, doc: &'static str) -> Field {
-    Field {
-        name,
-        kind,
-        presence,
-        doc,
     }
 }
 
@@ -226,7 +130,7 @@ pub(crate) static SESSIONS: Field = field(
     "sessions",
     Named(&SESSION, "session"),
     Required,
-    "the connections to brokers",
+    "the connections to brokers and other systems; the scheme of `url` says which protocol a session uses",
 );
 pub(crate) static ROUTES: Field = field(
     "routes",

@@ -24,6 +24,7 @@ mod scalar;
 mod schema;
 mod secrets;
 mod source;
+mod transports;
 mod yaml;
 
 use std::collections::BTreeMap;
@@ -44,6 +45,8 @@ pub use quantity::{show_duration, show_size};
 use report::Diagnostic;
 pub use report::{ConfigErrors, Paint, Report, Warning};
 pub use schema::json_schema;
+pub use secrets::is_credential_header;
+pub use transports::{OtherSession, use_transports};
 
 /// A checked configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,9 +61,11 @@ pub struct Config {
     pub journal: JournalOptions,
     /// How much of the trail is kept; `None` if the trail is off.
     pub trail: Option<bridge_trail::Limits>,
-    /// The sessions, by their names.
+    /// The MQTT sessions, by their names.
     pub sessions: BTreeMap<Name, SessionConfig>,
-    /// The client ids and the mode of each session.
+    /// The sessions of all other transports, by their names.
+    pub other_sessions: BTreeMap<Name, OtherSession>,
+    /// The client ids and the mode of each MQTT session.
     pub identities: BTreeMap<Name, Identity>,
     /// The lease. It is always set if a session is exclusive.
     pub lease: Option<Lease>,

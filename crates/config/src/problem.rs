@@ -32,6 +32,11 @@ pub(crate) enum Problem {
     NotUtf8,
     #[error("the file is empty")]
     Empty,
+    // Transports other than MQTT.
+    #[error("{}", .0.problem)]
+    Transport(bridge_transport_kit::Mistake),
+    #[error("this program was built without the transport for this URL")]
+    NotBuilt(&'static str),
     // YAML.
     #[error("this is not valid YAML: {0}")]
     Syntax(String),
@@ -262,6 +267,7 @@ impl Problem {
     /// Whether this is a warning: the configuration can still be used.
     pub(crate) const fn is_warning(&self) -> bool {
         matches!(self, Self::Doubt(_))
+            || matches!(self, Self::Transport(mistake) if mistake.is_warning)
     }
 
     /// Whether the session logs the same warning for each of its connections.
@@ -281,6 +287,12 @@ impl Problem {
     pub(crate) fn remedy(&self) -> Option<String> {
         let text = match self {
             Self::CannotRead(_) => "name another file, as an argument or in BRIDGE_CONFIG",
+            Self::Transport(mistake) => &mistake.remedy,
+            Self::NotBuilt(feature) => {
+                return Some(format!(
+                    "build it with `cargo install --path crates/bridge --features {feature}`"
+                ));
+            }
             Self::Directory => "name the file in it, for example `bridge.yaml`",
             Self::NotUtf8 => "save it as UTF-8",
             Self::Empty => "begin with config/minimal.yaml, or see `bridge schema`",
@@ -383,6 +395,9 @@ impl Problem {
             }
             Self::PlaintextCredentials(Exposed::Broker(_)) => {
                 "use `mqtts://` or `wss://`, or allow it with `allow_plaintext_credentials: true`"
+            }
+            Self::PlaintextCredentials(Exposed::Server(_)) => {
+                "use the scheme with TLS, or allow it with `allow_plaintext_credentials: true`"
             }
             Self::TwoPasswords => "keep one of them, preferably `password_file`",
             Self::TwoTokens => "keep one of them, preferably `token_file`",

@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use bridge_core::Name;
 
-use super::env::Host;
+use super::env::{Host, substitute};
 use super::fields::{self, Field, Kind, Presence, Section};
 use super::nearest::nearest;
 use super::problem::{Doubt, Problem};
@@ -119,10 +119,16 @@ impl<'a> Map<'a> {
 
     /// The position of the key of the field, or of the section if the field is left out.
     pub(crate) fn key(&self, field: &Field) -> At {
-        match self.entry(field) {
-            Some(entry) => self.at.child(field.name, entry.key_span.clone()),
-            None => self.at.child(field.name, self.at.span.clone()),
-        }
+        self.key_named(field.name)
+    }
+
+    /// Like `key`, for the field with this name.
+    pub(crate) fn key_named(&self, name: &str) -> At {
+        let entry = self.entries.iter().find(|entry| entry.key == name);
+        self.at.child(
+            name,
+            entry.map_or(&self.at.span, |entry| &entry.key_span).clone(),
+        )
     }
 
     fn value_at(&self, entry: &Entry) -> At {
@@ -163,6 +169,14 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// The number of errors so far.
+    pub(crate) fn errors(&self) -> usize {
+        self.problems
+            .iter()
+            .filter(|p| !p.problem.is_warning())
+            .count()
+    }
+
     /// All problems, in the order of the file.
     pub(crate) fn into_problems(self) -> Vec<Diagnostic> {
         let mut problems = self.problems;
@@ -185,7 +199,7 @@ impl<'a> Reader<'a> {
             path: String::new(),
         };
         let entries = self.entries(root, &value_at)?;
-        Some(self.open(entries, at, section))
+        Some(self.open(entries, at, section.fields))
     }
 
     /// Opens the section of a field; `None` if it is left out or wrong.
@@ -195,7 +209,7 @@ impl<'a> Reader<'a> {
         };
         let entry = map.entry(field)?;
         let entries = self.entries(&entry.node, &map.value_at(entry))?;
-        Some(self.open(entries, map.key(field), section))
+        Some(self.open(entries, map.key(field), section.fields))
     }
 
     /// Like `section`, but if the section is left out, every field has its default.
@@ -222,6 +236,20 @@ impl<'a> Reader<'a> {
         &mut self,
         map: &Map<'n>,
         field: &'static Field,
+    ) -> Vec<(Name, Map<'n>)> {
+        let Kind::Named(section, _) = field.kind else {
+            return Vec::new();
+        };
+        self.named_with(map, field, |_, _, _| Some(section.fields.to_vec()))
+    }
+
+    /// Like `named`, for sections whose fields depend on their content. A section for which
+    /// `fields_of` returns `None` is left out.
+    pub(crate) fn named_with<'n>(
+        &mut self,
+        map: &Map<'n>,
+        field: &'static Field,
+        mut fields_of: impl FnMut(&mut Self, &'n str, &Map<'n>) -> Option<Vec<&'static Field>>,
     ) -> Vec<(Name, Map<'n>)> {
         let (Kind::Named(section, what), Some(entry)) = (field.kind, map.entry(field)) else {
             return Vec::new();
@@ -254,13 +282,38 @@ impl<'a> Reader<'a> {
                 value_at
             };
             let inner = self.entries(&entry.node, &value_at);
-            let inner = inner.map(|entries| self.open(entries, at.clone(), section));
+            let inner = inner.and_then(|entries| {
+                let fields = fields_of(
+                    self,
+                    &entry.key,
+                    &Map {
+                        at: at.clone(),
+                        entries,
+                    },
+                )?;
+                Some(self.open(entries, at.clone(), &fields))
+            });
             match name {
                 Ok(name) => named.extend(inner.map(|map| (name, map))),
                 Err(error) => self.report(&at, Problem::name(&entry.key, error)),
             }
         }
         named
+    }
+
+    /// The text of a field, or its first one, without any check. Empty if there is none.
+    pub(crate) fn peek(&self, map: &Map<'_>, field: &Field) -> String {
+        let value = map.entry(field).and_then(|entry| match &entry.node.value {
+            Value::List(items) => Some(&items.first()?.value),
+            value => Some(value),
+        });
+        let Some(Value::Scalar { text, .. }) = value else {
+            return String::new();
+        };
+        substitute(text, self.host)
+            .ok()
+            .flatten()
+            .unwrap_or_else(|| text.clone())
     }
 
     /// The names of the sections of a field, valid or not.
@@ -291,9 +344,9 @@ impl<'a> Reader<'a> {
     }
 
     /// Reports unknown and missing fields.
-    fn open<'n>(&mut self, entries: &'n [Entry], at: At, section: &'static Section) -> Map<'n> {
+    fn open<'n>(&mut self, entries: &'n [Entry], at: At, fields: &[&'static Field]) -> Map<'n> {
         let map = Map { at, entries };
-        let known: Vec<&'static str> = section.fields.iter().map(|f| f.name).collect();
+        let known: Vec<&'static str> = fields.iter().map(|f| f.name).collect();
         for entry in entries {
             if !known.contains(&entry.key.as_str()) && !entry.key.starts_with(EXTENSION) {
                 let problem = if entry.key == MERGE {
@@ -309,7 +362,7 @@ impl<'a> Reader<'a> {
                 self.report(&map.at.child(&entry.key, entry.key_span.clone()), problem);
             }
         }
-        for field in section.fields {
+        for field in fields {
             if field.presence == Presence::Required && !map.has(field) {
                 // A misspelt field is already reported as unknown, and is not missing.
                 let misspelt = entries.iter().any(|entry| {

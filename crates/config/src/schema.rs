@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 
 use super::fields::{Field, Kind, Presence, ROOT, Section};
+use super::{fields, transports};
 
 /// Generates the schema (draft 2020-12) from the descriptions of the fields.
 pub fn json_schema() -> Value {
@@ -18,20 +19,46 @@ pub fn json_schema() -> Value {
 }
 
 fn section(section: &Section) -> Value {
-    let properties: Map<String, Value> = section
-        .fields
+    let own = object(section.doc, section.fields);
+    let fields_of = match section {
+        _ if std::ptr::eq(section, &raw const fields::SESSION) => transports::session_fields,
+        _ if std::ptr::eq(section, &raw const fields::BINDING) => transports::binding_fields,
+        _ => return own,
+    };
+    let others = transports::all().map(|transport| {
+        let description = transport.description();
+        let mut other = object(
+            &format!("For {}.", description.name),
+            &fields_of(description),
+        );
+        if let Some(Value::Object(url)) = other.pointer_mut("/properties/url") {
+            let schemes: Vec<_> = description
+                .schemes
+                .iter()
+                .map(|scheme| scheme.name.replace('+', r"\+"))
+                .collect();
+            let pattern = format!("^({})://|^{VARIABLE}", schemes.join("|"));
+            url.insert("items".to_owned(), json!({ "pattern": pattern }));
+            url.insert("pattern".to_owned(), json!(pattern));
+        }
+        other
+    });
+    json!({ "anyOf": std::iter::once(own).chain(others).collect::<Value>() })
+}
+
+fn object(doc: &str, fields: &[&Field]) -> Value {
+    let properties: Map<String, Value> = fields
         .iter()
         .map(|f| (f.name.to_owned(), field(f)))
         .collect();
-    let required: Vec<&str> = section
-        .fields
+    let required: Vec<&str> = fields
         .iter()
         .filter(|field| field.presence == Presence::Required)
         .map(|field| field.name)
         .collect();
     let mut object = json!({
         "type": "object",
-        "description": section.doc,
+        "description": doc,
         "additionalProperties": false,
         "patternProperties": { "^x-": {} },
         "properties": properties,

@@ -37,7 +37,7 @@ fn collect(node: &Node, secret: bool, found: &mut Vec<Range<usize>>) {
 }
 
 /// Whether an HTTP header contains credentials, according to its name.
-pub(crate) fn is_credential_header(name: &str) -> bool {
+pub fn is_credential_header(name: &str) -> bool {
     let name = name.to_ascii_lowercase();
     [
         "auth",
@@ -72,6 +72,7 @@ fn names_a_secret(key: &str) -> bool {
         "header",
         "authoriz",
         "cookie",
+        "properties",
     ]
     .iter()
     .any(|word| key.contains(word))

@@ -74,6 +74,8 @@ fn samples() -> Vec<String> {
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .filter(|name| Path::new(name).extension().is_some_and(|e| e == "yaml"))
+        // The tests of the program check these, because only the program has their transports.
+        .filter(|name| !["http.yaml", "kafka.yaml", "redis.yaml"].contains(&name.as_str()))
         .collect();
     names.sort();
     names

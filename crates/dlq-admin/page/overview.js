@@ -239,7 +239,7 @@ function makeSession(session) {
     h('th', { scope: 'row' }, h('span', { class: 'strong' }, session.name)),
     cell('Broker', '', session.brokers.map((url) => h('code', { class: 'block' }, visible(url)))),
     cell('Reads as', ''), cell('Writes as', ''),
-    cell('Mode', 'muted', `${session.mode} · MQTT ${session.protocol}`));
+    cell('Mode', 'muted', [session.mode, `${session.transport} ${session.protocol}`.trim()].filter(Boolean).join(' · ')));
 }
 
 function showSession(row, session) {

@@ -203,7 +203,9 @@ pub struct SessionFacts {
     pub name: Name,
     /// The URLs of its brokers.
     pub brokers: Vec<String>,
-    /// The version of MQTT.
+    /// The name of its transport.
+    pub transport: &'static str,
+    /// The version of MQTT; empty for other transports, like `mode`.
     pub protocol: String,
     /// The client id of the connection that reads, if there is one.
     pub reads_as: Option<String>,

@@ -2,18 +2,16 @@
 
 use std::num::{NonZeroU8, NonZeroU32};
 
-use bridge_core::{Name, TopicFilter, TopicShape, TopicTemplate};
-use bridge_runtime::{BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, QueueBounds};
+use bridge_core::{Name, TemplateContext, Topic, TopicFilter, TopicShape, TopicTemplate};
+use bridge_runtime::{
+    BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, QueueBounds, RetainPolicy,
+};
 
-use super::Sessions;
 use super::session::window;
+use super::{Sessions, envelope, other};
 use crate::fields::{self, Field};
 use crate::problem::Problem;
 use crate::reader::{At, Found, Map, Reader};
-
-/// How often a message may fail without a verdict. There is no field for this, because no
-/// destination that can be configured fails like that.
-const MAX_ATTEMPTS: NonZeroU32 = NonZeroU32::MIN.saturating_add(9);
 
 /// The facts about a route that the checks of its bindings need.
 pub(super) struct Context<'a> {
@@ -33,7 +31,27 @@ pub(super) fn check(
     let sink = reader
         .text(map, &fields::BINDING_SESSION)
         .and_then(|reference| context.sessions.resolve(reader, &reference));
-    let topic = template(reader, map, context);
+    let transport = sink
+        .as_ref()
+        .and_then(|sink| context.sessions.transport(sink));
+    let description = transport.map(bridge_transport_kit::Transport::description);
+    let topic = match description {
+        Some(description) => target(reader, map, description.target, context),
+        None => template(reader, map, context),
+    };
+    let envelope = envelope::check(reader, map, description);
+    if let (Some(transport), Some(topic)) = (transport, &topic) {
+        let mut examples = context
+            .filters
+            .iter()
+            .filter_map(|filter| example(topic, &filter.value, context));
+        if let Err(mistake) =
+            examples.try_for_each(|example| transport.check_binding(&example, &envelope))
+        {
+            other::report(reader, map, mistake);
+        }
+    }
+    let max_attempts = reader.count(map, &fields::MAX_ATTEMPTS);
     let qos = reader.choice(map, &fields::QOS);
     let retain = reader.choice(map, &fields::RETAIN);
     let max_in_flight = reader.count(map, &fields::MAX_IN_FLIGHT);
@@ -49,20 +67,24 @@ pub(super) fn check(
     let max_in_flight = match max_in_flight {
         Some(found) => window(&found)?,
         None if map.has(&fields::MAX_IN_FLIGHT) => return None,
-        None => context.sessions.get(&sink)?.max_in_flight,
+        None => match description {
+            Some(description) => description.batching.default_window(),
+            None => context.sessions.get(&sink)?.max_in_flight,
+        },
     };
     Some(BindingSpec {
         name: name.clone(),
         sink,
         topic: topic?,
         qos: qos?.value,
-        retain: retain?.value,
+        // Only MQTT has retained messages.
+        retain: transport.map_or(retain?.value, |_| RetainPolicy::Never),
         max_in_flight,
         queue: queue?,
         deferral: deferral?,
         dead_letters: dead_letters?,
-        max_attempts: MAX_ATTEMPTS,
-        envelope: bridge_runtime::Envelope::default(),
+        max_attempts: NonZeroU32::new(u32::try_from(max_attempts?.value).ok()?)?,
+        envelope,
         on_expired: on_expired?.value,
         on_removed: on_removed?.value,
         catch_up: catch_up?,
@@ -189,15 +211,7 @@ fn template(
     let written = prefixes.into_iter().find(|field| map.has(field));
     let (template, at) = match written {
         None => {
-            let text = reader.text(map, &fields::TOPIC)?;
-            match TopicTemplate::parse(&text.value.value) {
-                Ok(template) => (template, text.at),
-                Err(error) => {
-                    let at = text.part(error.start, error.end);
-                    reader.report(&at, Problem::Template(error.problem));
-                    return None;
-                }
-            }
+            return target(reader, map, &fields::TOPIC, context);
         }
         Some(prefix) => {
             if map.has(&fields::TOPIC) {
@@ -229,6 +243,41 @@ fn template(
     };
     check_shape(reader, &template, &at, context);
     Some(template)
+}
+
+/// The template in `field`, which says where a message goes.
+fn target(
+    reader: &mut Reader<'_>,
+    map: &Map<'_>,
+    field: &Field,
+    context: &Context<'_>,
+) -> Option<TopicTemplate> {
+    let text = reader.text(map, field)?;
+    let parsed = TopicTemplate::parse(&text.value.value);
+    let template = parsed
+        .map_err(|error| {
+            reader.report(
+                &text.part(error.start, error.end),
+                Problem::Template(error.problem),
+            );
+        })
+        .ok()?;
+    check_shape(reader, &template, &text.at, context);
+    Some(template)
+}
+
+/// The result of `template` for a topic that `filter` matches.
+fn example(template: &TopicTemplate, filter: &TopicFilter, context: &Context<'_>) -> Option<Topic> {
+    ["a/b", "a/b/c/d/e/f/g/h"].into_iter().find_map(|levels| {
+        let topic = Topic::parse(&filter.pattern().replace('+', "a").replace('#', levels)).ok()?;
+        template
+            .render(&TemplateContext {
+                topic: &topic,
+                session: context.source?,
+                route: context.route,
+            })
+            .ok()
+    })
 }
 
 /// A prefix of whole levels; empty if the field is left out.

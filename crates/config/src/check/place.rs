@@ -1,9 +1,8 @@
 //! Finds out which sessions use the same broker, and which connections others can read, as far as
 //! the URLs show it.
 
-use std::net::IpAddr;
-
 use bridge_transport::{Address, Brokers, Endpoint, Place};
+use bridge_transport_kit::{Settings, Url};
 
 /// The addresses to which a session may connect. Two sessions that have an address in common use
 /// the same broker. Two sessions that have none in common use different brokers: a host with two
@@ -19,13 +18,26 @@ pub(super) fn brokers(brokers: &Brokers) -> Vec<String> {
     places
 }
 
+/// Like `brokers`, for a session of another transport.
+pub(super) fn servers(settings: &Settings) -> Vec<String> {
+    let place = |url: &Url| {
+        let server = broker(&Endpoint::tcp(url.address.clone()));
+        // A number selects a database. Other paths may be secret, and a place is shown in errors.
+        match url.path.expose().trim_start_matches('/').parse::<u8>() {
+            Ok(database @ 1..) => format!("{server}/{database}"),
+            _ => server,
+        }
+    };
+    settings.urls().map(place).collect()
+}
+
 /// The address of one broker.
 pub(super) fn broker(endpoint: &Endpoint) -> String {
     let address = match &endpoint.place {
         Place::Unix(path) => return path.display().to_string(),
         Place::Tcp(address) => address,
     };
-    let host = if is_loopback(address) {
+    let host = if address.is_loopback() {
         "localhost".to_owned()
     } else {
         bare(address)
@@ -33,7 +45,7 @@ pub(super) fn broker(endpoint: &Endpoint) -> String {
     let broker = format!("{host}:{}", address.port);
     match &endpoint.proxy {
         // For a proxy on another machine, `localhost` is that machine, not this one.
-        Some(proxy) if is_loopback(address) && !is_loopback(&proxy.address) => {
+        Some(proxy) if address.is_loopback() && !proxy.address.is_loopback() => {
             format!(
                 "{broker} of {}:{}",
                 bare(&proxy.address),
@@ -50,19 +62,9 @@ pub(super) fn in_the_clear(endpoint: &Endpoint) -> bool {
         (Place::Unix(_), _) | (_, Some(_)) => false,
         (Place::Tcp(address), None) => {
             let proxy = endpoint.proxy.as_ref();
-            !is_loopback(address) || proxy.is_some_and(|proxy| !is_loopback(&proxy.address))
+            !address.is_loopback() || proxy.is_some_and(|proxy| !proxy.address.is_loopback())
         }
     }
-}
-
-/// Whether `address` is on this machine.
-pub(super) fn is_loopback(address: &Address) -> bool {
-    let host = bare(address);
-    host == "localhost"
-        || host.ends_with(".localhost")
-        || host
-            .parse::<IpAddr>()
-            .is_ok_and(|ip| ip.to_canonical().is_loopback())
 }
 
 /// The host in lower case and without a final dot, so that all spellings are equal.

@@ -175,7 +175,7 @@ fn check_secrecy(reader: &mut Reader<'_>, map: &Map<'_>, endpoints: &[(Endpoint,
     let proxy = endpoints.iter().find_map(|(e, _)| e.proxy.as_ref());
     if let Some(proxy) = proxy
         && proxy.credentials.is_some()
-        && !place::is_loopback(&proxy.address)
+        && !proxy.address.is_loopback()
     {
         let to = Exposed::Proxy(proxy.address.to_string());
         exposed.push((map.key(&fields::PROXY), to));

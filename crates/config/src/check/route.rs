@@ -2,11 +2,13 @@
 
 use bridge_core::{Name, Subscription, TopicFilter};
 use bridge_runtime::{DeliveryMode, RouteSpec};
+use bridge_transport_kit::{Mistake, Transport};
 
 use super::{Sessions, binding};
 use crate::fields::{self, DeliveryKind};
 use crate::problem::{Doubt, Problem};
 use crate::reader::{At, Found, Map, Reader, Text};
+use crate::transports::{self, UrlKind};
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
 const MAX_COMPARED: usize = 1_000;
@@ -50,9 +52,23 @@ pub(super) fn check(
             .choice(from, &fields::FROM_QOS)
             .map(|found| found.value);
         no_local_at = no_local(reader, from, &filters);
+        if let Some(transport) = source.as_ref().and_then(|name| sessions.transport(name)) {
+            check_other_source(reader, from, &filters, transport);
+        }
     }
     let mode = mode(reader, map);
-    let maps = reader.named(map, &fields::BINDINGS);
+    let maps = reader.named_with(map, &fields::BINDINGS, |reader, _, map| {
+        match sessions
+            .kinds
+            .get(reader.peek(map, &fields::BINDING_SESSION).as_str())
+        {
+            Some(UrlKind::Other(transport, _)) => {
+                Some(transports::binding_fields(transport.description()))
+            }
+            Some(UrlKind::NotBuilt(_)) => None,
+            Some(UrlKind::Mqtt) | None => Some(fields::BINDING.fields.to_vec()),
+        }
+    });
     let context = binding::Context {
         route: name,
         source: source.as_ref(),
@@ -94,6 +110,39 @@ pub(super) fn check(
         no_local_at,
         shared_at,
     })
+}
+
+/// Checks `from` for a source that is not MQTT.
+fn check_other_source(
+    reader: &mut Reader<'_>,
+    from: &Map<'_>,
+    filters: &[Found<TopicFilter>],
+    transport: &dyn Transport,
+) {
+    for field in [&*fields::FROM_QOS, &fields::NO_LOCAL] {
+        if from.has(field) {
+            reader.report(
+                &from.key(field),
+                Problem::NoEffect {
+                    field: field.name,
+                    why: "only an MQTT source has it",
+                },
+            );
+        }
+    }
+    for filter in filters {
+        let checked = match filter.value.share_group() {
+            Some(_) => Err(Mistake::new(
+                "topics",
+                "only MQTT has shared subscriptions",
+                "remove `$share/<group>/`",
+            )),
+            None => transport.check_filter(&filter.value),
+        };
+        if let Err(mistake) = checked {
+            reader.report(&filter.at, Problem::Transport(mistake));
+        }
+    }
 }
 
 /// Returns the position of `no_local: true`, if it is set. In a shared subscription it is a

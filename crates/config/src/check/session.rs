@@ -140,7 +140,7 @@ pub(super) fn window(found: &Found<u64>) -> Option<NonZeroU16> {
     u16::try_from(found.value).ok().and_then(NonZeroU16::new)
 }
 
-fn backoff(reader: &mut Reader<'_>, map: &Map<'_>) -> Option<Backoff> {
+pub(super) fn backoff(reader: &mut Reader<'_>, map: &Map<'_>) -> Option<Backoff> {
     let section = reader.section_or_default(map, &fields::RECONNECT)?;
     let min = reader.duration(&section, &fields::RECONNECT_MIN);
     let max = reader.duration(&section, &fields::RECONNECT_MAX);

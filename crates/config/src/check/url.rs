@@ -11,7 +11,8 @@
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
 
-use bridge_transport::{Address, Place};
+use bridge_transport::{Address, Place, Secret};
+use bridge_transport_kit::{Scheme, Url};
 
 use crate::problem::UrlProblem;
 
@@ -60,6 +61,19 @@ pub(super) fn parse(text: &str) -> Result<Location, UrlProblem> {
         place: Place::Tcp(address(authority, Some(port))?),
         encrypted,
         websocket,
+    })
+}
+
+/// Parses a URL of a transport other than MQTT. Its scheme is already known.
+pub(super) fn other(text: &str, scheme: &'static Scheme) -> Result<Url, UrlProblem> {
+    let (_, rest) = text.split_once("://").ok_or(UrlProblem::NoScheme)?;
+    no_user_info(rest)?;
+    let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
+    let (authority, path) = rest.split_at_checked(end).unwrap_or((rest, ""));
+    Ok(Url {
+        scheme,
+        address: address(authority, Some(scheme.port))?,
+        path: Secret::new(request_path(path)?),
     })
 }
 

@@ -156,7 +156,7 @@ pub(crate) static MAX_IN_FLIGHT: Field = field(
         max: 65_535,
     },
     Optional,
-    "how many messages of this binding may be unanswered at a time; after a lost connection, the bridge sends the unanswered messages again, so with 1 at most the last message arrives twice; the default is that of the session",
+    "how many messages of this binding may be unanswered at a time; after a lost connection, the bridge sends the unanswered messages again, so with 1 at most the last message arrives twice; the default is that of an MQTT session, 1 for HTTP, and otherwise 1000",
 );
 pub(crate) static QUEUE: Field = field(
     "queue",
@@ -250,7 +250,32 @@ pub(crate) static ON_REMOVED: Choice<OnRemoved> = choice(
     "what happens to waiting messages when the binding is removed from this file while the bridge runs",
 );
 
-static BINDING: Section = Section {
+pub(crate) static MAX_ATTEMPTS: Field = field(
+    "max_attempts",
+    Count {
+        min: 1,
+        max: 1_000_000_000,
+    },
+    Default("10"),
+    "how often the destination may fail on a message without a verdict, as with HTTP 500; then the message becomes a dead letter; an outage or an overload spends no attempt",
+);
+pub(crate) static BINDING_HEADERS: Field = field(
+    "headers",
+    Kind::Pairs {
+        what: "header",
+        secret: false,
+    },
+    Optional,
+    "headers (in MQTT 5: user properties) for each message; the values have the placeholders of `topic` and {header[name]}; an empty value removes the header",
+);
+pub(crate) static ID_HEADER: Field = field(
+    "id_header",
+    Text,
+    Optional,
+    "the header for the id of the message, so that receivers can drop duplicates; \"\" means none; the default is `bridge-message-id`, and none for MQTT",
+);
+
+pub(crate) static BINDING: Section = Section {
     doc: "One destination of a route.",
     fields: &[
         &BINDING_SESSION,
@@ -267,6 +292,9 @@ static BINDING: Section = Section {
         &ON_REMOVED.field,
         &CATCH_UP,
         &MAX_HOPS,
+        &MAX_ATTEMPTS,
+        &BINDING_HEADERS,
+        &ID_HEADER,
     ],
 };
 

@@ -236,7 +236,7 @@ pub(crate) static ON_RETAIN_UNAVAILABLE: Choice<RetainUnavailable> = choice(
     "what happens to a retained message if the broker does not support retained messages; only for MQTT 5",
 );
 
-pub(super) static SESSION: Section = Section {
+pub(crate) static SESSION: Section = Section {
     doc: "One client of a broker: how it connects, with which client ids and with which limits.",
     fields: &[
         &URL,
@@ -270,6 +270,36 @@ pub(super) static SESSION: Section = Section {
         &STATUS,
     ],
 };
+
+pub(crate) static OTHER_URL: Field = field(
+    "url",
+    Kind::OneOrMore("URL"),
+    Required,
+    "the URL of the server",
+);
+pub(crate) static OTHER_ANSWER_TIMEOUT: Field = Field {
+    doc: "how long the other side may take for an answer",
+    ..ANSWER_TIMEOUT
+};
+pub(crate) static OTHER_RECEIVE_MAXIMUM: Field = Field {
+    doc: "as a source: how many received messages may be unsettled",
+    presence: Default("1000"),
+    ..RECEIVE_MAXIMUM
+};
+
+/// The fields of every session that is not MQTT.
+pub(crate) static OTHER_SESSION: [&Field; 7] = [
+    &OTHER_URL,
+    &Field {
+        doc: "the certificates of both sides, if the scheme means TLS",
+        ..TLS
+    },
+    &ALLOW_PLAINTEXT,
+    &CONNECT_TIMEOUT,
+    &OTHER_ANSWER_TIMEOUT,
+    &RECONNECT,
+    &OTHER_RECEIVE_MAXIMUM,
+];
 
 pub(crate) static RECONNECT_MIN: Field = field(
     "min",

@@ -43,7 +43,7 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
         on_removed: OnRemoved::Keep,
         catch_up: CatchUp::default(),
         max_hops: None,
-        envelope: bridge_runtime::Envelope::default(),
+        envelope: bridge_core::Envelope::default(),
     }
 }
 

@@ -150,6 +150,7 @@ impl Doubt {
             Self::AdminInTheClear(_) => {
                 "add `tls`, or listen on 127.0.0.1 behind a proxy that encrypts"
             }
+            Self::PlaintextAllowed(Exposed::Server(_)) => "use the scheme with TLS",
             Self::NonceMixed(_) => return None,
         })
     }

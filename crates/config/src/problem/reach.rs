@@ -50,10 +50,10 @@ impl UrlProblem {
             Self::Scheme(scheme) => match scheme.as_str() {
                 "tcp" | "mqtt+tcp" => "write mqtt://",
                 "ssl" | "tls" | "mqtt+ssl" | "mqtt+tls" => "write mqtts://",
-                "http" | "mqtt+ws" => "write ws://",
-                "https" | "mqtt+wss" => "write wss://",
+                "mqtt+ws" => "write ws://",
+                "mqtt+wss" => "write wss://",
                 "unix" => "write mqtt+unix:///path/of/the/socket",
-                _ => "use mqtt://, mqtts://, ws://, wss:// or mqtt+unix://",
+                _ => "use mqtt://, mqtts://, ws://, wss:// or mqtt+unix:// for MQTT; or https://, kafka:// or redis://",
             },
             Self::UserInfo => {
                 "put them into `username` and `password_file` (or `password: ${NAME}`); write an @ \
@@ -81,6 +81,8 @@ impl UrlProblem {
 pub(crate) enum Exposed {
     #[error("`{0}`")]
     Broker(String),
+    #[error("`{0}`")]
+    Server(String),
     #[error("the proxy `{0}`")]
     Proxy(String),
     #[error("{0}")]

@@ -322,15 +322,27 @@ impl Reader<'_> {
 
     /// One of the words that the field takes.
     pub(crate) fn choice<T: Copy>(&mut self, map: &Map<'_>, field: &Choice<T>) -> Option<Found<T>> {
+        let Found { value, at } = self.word(map, field)?;
+        Some(Found {
+            value: field.value(value)?,
+            at,
+        })
+    }
+
+    /// Like `choice`, but returns the word itself.
+    pub(crate) fn word(&mut self, map: &Map<'_>, field: &Field) -> Option<Found<&'static str>> {
+        let Kind::Choice(words) = field.kind else {
+            return None;
+        };
         let found = self.scalar(map, field)?;
         let text = &found.value;
-        if let Some(value) = field.value(&text.value) {
+        let possible: Vec<_> = words.words().into_iter().map(|(word, _)| word).collect();
+        if let Some(value) = possible.iter().find(|word| **word == text.value) {
             return Some(Found {
                 value,
                 at: found.at,
             });
         }
-        let possible: Vec<&'static str> = field.words().collect();
         let problem = Problem::NotOneOf {
             found: text.class().described(&text.shown),
             nearest: nearest(&text.value, possible.iter()).copied(),

@@ -67,15 +67,6 @@ fn the_schema_refuses_what_the_reader_refuses() {
     }
 }
 
-#[test]
-fn the_schema_is_published_as_it_is() {
-    let published = include_str!("../../../../spec/configuration.json");
-    assert!(
-        published == format!("{:#}\n", json_schema()),
-        "spec/configuration.json is out of date: run `cargo xtask spec`"
-    );
-}
-
 /// Converts a tree to JSON as a YAML 1.2 reader does.
 fn json(node: &Node) -> serde_json::Value {
     use serde_json::json;

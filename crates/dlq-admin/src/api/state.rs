@@ -77,9 +77,12 @@ pub(crate) struct SessionView {
     name: String,
     /// The URLs of its brokers, without anything secret.
     brokers: Vec<String>,
-    /// The version of MQTT.
+    /// `MQTT`, `HTTP`, `Kafka`, `Redis Streams`, or the name of another transport.
+    transport: &'static str,
+    /// The version of MQTT; empty for other transports.
     protocol: String,
     /// What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`.
+    /// Empty for other transports than MQTT.
     mode: String,
     /// The connection that reads. Absent if nothing is read, and for an exclusive session on
     /// standby.
@@ -94,6 +97,7 @@ pub(crate) struct SessionView {
 /// One connection of a session.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct Connection {
+    /// The MQTT client id, or the consumer group; empty if the connection has neither.
     client_id: String,
     /// `down` or `connected`. The connection that reads can also be `subscribed`, and the one that
     /// writes `overloaded`.
@@ -368,6 +372,7 @@ pub(crate) async fn sessions(
         SessionView {
             name: session.name.to_string(),
             brokers: session.brokers.clone(),
+            transport: session.transport,
             protocol: session.protocol.clone(),
             mode: session.mode.clone(),
             source: connection(

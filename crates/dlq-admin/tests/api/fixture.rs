@@ -180,7 +180,7 @@ fn binding(name_of: &str) -> BindingSpec {
         on_removed: OnRemoved::Keep,
         catch_up: CatchUp::default(),
         max_hops: None,
-        envelope: bridge_runtime::Envelope::default(),
+        envelope: bridge_core::Envelope::default(),
     }
 }
 
@@ -188,6 +188,7 @@ fn facts(name_of: &str, reads: bool) -> SessionFacts {
     SessionFacts {
         name: name(name_of),
         brokers: vec![format!("mqtt://{name_of}:1883")],
+        transport: "MQTT",
         protocol: "5".to_owned(),
         reads_as: reads.then(|| format!("bridge-{name_of}")),
         writes_as: (!reads).then(|| format!("bridge-{name_of}")),

@@ -119,6 +119,9 @@ const CHANGES: &[(&str, &str)] = &[
     ("rate: 500/s", "rate: 400/s"),
     ("order: oldest_first", "order: live_first"),
     ("max_hops: 8", "max_hops: 9"),
+    ("max_attempts: 10", "max_attempts: 3"),
+    ("headers: { origin", "headers: { source"),
+    ("id_header: message-id", "id_header: id"),
     ("strip_prefix: \"alarms/\"", "strip_prefix: \"\""),
     (
         "add_prefix: \"plants/7/alarms/\"",

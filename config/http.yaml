@@ -1,0 +1,45 @@
+# Sends telemetry to a web service, and accepts commands over HTTP.
+# The chapter docs/src/http.md explains it. Fields in comments show their default, or an example.
+bridge: { id: plant-7 }
+data_dir: /var/lib/bridge
+
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  # A binding sends to this session, so the bridge is the client.
+  service:
+    url: https://ingest.example.com/v1
+    # One of three logins:
+    # username: plant-7
+    # password_file: /run/secrets/service     # or password
+    # token_file: /run/secrets/service        # or token
+    # oauth2:
+    #   token_url: https://login.example.com/token
+    #   client_id: plant-7
+    #   client_secret_file: /run/secrets/service    # or client_secret
+    #   client_authentication: basic                # or body
+    #   scope: telemetry.write
+    #   audience: https://ingest.example.com
+    # headers: { X-Api-Key: "${API_KEY}" }
+  # A route reads from this session, so the bridge listens here.
+  hooks:
+    url: http://127.0.0.1:8088/in
+    # token_file: /run/secrets/hooks
+    # max_body_size: 4 MiB
+    # settle_timeout: 10s
+
+routes:
+  telemetry:
+    from: { session: plant, topics: ["sensors/#"] }
+    delivery: outbox                # a slow service does not hold up the broker
+    bindings:
+      to-service:
+        session: service
+        path: "readings/{topic[1..]}"
+        headers: { Content-Type: application/json }
+        # method: POST
+        # query: { sensor: "{topic[1]}" }
+        # max_in_flight: 1          # more is faster, but gives up the order
+        # max_attempts: 10
+  commands:                         # POST /in/commands/pump/1
+    from: { session: hooks, topics: ["commands/#"] }
+    bindings: { to-plant: { session: plant } }

@@ -1,0 +1,28 @@
+# Sends telemetry to Kafka, and reads commands from it. Build the bridge with `--features kafka`.
+# The chapter docs/src/kafka.md explains it. Fields in comments show their default, or an example.
+bridge: { id: plant-7 }
+data_dir: /var/lib/bridge
+
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  cluster:
+    url: ["kafka://localhost:9092"]     # kafkas:// is TLS
+    # username: plant-7
+    # password_file: /run/secrets/kafka     # or password
+    # sasl_mechanism: PLAIN
+    # group: plant-7.cluster
+    # start: earliest
+    # properties: { compression.type: zstd }
+
+routes:
+  telemetry:
+    from: { session: plant, topics: ["sensors/#"] }
+    bindings:
+      to-kafka:
+        session: cluster
+        topic: telemetry
+        # key: "{topic}"
+        # partition: "0"
+  commands:
+    from: { session: cluster, topics: [commands] }
+    bindings: { to-plant: { session: plant, topic: "plant/{topic}" } }

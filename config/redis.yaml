@@ -1,0 +1,28 @@
+# Adds telemetry to a Redis stream, and reads commands from another one.
+# The chapter docs/src/redis.md explains it. Fields in comments show their default, or an example.
+bridge: { id: plant-7 }
+data_dir: /var/lib/bridge
+
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  redis:
+    url: redis://localhost:6379/0       # rediss:// is TLS
+    # username: plant-7
+    # password_file: /run/secrets/redis     # or password
+    # payload_field: payload
+    # group: plant-7.redis
+    # start: earliest
+    # claim_after: 30s
+
+routes:
+  telemetry:
+    from: { session: plant, topics: ["sensors/#"] }
+    bindings:
+      to-redis:
+        session: redis
+        stream: telemetry
+        headers: { topic: "{topic}" }
+        # max_length: 1000000
+  commands:
+    from: { session: redis, topics: [commands] }
+    bindings: { to-plant: { session: plant, topic: "plant/{topic}" } }
