@@ -16,26 +16,31 @@ pub(crate) fn run(keep_going: bool) -> Result<()> {
     report.run(Step::cargo("format", "fmt --all --check"))?;
     report.run(Step::cargo(
         "lints",
-        "clippy --workspace --all-targets --locked -- -D warnings",
+        "clippy --workspace --all-features --all-targets --locked -- -D warnings",
     ))?;
-    // The smallest build: without the demo and without traces.
+    // The smallest build: only MQTT, without the demo and without traces.
     report.run(Step::cargo(
         "lints, service",
         "clippy -p bridge --no-default-features --locked -- -D warnings",
     ))?;
     // This also runs the examples in the documentation. With INSTA_UPDATE=no, a snapshot that
     // differs fails the test and leaves no file behind.
-    report.run(Step::cargo("tests", "test --workspace --locked").env("INSTA_UPDATE", "no"))?;
+    report.run(
+        Step::cargo("tests", "test --workspace --all-features --locked").env("INSTA_UPDATE", "no"),
+    )?;
     // A failure prints the seed that replays it.
     report.run(Step::cargo(
         "simulated worlds",
-        "test --workspace --test worlds --locked -- --ignored --nocapture",
+        "test --workspace --all-features --test worlds --locked -- --ignored --nocapture",
     ))?;
     report.run(Step::cargo("admin API", "xtask schemathesis"))?;
     report.run(Step::cargo("packages", "xtask dist --debug --try"))?;
     report.run(
-        Step::cargo("documentation", "doc --workspace --no-deps --locked")
-            .env("RUSTDOCFLAGS", "-D warnings"),
+        Step::cargo(
+            "documentation",
+            "doc --workspace --all-features --no-deps --locked",
+        )
+        .env("RUSTDOCFLAGS", "-D warnings"),
     )?;
     if find_program("cargo-deny").is_some() {
         report.run(Step::cargo("dependencies", "deny --all-features check"))?;

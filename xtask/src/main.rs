@@ -16,6 +16,7 @@ mod simulate;
 mod soak;
 mod spec;
 mod step;
+mod transports;
 
 use std::process::ExitCode;
 
@@ -42,6 +43,8 @@ enum Task {
     },
     /// Measure messages per second and CPU per message, and compare with Mosquitto's own bridge
     Bench(bench::BenchArgs),
+    /// Measure HTTP, Kafka and Redis Streams beside a plain client of each
+    Transports(transports::TransportsArgs),
     /// Send many messages through the bridge while a broker is stopped, halted or restarted
     Crossing(crossing::CrossingArgs),
     /// Send many messages through the bridge, and kill it again and again
@@ -77,6 +80,7 @@ enum Task {
 fn main() -> ExitCode {
     let done = match Cli::parse().task {
         Task::Ci { keep_going } => ci::run(keep_going),
+        Task::Transports(args) => transports::run(&args),
         Task::Bench(args) => bench::run(&args),
         Task::Crossing(args) => crossing::run(&args),
         Task::Crash(args) => crossing::crash(&args),

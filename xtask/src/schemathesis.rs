@@ -7,9 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use bridge_testkit::http;
-use bridge_testkit::{
-    Installation, Mosquitto, PortLease, Publish, RawClient, find_program, wait_for,
-};
+use bridge_testkit::{Installation, Mosquitto, PortLease, Publish, RawClient, wait_for};
 use serde_json::Value;
 
 use crate::setup;
@@ -38,39 +36,7 @@ fn program() -> PathBuf {
 
 /// Installs schemathesis into its own folder below `target`.
 pub(crate) fn install() -> Result<()> {
-    if program().is_file() {
-        println!("schemathesis is already installed: {}", program().display());
-        return Ok(());
-    }
-    let folder = folder();
-    let python = find_program("python3").context("python3 is not installed")?;
-    let make = || succeed(Command::new(&python).args(["-m", "venv"]).arg(&folder));
-    // The python3 package of Debian does not contain the module venv.
-    make()
-        .or_else(|_| setup::install("python3-venv").and_then(|()| make()))
-        .context("schemathesis needs python3 with its module venv")?;
-    let mut pip = Command::new(folder.join("bin/python"));
-    pip.args(["-m", "pip", "install", "--quiet", "--no-input"])
-        .arg("--disable-pip-version-check")
-        .args(["--timeout", "20", "--retries", "2"])
-        .arg(format!("schemathesis=={VERSION}"));
-    succeed(&mut pip).with_context(|| {
-        format!(
-            "pip could not install schemathesis {VERSION}, which tests the admin API: can this \
-             machine reach PyPI, or the mirror in PIP_INDEX_URL?"
-        )
-    })?;
-    println!("schemathesis is installed: {}", program().display());
-    Ok(())
-}
-
-fn succeed(command: &mut Command) -> Result<()> {
-    let status = command.status();
-    let status = status.with_context(|| format!("cannot run {}", shown(command)))?;
-    if !status.success() {
-        bail!("{} failed: {status}", shown(command));
-    }
-    Ok(())
+    setup::python_packages(&folder(), &[&format!("schemathesis=={VERSION}")])
 }
 
 /// Builds the bridge, starts it between brokers, produces some dead letters, and runs schemathesis.
@@ -83,14 +49,20 @@ pub(crate) fn run() -> Result<()> {
 
 /// Builds the same binary that the tests use. For a single package, cargo would compile many crates
 /// again with other features. With this command, the crates of the tests are reused.
-fn built() -> Result<PathBuf> {
+pub(crate) fn built() -> Result<PathBuf> {
     let mut build = Command::new(cargo());
     build
-        .args(["test", "--workspace", "--locked", "--no-run"])
+        .args([
+            "test",
+            "--workspace",
+            "--all-features",
+            "--locked",
+            "--no-run",
+        ])
         .args(["--test", "cli"])
         .current_dir(root());
     without_package_variables(&mut build);
-    succeed(&mut build)?;
+    setup::succeed(&mut build)?;
     let target = std::env::var_os("CARGO_TARGET_DIR");
     let target = target.map_or_else(|| root().join("target"), PathBuf::from);
     Ok(root().join(target).join("debug/bridge"))

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
+use bridge_testkit::systems::{KAFKA_PACKAGES, kafka_folder};
 use bridge_testkit::{AEDES_VERSION, aedes_folder, find_program, postgres_folder};
 
 use crate::schemathesis;
@@ -30,7 +31,49 @@ struct Needed {
     find: fn() -> Option<PathBuf>,
 }
 
-const NEEDED: [Needed; 5] = [
+const NEEDED: [Needed; 11] = [
+    Needed {
+        name: "make",
+        package: "make",
+        why: "it builds librdkafka",
+        from: "https://www.gnu.org/software/make",
+        find: || find_program("make"),
+    },
+    Needed {
+        name: "g++",
+        package: "g++",
+        why: "it builds librdkafka",
+        from: "https://gcc.gnu.org",
+        find: || find_program("g++"),
+    },
+    Needed {
+        name: "pkg-config",
+        package: "pkg-config",
+        why: "it finds OpenSSL",
+        from: "https://pkgconf.org",
+        find: || find_program("pkg-config"),
+    },
+    Needed {
+        name: "OpenSSL",
+        package: "libssl-dev",
+        why: "librdkafka needs its headers",
+        from: "https://openssl-library.org",
+        find: openssl_headers,
+    },
+    Needed {
+        name: "nginx",
+        package: "nginx-light",
+        why: "the tests run against a real HTTP server",
+        from: "https://nginx.org/en/download.html",
+        find: || find_program("nginx"),
+    },
+    Needed {
+        name: "redis-server",
+        package: "redis-server",
+        why: "the tests run against a real Redis (7.0 or newer)",
+        from: "https://redis.io/downloads",
+        find: || find_program("redis-server"),
+    },
     Needed {
         name: "mosquitto",
         package: "mosquitto",
@@ -89,7 +132,56 @@ pub(crate) fn run() -> Result<()> {
     } else {
         println!("aedes is installed");
     }
+    python_packages(&kafka_folder(), &KAFKA_PACKAGES)?;
     schemathesis::install()
+}
+
+/// Installs Python packages into a virtual environment of their own.
+pub(crate) fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
+    let (names, complete) = (packages.join(" "), folder.join("installed"));
+    if fs::read_to_string(&complete).is_ok_and(|installed| installed == names) {
+        println!("already installed: {names}");
+        return Ok(());
+    }
+    let python = find_program("python3").context("python3 is not installed")?;
+    let make = || succeed(Command::new(&python).args(["-m", "venv"]).arg(folder));
+    // The python3 package of Debian does not contain the module venv.
+    make()
+        .or_else(|_| install("python3-venv").and_then(|()| make()))
+        .context("the tests need python3 with its module venv")?;
+    let mut pip = Command::new(folder.join("bin/python"));
+    pip.args([
+        "-m",
+        "pip",
+        "install",
+        "--quiet",
+        "--no-input",
+        "--no-compile",
+    ])
+    .arg("--disable-pip-version-check")
+    .args(["--timeout", "20", "--retries", "2"])
+    .args(packages);
+    succeed(&mut pip).with_context(|| format!("pip could not install {names}: can this machine reach PyPI, or the mirror in PIP_INDEX_URL?"))?;
+    println!("installed: {names}");
+    Ok(fs::write(complete, names)?)
+}
+
+/// Runs a command that has to succeed.
+pub(crate) fn succeed(command: &mut Command) -> Result<()> {
+    let status = command.status();
+    let status = status.with_context(|| format!("cannot run {}", shown(command)))?;
+    if !status.success() {
+        bail!("{} failed: {status}", shown(command));
+    }
+    Ok(())
+}
+
+/// The folder with the headers of OpenSSL.
+fn openssl_headers() -> Option<PathBuf> {
+    let found =
+        crate::step::output(Command::new("pkg-config").args(["--variable=includedir", "openssl"]))
+            .ok()?;
+    Some(String::from_utf8_lossy(&found.stdout).trim().into())
 }
 
 /// Installs the broker aedes with npm, into a folder of its own below `target`.

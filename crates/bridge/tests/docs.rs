@@ -159,9 +159,19 @@ fn anchors(page: &Path) -> BTreeSet<String> {
 /// The stable names of what the sources of these crates log, but for those at the level debug.
 fn events() -> BTreeSet<String> {
     let mut events = BTreeSet::new();
-    let mut folders: Vec<_> = ["bridge", "dlq-admin", "runtime", "queue", "transport"]
-        .map(|name| root().join("crates").join(name).join("src"))
-        .into();
+    let mut folders: Vec<_> = [
+        "bridge",
+        "dlq-admin",
+        "runtime",
+        "queue",
+        "transport",
+        "transport-http",
+        "transport-kafka",
+        "transport-kit",
+        "transport-redis",
+    ]
+    .map(|name| root().join("crates").join(name).join("src"))
+    .into();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).unwrap() {
             let path = entry.unwrap().path();

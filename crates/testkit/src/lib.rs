@@ -4,6 +4,7 @@
 //!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`] and
 //!   [`Aedes`] are used if they are installed.
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
+//!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`transport_conformance`].
 //! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
 //!   and [`HttpProxy`] add other ways to reach it. An [`Authority`] creates the certificates during
 //!   the test.
@@ -33,6 +34,8 @@ pub mod browser;
 pub mod codec;
 pub mod http;
 pub mod store_conformance;
+pub mod systems;
+pub mod transport_conformance;
 
 mod acceptor;
 mod aedes;

@@ -53,6 +53,28 @@ impl Server {
         }
     }
 
+    /// Starts a program, and waits until it accepts connections on `port`.
+    pub(crate) async fn listening(command: &mut Command, log: &Path, port: u16) -> Self {
+        let mut server = Self::start(command, log);
+        crate::wait_for(
+            "a server listens",
+            std::time::Duration::from_secs(90),
+            async || {
+                assert!(!server.has_ended(), "{command:?} ended:\n{}", server.log());
+                tokio::net::TcpStream::connect(("127.0.0.1", port))
+                    .await
+                    .ok()
+            },
+        )
+        .await;
+        server
+    }
+
+    /// Kills the program, and waits for its end.
+    pub(crate) async fn kill(&mut self) {
+        self.child.kill().await.expect("the child can be killed");
+    }
+
     /// The whole output of the program.
     pub(crate) fn log(&self) -> String {
         let bytes = fs::read(&self.log).unwrap_or_default();
@@ -69,6 +91,38 @@ impl Server {
         let status = self.child.try_wait();
         status.expect("the child can be waited for").is_some()
     }
+}
+
+/// A command for a program that has to be installed.
+pub(crate) fn installed(name: &str) -> Command {
+    Command::new(
+        find_program(name)
+            .unwrap_or_else(|| panic!("{name} is not installed: run `cargo xtask setup`")),
+    )
+}
+
+/// Runs a client with this input, and returns its output. It has to succeed.
+pub(crate) async fn run_client(command: &mut Command, input: &[u8]) -> String {
+    command
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .kill_on_drop(true);
+    let mut child = command.spawn().expect("the client starts");
+    let mut stdin = child.stdin.take().expect("a pipe");
+    let write = async move { tokio::io::AsyncWriteExt::write_all(&mut stdin, input).await };
+    let both = tokio::time::timeout(std::time::Duration::from_secs(120), async {
+        tokio::join!(write, child.wait_with_output())
+    });
+    let (written, output) = both
+        .await
+        .unwrap_or_else(|_| panic!("{command:?} does not end"));
+    let output = output.expect("the client can be waited for");
+    assert!(
+        output.status.success() && written.is_ok(),
+        "{command:?}: {output:?}"
+    );
+    String::from_utf8_lossy(&output.stdout).into_owned()
 }
 
 /// The word after the first occurrence of `text`.

@@ -41,6 +41,8 @@ struct Shared {
     upstream: u16,
     line: watch::Sender<Line>,
     cut: broadcast::Sender<Cut>,
+    /// The number of bytes until a cut.
+    until_cut: Mutex<Option<usize>>,
     accepted: AtomicUsize,
     connections: Mutex<JoinSet<()>>,
 }
@@ -65,6 +67,7 @@ impl Proxy {
                 upstream,
                 line: watch::Sender::default(),
                 cut: broadcast::Sender::new(16),
+                until_cut: Mutex::default(),
                 accepted: AtomicUsize::new(0),
                 connections: Mutex::default(),
             }),
@@ -93,6 +96,17 @@ impl Proxy {
     pub fn cut(&self, how: Cut) {
         // An error means that there is no connection.
         let _ = self.shared.cut.send(how);
+    }
+
+    /// Lets this many more bytes through, in both directions together, and resets the connection
+    /// that carries the next one.
+    pub fn cut_after(&self, bytes: usize) {
+        *self.shared.until_cut.lock().unwrap() = Some(bytes);
+    }
+
+    /// Whether the cut of [`Proxy::cut_after`] is still to come.
+    pub fn will_cut(&self) -> bool {
+        self.shared.until_cut.lock().unwrap().is_some()
     }
 
     /// Stops all data in both directions. Connections stay open, also new ones.
@@ -180,7 +194,6 @@ async fn carry(mut client: TcpStream, shared: Arc<Shared>, mut cut: broadcast::R
     let how = {
         let (client_read, client_write) = client.split();
         let (server_read, server_write) = server.split();
-        let line = || shared.line.subscribe();
         tokio::select! {
             // If the connection is cut while data is held, this data must not arrive, even if
             // `resume` is called at once.
@@ -188,8 +201,8 @@ async fn carry(mut client: TcpStream, shared: Arc<Shared>, mut cut: broadcast::R
             how = cut.recv() => how.unwrap_or(Cut::Reset),
             ended = async {
                 tokio::try_join!(
-                    pump(client_read, server_write, line(), |line| line.to_server_stalled),
-                    pump(server_read, client_write, line(), |line| line.to_client_stalled),
+                    pump(client_read, server_write, &shared, |line| line.to_server_stalled),
+                    pump(server_read, client_write, &shared, |line| line.to_client_stalled),
                 )
             } => match ended {
                 Ok(_) => return,
@@ -221,12 +234,12 @@ async fn drain(stream: &mut TcpStream) {
 async fn pump(
     mut from: ReadHalf<'_>,
     mut to: WriteHalf<'_>,
-    line: watch::Receiver<Line>,
+    shared: &Shared,
     stalled: fn(&Line) -> bool,
 ) -> io::Result<()> {
     let (sender, mut receiver) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES);
-    let mut reading = line.clone();
-    let mut writing = line;
+    let mut reading = shared.line.subscribe();
+    let mut writing = shared.line.subscribe();
     let read = async move {
         let mut buffer = vec![0; 16 * 1024];
         loop {
@@ -242,7 +255,16 @@ async fn pump(
         while let Some((due, bytes)) = receiver.recv().await {
             sleep_until(due).await;
             flowing(&mut writing, stalled).await;
-            to.write_all(&bytes).await?;
+            let last = {
+                let mut until_cut = shared.until_cut.lock().unwrap();
+                let last = until_cut.take_if(|left| *left < bytes.len());
+                *until_cut = until_cut.map(|left| left - bytes.len());
+                last
+            };
+            to.write_all(&bytes[..last.unwrap_or(bytes.len())]).await?;
+            if last.is_some() {
+                return Err(io::ErrorKind::ConnectionReset.into());
+            }
         }
         to.shutdown().await
     };

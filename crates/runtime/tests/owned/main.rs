@@ -1,8 +1,7 @@
-//! Tests the broker with a runtime that owns its subscriptions, while dead letters cannot be
-//! written.
+//! Sources with their own limit for deliveries, while dead letters cannot be written (I19, I20).
 //!
-//! The tests use tokio's paused time, which only advances when all tasks wait. So a round takes
-//! microseconds.
+//! The tests of the memory transport use tokio's paused time, which only advances when all tasks
+//! wait. So a round takes microseconds.
 #![allow(
     clippy::unwrap_used,
     clippy::panic,
@@ -11,6 +10,7 @@
 )]
 
 mod parts;
+mod redis;
 
 use std::num::NonZeroU32;
 use std::sync::Arc;
@@ -23,7 +23,9 @@ use bridge_core::{
 use bridge_runtime::DeliveryMode;
 use bridge_transport_memory::{MemoryBroker, Options};
 
-use self::parts::{Outage, PausedClock, Running, Unmarked, asking, message, name, outage};
+use self::parts::{
+    Outage, PausedClock, Reluctant, Running, Unmarked, asking, message, name, outage,
+};
 
 const ROUNDS: u64 = 10_000;
 const STALE_AFTER: Duration = Duration::from_secs(30);
@@ -112,6 +114,7 @@ async fn i19_10_000_redeliveries_reach_no_ceiling_and_leave_no_count_behind() {
     let running = Running::adjusted(mode, source, store.clone(), |spec| {
         spec.max_attempts = NonZeroU32::MAX;
     });
+    running.sink.answer_with(0x97);
     broker.publish(&name("writer"), message("poison"));
     for round in 0..ROUNDS {
         tokio::time::sleep(budget * 2).await;
@@ -121,6 +124,12 @@ async fn i19_10_000_redeliveries_reach_no_ceiling_and_leave_no_count_behind() {
         }
     }
     assert!(running.left() >= ROUNDS, "only {} rounds", running.left());
+    // A message that has failed stays in its lane, so that its one count goes on.
+    running.sink.fail();
+    tokio::time::sleep(BUDGET * 10).await;
+    let left = running.left();
+    tokio::time::sleep(BUDGET * 10).await;
+    assert_eq!((running.counted(), running.left()), (1, left));
     // Now the destination gives a verdict, but the dead letter cannot be written.
     running.sink.answer_with(0x99);
     tokio::time::sleep(BUDGET * 100).await;
@@ -201,4 +210,14 @@ async fn without_a_runtime_the_broker_gives_up_the_message_in_the_same_outage() 
     assert_eq!(deliveries, 3);
     let dead = broker.dead_letters(&name("reader"), &asking("#").filter);
     assert_eq!((dead.len(), dead[0].failures), (1, 3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn i19_no_message_is_taken_until_the_mark_has_succeeded() {
+    let broker = broker();
+    let source = Reluctant(broker.source(name("reader"), &[asking("#")]), 3.into());
+    broker.publish(&name("writer"), message("poison"));
+    let running = refused_by_all(Arc::new(source), &Arc::new(outage())).await;
+    tokio::time::sleep(BUDGET * 10).await;
+    assert!(is_held(&broker) && running.open() == 1);
 }

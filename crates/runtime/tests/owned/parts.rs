@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, BoxFuture, Clock, Delivery, Message, Move, Name, Placement, QoS,
+    Backoff, BindingKey, BoxFuture, Clock, Delivery, Message, Move, Name, NotOwned, Placement, QoS,
     ReadLimit, Seated, Sink, Source, SourceState, Store, StoreError, Subscription, Timestamp,
     Topic, TopicFilter, TopicTemplate, View,
 };
@@ -54,9 +55,42 @@ impl Clock for PausedClock {
 
 /// A source whose subscriptions are never marked as owned.
 #[derive(Debug)]
-pub(crate) struct Unmarked(pub(crate) MemorySource);
+pub(crate) struct Unmarked<S>(pub(crate) S);
 
-impl Source for Unmarked {
+/// A source whose server refuses the first calls that mark a subscription.
+#[derive(Debug)]
+pub(crate) struct Reluctant(pub(crate) MemorySource, pub(crate) AtomicI32);
+
+impl Source for Reluctant {
+    fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
+        assert!(
+            self.1.load(Ordering::SeqCst) < 0,
+            "a message is taken before the mark"
+        );
+        self.0.next()
+    }
+    fn mark_subscription_owned<'a>(
+        &'a self,
+        stream: &'a TopicFilter,
+        group: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+        Box::pin(async move {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+            if self.1.fetch_sub(1, Ordering::SeqCst) > 0 {
+                return Err(NotOwned::Server("not now".to_owned()));
+            }
+            self.0.mark_subscription_owned(stream, group).await
+        })
+    }
+    fn state(&self) -> SourceState {
+        self.0.state()
+    }
+    fn close(&self) -> BoxFuture<'_, ()> {
+        self.0.close()
+    }
+}
+
+impl<S: Source> Source for Unmarked<S> {
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         self.0.next()
     }
@@ -143,14 +177,14 @@ impl Running {
             on_removed: OnRemoved::Keep,
             catch_up: CatchUp::default(),
             max_hops: None,
-            envelope: bridge_runtime::Envelope::default(),
+            envelope: bridge_core::Envelope::default(),
         };
         adjust(&mut binding);
         let runtime = Runtime::start(Parts {
             routes: vec![RouteSpec {
                 name: name("route"),
                 source: name("reader"),
-                subscriptions: vec![asking("#")],
+                subscriptions: vec![asking("t")],
                 except: Vec::new(),
                 mode,
                 bindings: vec![binding],

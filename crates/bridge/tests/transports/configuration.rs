@@ -1,0 +1,97 @@
+//! The configuration of all transports: samples, schema and errors.
+
+#[path = "../deployment/schema.rs"]
+mod schema;
+#[path = "../deployment/yaml.rs"]
+mod yaml;
+
+use std::process::Command;
+
+use crate::PROGRAM;
+
+const SCHEMA: &str = include_str!("../../../../spec/configuration.json");
+
+fn check(text: &str) -> String {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("bridge.yaml"), text).unwrap();
+    let output = Command::new(PROGRAM)
+        .args(["check", "bridge.yaml"])
+        .current_dir(&folder)
+        .output();
+    String::from_utf8(output.unwrap().stdout).unwrap()
+}
+
+#[test]
+fn the_schema_is_published_as_it_is() {
+    let output = Command::new(PROGRAM).arg("schema").output().unwrap();
+    assert!(
+        output.stdout == SCHEMA.as_bytes(),
+        "spec/configuration.json is out of date: run `cargo xtask spec`"
+    );
+}
+
+#[test]
+fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
+    use bridge_transport_kit::Transport as _;
+    for (text, description) in [
+        (
+            include_str!("../../../../config/http.yaml"),
+            bridge_transport_http::Http.description(),
+        ),
+        (
+            include_str!("../../../../config/kafka.yaml"),
+            bridge_transport_kafka::Kafka.description(),
+        ),
+        (
+            include_str!("../../../../config/redis.yaml"),
+            bridge_transport_redis::Redis.description(),
+        ),
+    ] {
+        assert!(check(text).starts_with("ok: "), "{}", check(text));
+        schema::against(SCHEMA, "", &yaml::document(text)).unwrap();
+        schema::against(
+            SCHEMA,
+            "",
+            &yaml::document(&text.replace(", client_id: plant-7", "")),
+        )
+        .unwrap_err();
+        for field in description
+            .session_fields
+            .iter()
+            .chain(description.binding_fields)
+        {
+            assert!(text.contains(field.name), "{}", field.name);
+        }
+    }
+}
+
+#[test]
+fn i25_each_mistake_has_its_place_and_its_remedy() {
+    let report = check(
+        r#"bridge: { id: b }
+data_dir: data
+sessions:
+  m: { url: "mqtt://localhost", client_id: m }
+  h: { url: "http://example.com", token: hunter2, username: me, client_id: h }
+  in: { url: "https://0.0.0.0:8443" }
+  k: { url: "kafka://k/t", properties: { acks: "0", linger: hunter2 } }
+  r: { url: "redis://localhost/first" }
+  u: { url: ["redis://:hunter2@r", "redis://s"] }
+routes:
+  out:
+    from: { session: m, topics: ["s/#"] }
+    bindings:
+      a: { session: h, path: "x?y=1", method: GET, retain: always }
+      b: { session: k, topic: "{topic}" }
+      c: { session: k, topic: t, partition: first, key: "{id}" }
+  in:
+    from: { session: in, topics: [a], qos: 2 }
+    bindings: { a: { session: u, max_attempts: 3 } }
+  circle:
+    from: { session: r, topics: [a, "b/#"] }
+    bindings: { a: { session: r } }
+"#,
+    );
+    assert!(!report.contains("hunter2"), "{report}");
+    insta::assert_snapshot!(report);
+}

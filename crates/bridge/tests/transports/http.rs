@@ -1,0 +1,275 @@
+//! HTTP: the conformance suite, and what only HTTP has.
+
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use bridge_testkit::systems::{Arrival, HttpApp, Nginx};
+use bridge_testkit::transport_conformance::{PATIENCE, Site};
+use bridge_testkit::{Authority, PortLease, Property, Publish, http};
+
+use crate::{PROGRAM, command, receiving};
+
+bridge_testkit::transport_conformance!(Nginx, PROGRAM);
+
+async fn to_app(session: &str, binding: &str) -> (HttpApp, Site) {
+    let app = HttpApp::start().await;
+    let session = format!(
+        "url: 'http://127.0.0.1:{}/v1?code=hidden', {session}",
+        app.port()
+    );
+    let site = Site::sending(PROGRAM, &session, binding).await;
+    site.is_in(&["live"]).await;
+    (app, site)
+}
+
+#[tokio::test]
+async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
+    let binding = "method: PUT, path: 'things/{topic}', query: { unit: '{header[unit]}' }, id_header: Idempotency-Key";
+    let (app, site) = to_app(
+        "username: me, password: pw, headers: { X-Api-Key: ours }",
+        binding,
+    )
+    .await;
+    let pairs = [
+        ("unit", "a&b"),
+        ("Authorization", "Bearer x"),
+        ("x-api-key", "x"),
+        ("Content-Length", "99"),
+        ("a b", "ä"),
+    ];
+    site.publish([pairs
+        .iter()
+        .fold(Publish::new("a b", "7"), |message, (name, value)| {
+            message.with(Property::user(name, value))
+        })])
+    .await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    let (head, body) = &app.accepted()[0];
+    assert_eq!(
+        [&head.method, &head.target, body],
+        ["PUT", "/v1/things/a%20b?code=hidden&unit=a%26b", "7"]
+    );
+    assert_eq!(
+        ["authorization", "x-api-key", "a%20b"].map(|name| head.header(name).unwrap()),
+        ["Basic bWU6cHc=", "ours", "ä"]
+    );
+    assert!(head.header("idempotency-key").is_some());
+    assert!(
+        head.headers.iter().all(|(_, value)| !value.ends_with('x')),
+        "{head:?}"
+    );
+    for (arguments, expected) in [
+        ("status", "http://127.0.0.1"),
+        ("explain x", "method: PUT"),
+        ("check --connect --publish", "things/bridge-check  accepted"),
+    ] {
+        let (succeeded, output) = command(&site, arguments).await;
+        assert!(
+            succeeded && output.contains(expected) && !output.contains("hidden"),
+            "{output}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn i19_retry_after_is_honoured_and_no_overload_or_outage_spends_an_attempt() {
+    let (app, site) = to_app("", "max_attempts: 1").await;
+    let mut answers = [
+        "429 No\nretry-after: 2\n\nslow down",
+        "503 No",
+        "408 No",
+        "425 No",
+        "502 No",
+        "504 No",
+    ]
+    .into_iter();
+    let times = Arc::new(Mutex::new(Vec::new()));
+    let noted = times.clone();
+    app.answer(move |_, _| {
+        noted.lock().unwrap().push(Instant::now());
+        answers.next().unwrap_or("200 OK").to_owned()
+    });
+    site.publish([Publish::new("t", "1")]).await;
+    let binding = site.is_in(&["overloaded"]).await;
+    assert!(
+        binding["why"]
+            .as_str()
+            .unwrap()
+            .contains("HTTP 429 Too Many Requests: slow down"),
+        "{binding}"
+    );
+    site.until(|ledger| ledger.delivered == 1).await;
+    let times = times.lock().unwrap();
+    assert!(
+        times.len() == 7 && times[1] - times[0] >= Duration::from_secs(2),
+        "{times:?}"
+    );
+    assert_eq!(
+        site.bridge.output().matches("session_overloaded").count(),
+        1
+    );
+}
+
+#[tokio::test]
+async fn i19_a_message_that_breaks_the_server_is_given_up_and_can_be_redriven() {
+    let (app, site) = to_app("", "max_attempts: 3").await;
+    app.answer(|_, body| {
+        match body {
+            "error" => "500 Oops\n\nnull pointer",
+            "crash" => "",
+            _ => "200 OK",
+        }
+        .to_owned()
+    });
+    site.publish(["error", "crash", "fine"].map(|payload| Publish::new("t", payload)))
+        .await;
+    site.until(|ledger| ledger.delivered == 1 && ledger.dead_letters == 2)
+        .await;
+    let letters = site.api("GET", "dead-letters").await["items"].take();
+    assert!(
+        letters
+            .to_string()
+            .contains("HTTP 500 Internal Server Error: null pointer"),
+        "{letters}"
+    );
+    for letter in letters.as_array().unwrap() {
+        assert!(
+            letter["reason"] == "retries_exhausted" && letter["attempts"] == 3,
+            "{letter}"
+        );
+    }
+    app.answer(|_, _| "200 OK".to_owned());
+    let (succeeded, output) = command(
+        &site,
+        "dead-letters redrive --reason retries_exhausted --yes",
+    )
+    .await;
+    assert!(succeeded, "{output}");
+    site.until(|ledger| ledger.delivered == 3).await;
+    assert_eq!(app.accepted().len(), 3);
+}
+
+#[tokio::test]
+async fn an_oauth_token_is_reused_until_the_server_revokes_it() {
+    let (issuer, mut number) = (HttpApp::start().await, 0);
+    issuer.answer(move |_, _| {
+        number += 1;
+        match number {
+            2 => "401 No\n\n{\"error\":\"invalid_client\"}".to_owned(),
+            _ => format!("200 OK\n\n{{\"access_token\":\"t{number}\",\"expires_in\":600}}"),
+        }
+    });
+    let session = format!(
+        "oauth2: {{ token_url: 'http://127.0.0.1:{}/token', client_id: me, client_secret: pw, scope: a b }}",
+        issuer.port()
+    );
+    let (app, site) = to_app(&session, "max_attempts: 1").await;
+    for (valid, delivered) in [("Bearer t1", 2), ("Bearer t3", 4), ("Bearer t4", 6)] {
+        app.answer(move |head, _| {
+            if head.header("authorization") == Some(valid) {
+                "200 OK"
+            } else {
+                "401 No"
+            }
+            .to_owned()
+        });
+        site.publish(["1", "2"].map(|payload| Publish::new("t", payload)))
+            .await;
+        site.until(|ledger| ledger.delivered == delivered).await;
+    }
+    let asked = issuer.accepted();
+    assert_eq!(
+        (asked.len(), asked[0].0.header("authorization")),
+        (3, Some("Basic bWU6cHc="))
+    );
+    assert_eq!(asked[0].1, "grant_type=client_credentials&scope=a+b");
+    assert!(site.bridge.output().contains("invalid_client"));
+}
+
+#[tokio::test]
+async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
+    let port = PortLease::take();
+    let session = format!(
+        "url: 'http://127.0.0.1:{}/in', token: t, settle_timeout: 2s, max_body_size: 1 KiB",
+        port.port()
+    );
+    let site = receiving(&session, "['a/#']", "direct_hold").await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    let ask = async |method, path, token, body: &str| {
+        http::request(
+            port.port(),
+            method,
+            path,
+            &[("authorization", token), ("idempotency-key", "k")],
+            body,
+        )
+        .await
+        .unwrap()
+    };
+    site.pause(true).await;
+    let answer = ask("POST", "/in/a/x%20y", "Bearer t", "1").await;
+    assert_eq!(
+        (answer.status, answer.header("retry-after")),
+        (503, Some("5"))
+    );
+    site.pause(false).await;
+    for (method, path, token, body, status) in [
+        ("POST", "/in/a/x%20y", "bearer t", "1", 202),
+        ("POST", "/in/a/x%20y", "Bearer t", "2", 422),
+        ("POST", "/in/a/x", "Bearer u", "1", 401),
+        ("GET", "/in/a/x", "Bearer t", "", 405),
+        ("POST", "/in/b", "Bearer t", "1", 404),
+        ("POST", "/ina/x", "Bearer t", "1", 404),
+        ("POST", "/in/a/%23", "Bearer t", "1", 400),
+        ("POST", "/in/a/%0a", "Bearer t", "1", 400),
+        ("POST", "/in/a/x", "Bearer t", &"1".repeat(1_025), 413),
+    ] {
+        assert_eq!(
+            ask(method, path, token, body).await.status,
+            status,
+            "{method} {path}"
+        );
+    }
+    assert_eq!(site.until(|ledger| ledger.delivered > 0).await.received, 1);
+    let message = subscriber.recv(PATIENCE).await.unwrap();
+    assert_eq!(message.topic, "a/x y");
+    assert_eq!(
+        Arrival::from(message).headers,
+        [("idempotency-key".into(), "k".into())].into()
+    );
+}
+
+#[tokio::test]
+async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
+    let (authority, port) = (Authority::new(), PortLease::take());
+    let session = |own: &bridge_testkit::Identity| {
+        let [ca, certificate, key] = [&authority.certificate(), &own.certificate, &own.key]
+            .map(|path| path.display().to_string());
+        format!(
+            "url: 'https://127.0.0.1:{}', tls: {{ ca_file: {ca}, certificate_file: {certificate}, key_file: {key} }}",
+            port.port()
+        )
+    };
+    let far = receiving(&session(&authority.server()), "['#']", "outbox").await;
+    far.subscribed().await;
+    let expired = session(&authority.expired_client("old"));
+    let near = Site::sending(PROGRAM, &expired, "path: '{topic}', max_attempts: 1").await;
+    near.publish([Publish::new("t", "1")]).await;
+    near.until(|ledger| ledger.queued == 1).await;
+    let (path, next) = (
+        near.installation.config_path(),
+        near.installation.config_path().with_file_name("next.yaml"),
+    );
+    std::fs::write(
+        &next,
+        std::fs::read_to_string(&path)
+            .unwrap()
+            .replace(&expired, &session(&authority.client("new"))),
+    )
+    .unwrap();
+    let (_, plan) = command(&near, &format!("plan {}", next.display())).await;
+    assert!(plan.contains("session other: reconnects"), "{plan}");
+    std::fs::rename(next, path).unwrap();
+    far.until(|ledger| ledger.delivered == 1).await;
+}

@@ -1,0 +1,41 @@
+//! The program with the transports other than MQTT, each against its real server.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    clippy::indexing_slicing,
+    reason = "a failed unwrap or index fails the test"
+)]
+
+#[cfg(feature = "kafka")]
+mod configuration;
+mod extending;
+mod http;
+#[cfg(feature = "kafka")]
+mod kafka;
+mod redis;
+
+use bridge_testkit::transport_conformance::Site;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_bridge");
+
+/// Runs a command with the configuration of `site`. Returns whether it succeeded, and its output.
+async fn command(site: &Site, arguments: &str) -> (bool, String) {
+    let mut command = tokio::process::Command::new(PROGRAM);
+    command
+        .args(arguments.split(' '))
+        .env("BRIDGE_CONFIG", site.installation.config_path());
+    let output = command.output().await.unwrap();
+    (
+        output.status.success(),
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap(),
+    )
+}
+
+/// A bridge that reads `topics` from the session `other`, and publishes them to its broker.
+async fn receiving(session: &str, topics: &str, delivery: &str) -> Site {
+    let route = format!(
+        "from: {{ session: other, topics: {topics} }}, delivery: {delivery}, bindings: {{ out: {{ session: mqtt }} }}"
+    );
+    Site::start(PROGRAM, session, &route).await
+}

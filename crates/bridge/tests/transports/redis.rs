@@ -1,0 +1,78 @@
+//! Redis Streams: the conformance suite, and what only Redis has.
+
+use bridge_testkit::systems::{RedisServer, System as _};
+use bridge_testkit::transport_conformance::{PATIENCE, Site};
+use bridge_testkit::{Authority, Publish, TlsFront, wait_for, wait_until};
+
+use crate::{PROGRAM, command, receiving};
+
+bridge_testkit::transport_conformance!(RedisServer, PROGRAM);
+
+#[tokio::test]
+async fn i10_a_forbidden_stream_is_deferred_while_the_rest_of_its_batch_arrives_over_tls() {
+    let (redis, authority) = (RedisServer::start().await, Authority::new());
+    let front = TlsFront::start(authority.server(), redis.port()).await;
+    redis
+        .call("ACL SETUSER me on >pw ~numbers +xadd +multi +exec +select")
+        .await;
+    let session = format!(
+        "url: 'rediss://localhost:{}/2', tls: {{ ca_file: {} }}, username: me, password: pw",
+        front.port(),
+        authority.certificate().display()
+    );
+    let site = Site::sending(
+        PROGRAM,
+        &session,
+        "max_length: 1000, deferred: { retry_interval: 1s }",
+    )
+    .await;
+    site.pause(true).await;
+    site.publish(["numbers", "secret", "numbers"].map(|topic| Publish::new(topic, "1")))
+        .await;
+    site.until(|ledger| ledger.queued == 3).await;
+    site.pause(false).await;
+    site.until(|ledger| ledger.delivered == 2 && ledger.deferred == 1)
+        .await;
+    redis.call("ACL SETUSER me ~secret").await;
+    site.until(|ledger| ledger.delivered == 3).await;
+    assert_eq!(redis.call("SELECT 2\nXLEN numbers").await, 2);
+}
+
+#[tokio::test]
+async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream() {
+    let redis = RedisServer::start().await;
+    redis.call("XGROUP CREATE s g 0 MKSTREAM").await;
+    let site = receiving(
+        &format!("url: '{}', group: g, claim_after: 1s", redis.source().0),
+        "[text, s]",
+        "outbox",
+    )
+    .await;
+    let mut subscriber = site.subscriber().await;
+    redis.call("MULTI\nXADD s 1 payload gone\nXADD s 2 heat 21\nXREADGROUP GROUP g dead STREAMS s >\nXDEL s 1\nEXEC").await;
+    // Reading has to work on a full server, because it makes room.
+    redis.set_full(true).await;
+    assert_eq!(
+        subscriber.recv(PATIENCE).await.unwrap().payload,
+        r#"{"heat":"21"}"#
+    );
+    wait_for("nothing is pending", PATIENCE, async || {
+        (redis.call("XPENDING s g").await[0] == 0).then_some(())
+    })
+    .await;
+    wait_until("the log reports the loss (I29)", PATIENCE, || {
+        site.bridge.output().contains("entries_deleted")
+    })
+    .await;
+    assert_eq!(
+        site.api("GET", "routes").await["items"][0]["refused_topics"][0],
+        "text"
+    );
+    let (succeeded, output) = command(&site, "check --connect").await;
+    assert!(
+        !succeeded
+            && output.contains("text  not granted: WRONGTYPE")
+            && output.contains("s  granted"),
+        "{output}"
+    );
+}

@@ -1,0 +1,57 @@
+//! Real servers of the transports other than MQTT, each with a client that is not the bridge's.
+
+mod http;
+mod kafka;
+mod redis;
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+pub use self::http::{HttpApp, Nginx};
+pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
+pub use self::redis::RedisServer;
+use crate::{Proxy, Publish};
+
+/// A message that a server has stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Arrival {
+    /// The payload.
+    pub payload: String,
+    /// The headers.
+    pub headers: BTreeMap<String, String>,
+}
+
+/// A server for the [conformance suite](crate::transport_conformance). Its messages have the topic
+/// `numbers`, and a number as their payload.
+#[expect(async_fn_in_trait, reason = "a test runs on one thread")]
+pub trait System {
+    /// The fields of a binding that sends a message to the place that its topic names.
+    const BINDING: &str;
+    /// The reason for the dead letter of [`System::bad_message`], and some words of the server.
+    const REFUSAL: (&str, &str);
+
+    /// Starts the server.
+    async fn start() -> Self;
+    /// The URL of a session that sends, and the proxy that its connections pass.
+    fn destination(&self) -> (String, &Proxy);
+    /// The same for a session that receives.
+    fn source(&self) -> (String, &Proxy) {
+        self.destination()
+    }
+    /// A message that the server refuses for good.
+    fn bad_message() -> Publish;
+    /// Kills the server with SIGKILL.
+    async fn kill(&mut self);
+    /// Starts the server again, with its data.
+    async fn restart(&mut self);
+    /// While the server is full, it cannot store messages.
+    async fn set_full(&self, full: bool);
+    /// All stored messages, in their order.
+    async fn arrivals(&self) -> Vec<Arrival>;
+    /// A number that grows when the server stores messages. This must work while the proxy stalls.
+    async fn stored(&self) -> usize {
+        self.arrivals().await.len()
+    }
+    /// Makes messages available for the bridge, each with the header `unit: K`.
+    async fn feed(&mut self, numbers: Range<u64>);
+}

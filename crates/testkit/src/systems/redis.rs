@@ -1,0 +1,143 @@
+//! A Redis server, and `redis-cli`.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::Duration;
+
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::process::Command;
+
+use super::{Arrival, System};
+use crate::program::{Server, installed, run_client};
+use crate::{PortLease, Proxy, Publish, wait_for};
+
+/// A running Redis with an append-only file. It is killed on drop.
+#[derive(Debug)]
+pub struct RedisServer {
+    server: Server,
+    command: Command,
+    port: PortLease,
+    proxy: Proxy,
+    folder: TempDir,
+}
+
+impl RedisServer {
+    /// The port of the server itself.
+    pub const fn port(&self) -> u16 {
+        self.port.port()
+    }
+
+    /// Runs commands, one on each line, and returns the last reply. An error is a text.
+    pub async fn call(&self, commands: &str) -> Value {
+        let mut client = installed("redis-cli");
+        client.args(["-2", "--json", "-p", &self.port().to_string()]);
+        let output = run_client(&mut client, format!("{commands}\n").as_bytes()).await;
+        let last = output.lines().last().unwrap_or_default();
+        serde_json::from_str(last).unwrap_or_else(|_| last.into())
+    }
+
+    async fn loaded(&self) {
+        wait_for(
+            "Redis has loaded its data",
+            Duration::from_secs(30),
+            async || (self.call("PING").await == "PONG").then_some(()),
+        )
+        .await;
+    }
+}
+
+impl System for RedisServer {
+    const BINDING: &str = "stream: '{topic}'";
+    const REFUSAL: (&str, &str) = ("rejected", "WRONGTYPE");
+
+    async fn start() -> Self {
+        let (port, folder) = (PortLease::take(), TempDir::new().unwrap());
+        let mut command = installed("redis-server");
+        // By default, Redis may answer before it writes while an earlier sync is running.
+        command
+            .args([
+                "--bind",
+                "127.0.0.1",
+                "--appendonly",
+                "yes",
+                "--appendfsync",
+                "no",
+                "--port",
+                &port.port().to_string(),
+            ])
+            .current_dir(&folder);
+        let server = Server::listening(&mut command, &folder.path().join("log"), port.port()).await;
+        let redis = Self {
+            server,
+            command,
+            proxy: Proxy::start(port.port()).await,
+            port,
+            folder,
+        };
+        redis.loaded().await;
+        redis.call("SET text 'not a stream'").await;
+        redis
+    }
+
+    fn destination(&self) -> (String, &Proxy) {
+        (
+            format!("redis://127.0.0.1:{}", self.proxy.port()),
+            &self.proxy,
+        )
+    }
+
+    fn bad_message() -> Publish {
+        Publish::new("text", "bad")
+    }
+
+    async fn kill(&mut self) {
+        self.server.kill().await;
+    }
+
+    async fn restart(&mut self) {
+        self.server = Server::listening(
+            &mut self.command,
+            &self.folder.path().join("log"),
+            self.port.port(),
+        )
+        .await;
+        self.loaded().await;
+    }
+
+    async fn set_full(&self, full: bool) {
+        assert_eq!(
+            self.call(&format!("CONFIG SET maxmemory {}", u8::from(full)))
+                .await,
+            "OK"
+        );
+    }
+
+    async fn arrivals(&self) -> Vec<Arrival> {
+        let entries = self.call("XRANGE numbers - +").await;
+        let arrival = |entry: &Value| {
+            let mut headers = pairs(&entry[1]);
+            Arrival {
+                payload: headers.remove("payload").unwrap(),
+                headers,
+            }
+        };
+        entries.as_array().unwrap().iter().map(arrival).collect()
+    }
+
+    async fn feed(&mut self, numbers: Range<u64>) {
+        let commands: Vec<_> = numbers
+            .map(|number| format!("XADD numbers * payload {number} unit K"))
+            .collect();
+        self.call(&commands.join("\n")).await;
+    }
+}
+
+/// A map from a JSON list in which names and values alternate.
+fn pairs(list: &Value) -> BTreeMap<String, String> {
+    let texts: Vec<String> = serde_json::from_value(list.clone()).unwrap_or_default();
+    texts
+        .chunks(2)
+        .map(|pair| (pair[0].clone(), pair[1].clone()))
+        .collect()
+}

@@ -1,0 +1,236 @@
+//! The tests that every transport has to pass: the program runs between Mosquitto and a real
+//! [`System`](crate::systems::System). Call [`transport_conformance!`](crate::transport_conformance!)
+//! in a test file. With `--nocapture`, each test prints its duplicates.
+
+pub mod destination;
+pub mod source;
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use crate::systems::Arrival;
+use crate::{
+    BridgeProcess, Installation, Ledger, Mosquitto, PortLease, Publish, RawClient, http, wait_for,
+};
+
+/// How long a test waits for anything.
+pub const PATIENCE: Duration = Duration::from_secs(90);
+const TOKEN: &str = "conformance-0123456789";
+/// After how many bytes a connection is cut: inside lengths, headers, payloads and answers.
+const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500];
+
+/// Defines all tests of the suite for a [`System`](crate::systems::System) and the path of a program.
+#[macro_export]
+macro_rules! transport_conformance {
+    ($system:ty, $program:expr) => {
+        $crate::transport_conformance!($system, $program, destination:
+            i08_messages_are_sent_in_order_with_their_headers
+            i02_a_refused_message_of_a_batch_costs_one_message
+            i07_a_destination_that_is_killed_loses_nothing
+            i19_a_full_destination_spends_no_attempt
+            i07_a_cut_at_any_byte_to_the_destination_loses_nothing
+            i07_a_bridge_that_is_killed_while_sending_loses_nothing
+        );
+        $crate::transport_conformance!($system, $program, source:
+            i08_messages_are_received_in_order_and_once_across_a_stop
+            i07_a_source_that_is_killed_loses_nothing
+            i07_a_cut_at_any_byte_from_the_source_loses_nothing
+            i07_a_bridge_that_is_killed_while_receiving_loses_nothing
+        );
+    };
+    ($system:ty, $program:expr, $side:ident: $($test:ident)*) => {$(
+        #[tokio::test]
+        async fn $test() {
+            Box::pin($crate::transport_conformance::$side::$test::<$system>($program)).await;
+        }
+    )*};
+}
+
+/// A bridge with the sessions `mqtt` and `other`, and the route `route` with the binding `out`.
+#[derive(Debug)]
+pub struct Site {
+    /// The bridge.
+    pub bridge: BridgeProcess,
+    /// The broker of the session `mqtt`.
+    pub broker: Mosquitto,
+    /// The configuration and the data.
+    pub installation: Installation,
+    admin: PortLease,
+}
+
+impl Site {
+    /// A bridge from all MQTT topics of one level to `other`, with these fields in YAML.
+    pub async fn sending(program: &str, session: &str, binding: &str) -> Self {
+        let route = format!(
+            "from: {{ session: mqtt, topics: ['+'] }}, bindings: {{ out: {{ session: other, {binding} }} }}"
+        );
+        let site = Self::start(program, session, &route).await;
+        site.subscribed().await;
+        site
+    }
+
+    /// Starts a bridge with these fields of `other` and of the route. It may not be ready yet.
+    pub async fn start(program: &str, session: &str, route: &str) -> Self {
+        let (broker, admin) = (
+            Mosquitto::builder()
+                .terse()
+                .max_queued_messages(1_000_000)
+                .start()
+                .await,
+            PortLease::take(),
+        );
+        let installation = Installation::with(|monitor| {
+            let reconnect = "reconnect: { min: 20ms, max: 200ms }";
+            format!(
+                "bridge: {{ id: test }}\n\
+                 data_dir: data\n\
+                 monitor: {{ listen: '127.0.0.1:{monitor}' }}\n\
+                 admin: {{ listen: '127.0.0.1:{}', token: {TOKEN} }}\n\
+                 sessions:\n  \
+                   mqtt: {{ url: '{}', client_id: bridge, {reconnect} }}\n  \
+                   other: {{ {reconnect}, {session} }}\n\
+                 routes: {{ route: {{ {route} }} }}\n",
+                admin.port(),
+                broker.url(),
+            )
+        });
+        let bridge = installation
+            .bridge(program)
+            .ready_path("/livez")
+            .start()
+            .await;
+        Self {
+            bridge,
+            broker,
+            installation,
+            admin,
+        }
+    }
+
+    /// Publishes messages to the broker.
+    pub async fn publish(&self, messages: impl IntoIterator<Item = Publish>) {
+        let mut client = RawClient::connect(self.broker.port(), "publisher")
+            .await
+            .unwrap();
+        client.publish_all(messages, 20).await.expect_all_accepted();
+    }
+
+    /// A client that receives all messages of the broker.
+    pub async fn subscriber(&self) -> RawClient {
+        let mut client = RawClient::connect(self.broker.port(), "subscriber")
+            .await
+            .unwrap();
+        client.subscribe(&[("#", 0)]).await.unwrap();
+        client
+    }
+
+    /// Calls the admin API at a path below `/api/v1/`.
+    pub async fn api(&self, method: &str, path: &str) -> Value {
+        let (bearer, path) = (format!("Bearer {TOKEN}"), format!("/api/v1/{path}"));
+        let answer = http::request(
+            self.admin.port(),
+            method,
+            &path,
+            &[("authorization", &bearer)],
+            "",
+        )
+        .await
+        .unwrap();
+        assert!(answer.status < 300, "{path}: {answer:?}");
+        serde_json::from_str(&answer.body).unwrap_or_default()
+    }
+
+    /// Pauses the binding, or resumes it.
+    pub async fn pause(&self, paused: bool) {
+        self.api(
+            "POST",
+            if paused {
+                "bindings/route/out/pause"
+            } else {
+                "bindings/route/out/resume"
+            },
+        )
+        .await;
+    }
+
+    /// Waits until the binding is in one of these states.
+    pub async fn is_in(&self, states: &[&str]) -> Value {
+        wait_for(
+            &format!("the binding is {states:?}"),
+            PATIENCE,
+            async || {
+                let binding = self.api("GET", "bindings").await["items"][0].take();
+                states
+                    .iter()
+                    .any(|state| binding["state"] == *state)
+                    .then_some(binding)
+            },
+        )
+        .await
+    }
+
+    /// Waits until the bridge has all its subscriptions.
+    pub async fn subscribed(&self) {
+        wait_for("the bridge has subscribed", PATIENCE, async || {
+            self.bridge
+                .get("/readyz?level=subscribed")
+                .await
+                .ok()
+                .filter(|answer| answer.status == 200)
+        })
+        .await;
+    }
+
+    /// Waits until the ledger balances (I24) and meets a condition.
+    pub async fn until(&self, condition: impl Fn(&Ledger) -> bool) -> Ledger {
+        Ledger::until(
+            &self.bridge,
+            ("route", "out"),
+            "the condition of the test",
+            PATIENCE,
+            condition,
+        )
+        .await
+    }
+
+    /// Kills the bridge, and starts it again.
+    pub async fn kill_and_start(&mut self) {
+        self.bridge.kill().await;
+        self.bridge.relaunch();
+        self.subscribed().await;
+    }
+}
+
+impl Drop for Site {
+    fn drop(&mut self) {
+        if std::thread::panicking() {
+            eprintln!("{}", self.bridge.output());
+        }
+    }
+}
+
+/// Checks that the numbers below `count` have arrived, each first in its order, and with at most
+/// `allowed` duplicates.
+fn judge(arrivals: &[Arrival], count: u64, allowed: u64) {
+    let mut next = 0;
+    for arrival in arrivals {
+        let number: u64 = arrival.payload.parse().unwrap();
+        assert!(
+            number <= next,
+            "{next} is lost, or {number} has overtaken it"
+        );
+        assert_eq!(arrival.headers["unit"], "K");
+        next = next.max(number + 1);
+    }
+    assert_eq!(next, count, "the last messages are lost");
+    let duplicates = arrivals.len() as u64 - count;
+    println!(
+        "{}: {count} messages, {duplicates} duplicates",
+        std::thread::current().name().unwrap_or_default()
+    );
+    assert!(
+        duplicates <= allowed,
+        "{duplicates} duplicates, but the faults explain only {allowed}"
+    );
+}

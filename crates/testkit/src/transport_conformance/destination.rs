@@ -1,0 +1,153 @@
+//! The tests of a destination. Each fault may double the messages that were unanswered.
+#![expect(missing_docs, reason = "the name of a test says what it checks")]
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use super::{CUTS, PATIENCE, Site, judge};
+use crate::systems::{Arrival, System};
+use crate::{Property, Publish, wait_for};
+
+/// The number of messages around each fault.
+const ROUND: u64 = 100;
+
+async fn start<S: System>(program: &str, session: &str, binding: &str) -> (S, Site) {
+    let system = S::start().await;
+    let session = format!("url: '{}', {session}", system.destination().0);
+    let site = Site::sending(program, &session, &format!("{}, {binding}", S::BINDING)).await;
+    site.is_in(&["live"]).await;
+    (system, site)
+}
+
+fn numbers(numbers: Range<u64>) -> impl Iterator<Item = Publish> {
+    numbers
+        .map(|number| Publish::new("numbers", number.to_string()).with(Property::user("unit", "K")))
+}
+
+/// Publishes one round, and returns when the server has stored a message whose answer the bridge
+/// does not have. That is the worst moment for a fault.
+async fn send_without_answers(system: &impl System, site: &Site, round: u64) {
+    let before = system.stored().await;
+    system.destination().1.stall_answers();
+    site.publish(numbers(round * ROUND..(round + 1) * ROUND))
+        .await;
+    wait_for("the server stores a message", PATIENCE, async || {
+        (system.stored().await > before).then_some(())
+    })
+    .await;
+}
+
+/// Waits for all messages and judges them. Duplicates have the same id, so receivers can drop them.
+async fn finish(system: &impl System, site: &Site, count: u64, allowed: u64) -> Vec<Arrival> {
+    site.until(|ledger| ledger.delivered == count).await;
+    let arrivals = system.arrivals().await;
+    judge(&arrivals, count, allowed);
+    let ids: BTreeSet<_> = arrivals
+        .iter()
+        .map(|arrival| &arrival.headers["bridge-message-id"])
+        .collect();
+    assert_eq!(ids.len() as u64, count, "each message has one id");
+    arrivals
+}
+
+pub async fn i08_messages_are_sent_in_order_with_their_headers<S: System>(program: &str) {
+    let (system, site) = start::<S>(program, "", "headers: { origin: '{session}/{topic}' }").await;
+    site.publish(numbers(0..200)).await;
+    site.pause(true).await;
+    site.publish(numbers(200..400)).await;
+    site.until(|ledger| ledger.received == 400).await;
+    site.pause(false).await;
+    site.publish(numbers(400..600)).await;
+    let arrivals = finish(&system, &site, 600, 0).await;
+    assert_eq!(arrivals[0].headers["origin"], "mqtt/numbers");
+    let path = format!("messages?id={}", arrivals[0].headers["bridge-message-id"]);
+    wait_for("the trail knows the id", PATIENCE, async || {
+        (site.api("GET", &path).await["items"][0]["state"] == "delivered").then_some(())
+    })
+    .await;
+}
+
+pub async fn i02_a_refused_message_of_a_batch_costs_one_message<S: System>(program: &str) {
+    let (system, site) = start::<S>(program, "", "").await;
+    site.pause(true).await;
+    site.publish(
+        numbers(0..7)
+            .chain([S::bad_message()])
+            .chain(numbers(7..20)),
+    )
+    .await;
+    site.until(|ledger| ledger.queued == 21).await;
+    site.pause(false).await;
+    finish(&system, &site, 20, 0).await;
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    let letter = site.api("GET", "dead-letters").await["items"][0].take();
+    assert_eq!(letter["reason"], S::REFUSAL.0);
+    assert!(letter.to_string().contains(S::REFUSAL.1), "{letter}");
+    assert!(
+        !site.bridge.output().contains("session_connection_lost"),
+        "I01"
+    );
+}
+
+pub async fn i07_a_destination_that_is_killed_loses_nothing<S: System>(program: &str) {
+    let (mut system, site) = start::<S>(program, "connect_timeout: 3s", "max_attempts: 1").await;
+    site.publish(numbers(0..ROUND)).await;
+    site.until(|ledger| ledger.delivered == ROUND).await;
+    send_without_answers(&system, &site, 1).await;
+    system.kill().await;
+    system.destination().1.cut(crate::Cut::Reset);
+    system.destination().1.resume();
+    site.publish(numbers(2 * ROUND..3 * ROUND)).await;
+    site.is_in(&["link_down"]).await;
+    system.restart().await;
+    site.publish(numbers(3 * ROUND..4 * ROUND)).await;
+    finish(&system, &site, 4 * ROUND, ROUND).await;
+}
+
+pub async fn i19_a_full_destination_spends_no_attempt<S: System>(program: &str) {
+    let (system, site) = start::<S>(
+        program,
+        "connect_timeout: 3s, answer_timeout: 3s",
+        "max_attempts: 1",
+    )
+    .await;
+    system.set_full(true).await;
+    site.publish(numbers(0..ROUND)).await;
+    site.is_in(&["overloaded", "link_down"]).await;
+    site.until(|ledger| ledger.queued == ROUND).await;
+    system.set_full(false).await;
+    site.publish(numbers(ROUND..2 * ROUND)).await;
+    finish(&system, &site, 2 * ROUND, ROUND).await;
+}
+
+pub async fn i07_a_cut_at_any_byte_to_the_destination_loses_nothing<S: System>(program: &str) {
+    let (system, site) = start::<S>(program, "", "").await;
+    let (proxy, mut count) = (system.destination().1, 0);
+    for bytes in CUTS {
+        proxy.cut_after(bytes);
+        while proxy.will_cut() {
+            site.publish(numbers(count..count + 2)).await;
+            count += 2;
+            site.until(|ledger| ledger.delivered == count).await;
+        }
+    }
+    finish(&system, &site, count, 2 * CUTS.len() as u64).await;
+}
+
+pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: System>(program: &str) {
+    let (system, mut site) = start::<S>(program, "", "").await;
+    site.publish(numbers(0..ROUND)).await;
+    site.until(|ledger| ledger.delivered == ROUND).await;
+    send_without_answers(&system, &site, 1).await;
+    site.kill_and_start().await;
+    system.destination().1.resume();
+    let arrivals = wait_for("all messages arrive", PATIENCE, async || {
+        site.until(|ledger| ledger.is_drained() && ledger.delivered >= ROUND)
+            .await;
+        let last = (2 * ROUND - 1).to_string();
+        Some(system.arrivals().await)
+            .filter(|all| all.iter().any(|arrival| arrival.payload == last))
+    })
+    .await;
+    judge(&arrivals, 2 * ROUND, 2 * ROUND);
+}

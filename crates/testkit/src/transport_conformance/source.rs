@@ -1,0 +1,137 @@
+//! The tests of a source. Each fault may double the messages whose acknowledgement had not reached
+//! the server.
+#![expect(missing_docs, reason = "the name of a test says what it checks")]
+
+use super::{CUTS, PATIENCE, Site, judge};
+use crate::systems::{Arrival, System};
+use crate::{Property, RawClient, wait_for};
+
+/// The number of messages around each fault.
+const ROUND: u64 = 100;
+/// The bridge stores nothing, so only the source can save a message.
+const ROUTE: &str = "from: { session: other, topics: [numbers] }, delivery: direct_hold, bindings: { out: { session: mqtt } }";
+
+struct Run<S> {
+    site: Site,
+    system: S,
+    subscriber: RawClient,
+    fed: u64,
+    arrivals: Vec<Arrival>,
+}
+
+impl<S: System> Run<S> {
+    async fn start(program: &str) -> Self {
+        let system = S::start().await;
+        let site = Site::start(
+            program,
+            &format!("url: '{}', receive_maximum: 20", system.source().0),
+            ROUTE,
+        )
+        .await;
+        site.subscribed().await;
+        let mut run = Self {
+            subscriber: site.subscriber().await,
+            site,
+            system,
+            fed: 0,
+            arrivals: Vec::new(),
+        };
+        run.feed(ROUND).await;
+        run.receive_all().await;
+        run
+    }
+
+    async fn feed(&mut self, count: u64) {
+        self.system.feed(self.fed..self.fed + count).await;
+        self.fed += count;
+    }
+
+    /// Feeds a round, and returns when the paused bridge holds some of its messages.
+    async fn hold_a_round(&mut self) {
+        let before = self.site.until(|_| true).await.received;
+        self.site.pause(true).await;
+        self.feed(ROUND).await;
+        wait_for("the bridge holds a message", PATIENCE, async || {
+            (crate::Ledger::of(&self.site.bridge.metrics().await, "route", "out").received > before)
+                .then_some(())
+        })
+        .await;
+    }
+
+    /// Receives until the last message has arrived.
+    async fn receive_all(&mut self) {
+        let last = (self.fed - 1).to_string();
+        while self
+            .arrivals
+            .last()
+            .is_none_or(|arrival| arrival.payload != last)
+        {
+            let message = self
+                .subscriber
+                .recv(PATIENCE)
+                .await
+                .expect("the next message");
+            self.arrivals.push(message.into());
+        }
+    }
+
+    /// One more message shows that the source still works, and comes after all duplicates.
+    async fn finish(mut self, allowed: u64) {
+        self.receive_all().await;
+        self.feed(1).await;
+        self.receive_all().await;
+        judge(&self.arrivals, self.fed, allowed);
+    }
+}
+
+impl From<crate::Publish> for Arrival {
+    fn from(message: crate::Publish) -> Self {
+        let headers = message
+            .properties
+            .into_iter()
+            .filter_map(|property| match property {
+                Property::User(pair) => Some(pair),
+                _ => None,
+            });
+        Self {
+            payload: String::from_utf8_lossy(&message.payload).into_owned(),
+            headers: headers.collect(),
+        }
+    }
+}
+
+pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System>(program: &str) {
+    let mut run = Run::<S>::start(program).await;
+    run.hold_a_round().await;
+    run.site.bridge.sigterm();
+    assert!(run.site.bridge.wait().await.success());
+    run.site.bridge.relaunch();
+    run.finish(0).await;
+}
+
+pub async fn i07_a_source_that_is_killed_loses_nothing<S: System>(program: &str) {
+    let mut run = Run::<S>::start(program).await;
+    run.hold_a_round().await;
+    run.system.kill().await;
+    run.site.pause(false).await;
+    run.system.restart().await;
+    run.finish(2 * ROUND).await;
+}
+
+pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: System>(program: &str) {
+    let mut run = Run::<S>::start(program).await;
+    for bytes in CUTS {
+        run.feed(25).await;
+        run.system.source().1.cut_after(bytes);
+        run.receive_all().await;
+        crate::wait_until("the cut", PATIENCE, || !run.system.source().1.will_cut()).await;
+    }
+    run.finish(25 * CUTS.len() as u64).await;
+}
+
+pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: System>(program: &str) {
+    let mut run = Run::<S>::start(program).await;
+    run.hold_a_round().await;
+    run.site.kill_and_start().await;
+    run.finish(ROUND).await;
+}

@@ -1,0 +1,205 @@
+//! Measures the transports other than MQTT beside a plain client of each system.
+
+use std::process::Command;
+use std::time::Instant;
+
+use anyhow::{Context as _, Result};
+use bridge_testkit::systems::{Nginx, RedisServer, System as _, Tansu};
+use bridge_testkit::transport_conformance::{PATIENCE, Site};
+use bridge_testkit::{Ledger, Publish, find_program};
+
+use crate::setup;
+use crate::step::{Report, Step, output, root};
+
+const PAYLOAD: [u8; 256] = [b'1'; 256];
+/// The number of messages in one measurement. HTTP has a tenth of them.
+const MESSAGES: u32 = 300_000;
+const REQUESTS: u32 = MESSAGES / 10;
+
+#[derive(Debug, Clone, clap::Args)]
+pub(crate) struct TransportsArgs {
+    /// How often each pair is measured
+    #[arg(long, default_value_t = 5)]
+    rounds: u32,
+    /// Measure this program instead of a new release build
+    #[arg(long)]
+    program: Option<String>,
+}
+
+/// Messages per second: of the bridge, and of the plain client.
+type Pair = (f64, f64);
+
+pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
+    setup::run()?;
+    if find_program("ab").is_none() {
+        setup::install("apache2-utils")?;
+    }
+    if args.program.is_none() {
+        Report::new(false).run(Step::cargo("build", "build --release --features kafka"))?;
+    }
+    let program = args
+        .program
+        .clone()
+        .unwrap_or_else(|| root().join("target/release/bridge").display().to_string());
+    let runtime = tokio::runtime::Runtime::new()?;
+    let mut rounds = Vec::new();
+    for round in 1..=args.rounds {
+        eprintln!("round {round} of {}", args.rounds);
+        rounds.push(
+            [
+                runtime.block_on(http(&program))?,
+                runtime.block_on(kafka(&program))?,
+                runtime.block_on(redis(&program))?,
+            ]
+            .concat(),
+        );
+    }
+    println!("| | bridge, messages/s | plain client | ratio |\n|---|---|---|---|");
+    for (index, name) in [
+        "to HTTP",
+        "from HTTP",
+        "to Kafka",
+        "from Kafka",
+        "to Redis",
+        "from Redis",
+    ]
+    .iter()
+    .enumerate()
+    {
+        let median = |of: fn(&Pair) -> f64| {
+            let mut values: Vec<_> = rounds
+                .iter()
+                .filter_map(|round| round.get(index))
+                .map(of)
+                .collect();
+            values.sort_by(f64::total_cmp);
+            values.get(values.len() / 2).copied().unwrap_or_default()
+        };
+        println!(
+            "| {name} | {:.0} | {:.0} | {:.2} |",
+            median(|pair| pair.0),
+            median(|pair| pair.1),
+            median(|pair| pair.0 / pair.1)
+        );
+    }
+    Ok(())
+}
+
+async fn http(program: &str) -> Result<[Pair; 2]> {
+    let nginx = Nginx::start().await;
+    let url = format!("http://127.0.0.1:{}/discard", nginx.port());
+    let body = root().join("target/transports-body");
+    std::fs::write(&body, PAYLOAD)?;
+    let ab = |clients: u32, url: &str| {
+        timed(
+            REQUESTS,
+            Command::new("ab")
+                .arg("-p")
+                .arg(&body)
+                .args(format!("-k -n {REQUESTS} -c {clients} {url}").split(' ')),
+        )
+    };
+    let to = (drain(program, &url, "", REQUESTS).await, ab(1, &url)?);
+    let site = storing(program, &nginx.source().0).await;
+    let from = (
+        ab(64, &format!("{}/plain", nginx.source().0))?,
+        ab(64, &url)?,
+    );
+    site.until(|ledger| ledger.queued >= REQUESTS.into()).await;
+    Ok([to, from])
+}
+
+async fn kafka(program: &str) -> Result<[Pair; 2]> {
+    let kafka = Tansu::in_memory().await;
+    kafka.create("plain", 1).await;
+    kafka.create("out", 1).await;
+    let url = format!("kafka://{}", kafka.address());
+    let plain = async |action| {
+        let seconds = kafka
+            .client(&format!("plain {action} {MESSAGES}"), "")
+            .await;
+        seconds
+            .trim()
+            .parse()
+            .map(|seconds: f64| f64::from(MESSAGES) / seconds)
+            .context("the time of the plain client")
+    };
+    let to = (
+        drain(program, &url, "topic: out", MESSAGES).await,
+        plain("time-write").await?,
+    );
+    Ok([to, (fill(program, &url).await, plain("time-read").await?)])
+}
+
+async fn redis(program: &str) -> Result<[Pair; 2]> {
+    let redis = RedisServer::start().await;
+    let url = format!("redis://127.0.0.1:{}", redis.port());
+    let plain = |command: String| {
+        timed(
+            MESSAGES,
+            Command::new("redis-benchmark")
+                .args(format!("-p {} -c 1 {command}", redis.port()).split(' ')),
+        )
+    };
+    let add = format!(
+        "-n {MESSAGES} -P 1000 XADD plain * payload {}",
+        PAYLOAD.escape_ascii()
+    );
+    let to = (drain(program, &url, "", MESSAGES).await, plain(add)?);
+    redis.call("XGROUP CREATE plain g 0").await;
+    let read = format!(
+        "-n {} XREADGROUP GROUP g c COUNT 1000 STREAMS plain >",
+        MESSAGES / 1_000
+    );
+    Ok([to, (fill(program, &url).await, plain(read)?)])
+}
+
+fn timed(messages: u32, client: &mut Command) -> Result<f64> {
+    let began = Instant::now();
+    output(client)?;
+    Ok(f64::from(messages) / began.elapsed().as_secs_f64())
+}
+
+/// The rate at which the bridge sends its queue to `url`.
+async fn drain(program: &str, url: &str, binding: &str, messages: u32) -> f64 {
+    let site = Site::sending(program, &format!("url: '{url}'"), binding).await;
+    site.pause(true).await;
+    site.publish((0..messages).map(|_| Publish::new("out", &PAYLOAD[..])))
+        .await;
+    site.until(|ledger| ledger.queued == u64::from(messages))
+        .await;
+    let began = Instant::now();
+    site.pause(false).await;
+    reaches(&site, messages, |ledger| ledger.delivered).await;
+    f64::from(messages) / began.elapsed().as_secs_f64()
+}
+
+/// A bridge that stores the messages of the topic `plain` at `url`, and sends none.
+async fn storing(program: &str, url: &str) -> Site {
+    let route = "from: { session: other, topics: [plain] }, delivery: outbox, bindings: { out: { session: mqtt } }";
+    let site = Site::start(program, &format!("url: '{url}'"), route).await;
+    site.pause(true).await;
+    site.subscribed().await;
+    site
+}
+
+/// The rate at which the bridge reads from `url` into its queue, from the first message on.
+async fn fill(program: &str, url: &str) -> f64 {
+    let site = storing(program, url).await;
+    let stored = |ledger: &Ledger| ledger.queued + ledger.delivered;
+    let (before, began) = (reaches(&site, 1, stored).await, Instant::now());
+    f64::from(reaches(&site, MESSAGES, stored).await - before) / began.elapsed().as_secs_f64()
+}
+
+/// Waits until a number of the ledger is at least `least`, and returns it.
+async fn reaches(site: &Site, least: u32, number: fn(&Ledger) -> u64) -> u32 {
+    bridge_testkit::wait_for("the messages pass", PATIENCE, async || {
+        // Each look takes CPU time from the bridge.
+        tokio::time::sleep(std::time::Duration::from_millis(25)).await;
+        let ledger = Ledger::of(&site.bridge.metrics().await, "route", "out");
+        u32::try_from(number(&ledger))
+            .ok()
+            .filter(|number| *number >= least)
+    })
+    .await
+}
