@@ -26,6 +26,8 @@ pub(crate) struct Difference {
 pub(crate) enum SessionChange {
     Connects,
     Reconnects,
+    /// It reconnects, and reads as another consumer group.
+    ChangesGroup,
     Closes,
     /// It keeps its connection, and changes its subscriptions.
     Subscribes,
@@ -44,7 +46,7 @@ impl SessionChange {
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
             Self::Connects => "connects",
-            Self::Reconnects => "reconnects",
+            Self::Reconnects | Self::ChangesGroup => "reconnects",
             Self::Closes => "closes",
             Self::Subscribes => "subscribes",
         }
@@ -158,6 +160,7 @@ impl fmt::Display for SessionChange {
         f.write_str(match self {
             Self::Connects => "is new and connects",
             Self::Reconnects => "reconnects",
+Self::ChangesGroup => "reconnects as another consumer group; a new group begins at `start`, so it repeats or skips messages",
             Self::Closes => "is no longer used and disconnects",
             Self::Subscribes => "stays connected and changes its subscriptions",
         })
@@ -203,9 +206,17 @@ fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
         if before == after {
             return subscriptions(old, new, name);
         }
+        let group = |config: &Config| Some(config.other_sessions.get(name)?.settings.group());
         Some(match (before, after) {
             ((None, None), _) => SessionChange::Connects,
             (_, (None, None)) => SessionChange::Closes,
+            ((Some(_), _), (Some(_), _))
+                if group(old)
+                    .zip(group(new))
+                    .is_some_and(|(old, new)| old != new) =>
+            {
+                SessionChange::ChangesGroup
+            }
             _ => SessionChange::Reconnects,
         })
     };

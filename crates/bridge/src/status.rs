@@ -79,6 +79,13 @@ struct Connection {
     outage: Option<Outage>,
 }
 
+/// A route, and the filters that its source refuses.
+#[derive(Debug, Deserialize)]
+struct RouteFilters {
+    name: String,
+    refused_topics: Vec<String>,
+}
+
 /// Why there is no connection.
 #[derive(Debug, Deserialize)]
 struct Outage {
@@ -226,6 +233,19 @@ async fn show(client: &Client, json: bool, clear: &str) -> anyhow::Result<ExitCo
     out.push('\n');
     out.push_str(&show::table(&columns, &rows));
     out.extend(sessions.iter().map(Session::outages));
+    let routes: Vec<RouteFilters> = client.understood(items("/api/v1/routes").await?)?;
+    for route in routes
+        .iter()
+        .filter(|route| !route.refused_topics.is_empty())
+    {
+        let text = format!(
+            "route {} cannot read {}: see subscription_refused in the log",
+            route.name,
+            route.refused_topics.join(", ")
+        );
+        // Writing into a String cannot fail.
+        let _ = writeln!(out, "  {}", show::text(&text));
+    }
     out.push('\n');
     out.push_str(&bindings::table(client, bindings)?);
     for Replica {

@@ -142,7 +142,7 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
                 source: read.contains(name),
                 destination: written.contains(name),
             };
-            let around = other::Surroundings {
+            let around = other::SessionContext {
                 bridge: bridge_id.as_ref(),
                 instance: &instance,
                 folder,

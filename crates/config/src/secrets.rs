@@ -19,7 +19,13 @@ fn collect(node: &Node, secret: bool, found: &mut Vec<Range<usize>>) {
             found.push(node.span.clone());
         }
         Value::Scalar { text, .. } => {
-            if text.contains("://") && text.contains(['@', '?']) {
+            // The path of a webhook is often its password.
+            let has_long_path = text.starts_with("http")
+                && text
+                    .splitn(4, '/')
+                    .nth(3)
+                    .is_some_and(|path| path.len() >= 8);
+            if text.contains("://") && (text.contains(['@', '?']) || has_long_path) {
                 found.push(node.span.clone());
             }
         }

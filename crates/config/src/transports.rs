@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use bridge_transport_kit::{Description, Scheme, Settings, Transport};
+use bridge_transport_kit::{Description, SessionSettings, Transport, UrlScheme};
 
 use crate::fields::{self, Field};
 
@@ -14,7 +14,7 @@ pub struct OtherSession {
     /// The transport.
     pub transport: &'static dyn Transport,
     /// The settings.
-    pub settings: Arc<Settings>,
+    pub settings: Arc<SessionSettings>,
 }
 
 impl PartialEq for OtherSession {
@@ -41,7 +41,7 @@ pub(crate) fn all() -> impl Iterator<Item = &'static dyn Transport> {
 pub(crate) enum UrlKind {
     /// MQTT, or a mistake that the checks of MQTT report.
     Mqtt,
-    Other(&'static dyn Transport, &'static Scheme),
+    Other(&'static dyn Transport, &'static UrlScheme),
     /// This program was built without the cargo feature of this name.
     NotBuilt(&'static str),
 }

@@ -27,7 +27,7 @@ use crate::{
 /// - A destination that is away or overloaded changes the [`Link`]. This is never an
 ///   [`Answer::Failed`], because it says nothing about a message.
 /// - When a connection ends, each unanswered message that it carried completes at once with
-///   [`Answer::Unanswered`]. The sink itself never sends a message again.
+///   [`Answer::Unanswered`]. The sink never sends a message again after its answer.
 /// - The number of unanswered messages never exceeds the broker's Receive Maximum.
 /// - A message that this broker can never accept is refused locally, before it is sent (I05).
 /// - The sink never counts attempts and never gives up a message (I19).

@@ -172,8 +172,8 @@ impl Intake {
         }
     }
 
-    /// The next message of the source. Whenever the routes were `replaced`, also by the first ones,
-    /// their subscriptions are marked as owned before.
+    /// The next message of the source. Marks the subscriptions as owned at the start and after each
+    /// change of routes.
     async fn next<'a>(&'a self, mut replaced: Pin<&mut Notified<'a>>) -> Option<Delivery> {
         let mut next = pin!(async { self.source.next().await });
         loop {

@@ -30,6 +30,11 @@ pub trait System {
     /// The reason for the dead letter of [`System::bad_message`], and some words of the server.
     const REFUSAL: (&str, &str);
 
+    /// The states that a binding may have while the server is full.
+    const WHEN_FULL: &[&str] = &["overloaded"];
+    /// How many settled messages a source may not have acknowledged yet, with `receive_maximum: 20`.
+    const UNACKNOWLEDGED: u64;
+
     /// Starts the server.
     async fn start() -> Self;
     /// The URL of a session that sends, and the proxy that its connections pass.

@@ -4,7 +4,7 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use bridge_transport_kit::keys::Tls;
-use bridge_transport_kit::{Fault, Settings, Url};
+use bridge_transport_kit::{LinkFault, SessionSettings, Url};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -30,19 +30,21 @@ pub(crate) struct HttpConnection {
 
 impl HttpConnection {
     pub(crate) async fn open(
-        settings: &Settings,
+        settings: &SessionSettings,
         url: &Url,
         tls: Option<&Tls>,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, LinkFault> {
         let stream = settings.connect_in_time(url.address.dial(tls)).await?;
-        let (requests, connection) = handshake(TokioIo::new(stream)).await.map_err(Fault::away)?;
+        let (requests, connection) = handshake(TokioIo::new(stream))
+            .await
+            .map_err(LinkFault::away)?;
         let address = url.address.to_string();
         let host = address
             .strip_suffix(&format!(":{}", url.scheme.port))
             .unwrap_or(&address);
         Ok(Self {
             requests,
-            host: host.try_into().map_err(Fault::away)?,
+            host: host.try_into().map_err(LinkFault::away)?,
             idle_since: None,
             _task: AbortOnDropHandle::new(tokio::spawn(connection)),
         })
@@ -59,15 +61,15 @@ impl HttpConnection {
     /// Sends a request. If the body of the response breaks off, its status still counts.
     pub(crate) async fn exchange(
         &mut self,
-        settings: &Settings,
+        settings: &SessionSettings,
         mut request: Request<Bytes>,
-    ) -> Result<Response<Vec<u8>>, Fault> {
+    ) -> Result<Response<Vec<u8>>, LinkFault> {
         for (name, value) in [(HOST, self.host.clone()), (USER_AGENT, AGENT)] {
             if !request.headers().contains_key(&name) {
                 request
                     .headers_mut()
                     .try_insert(name, value)
-                    .map_err(Fault::away)?;
+                    .map_err(LinkFault::away)?;
             }
         }
         let response = settings.in_time(async {
@@ -75,8 +77,8 @@ impl HttpConnection {
             self.requests.send_request(request.map(Full::new)).await
         });
         let response = response.await?.map_err(|error| match error.source() {
-            Some(cause) => Fault::Away(format!("{error}: {cause}")),
-            None => Fault::away(error),
+            Some(cause) => LinkFault::Away(format!("{error}: {cause}")),
+            None => LinkFault::away(error),
         })?;
         let (head, mut frames) = response.into_parts();
         let mut body = Vec::new();

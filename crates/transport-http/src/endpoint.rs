@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bridge_core::{Message, Topic, TopicFilter};
 use bridge_transport_kit::fields::USERNAME;
-use bridge_transport_kit::{Inbox, Progress, Settings, headers};
+use bridge_transport_kit::{SessionSettings, SettleState, SourceInbox, headers};
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full, LengthLimitError, Limited};
+use http_body_util::{BodyExt as _, Full};
 use hyper::body::{Body as _, Incoming};
 use hyper::header::{ACCEPT, ALLOW, AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use hyper::http::request::Parts;
@@ -15,7 +15,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
 use crate::fields::{MAX_BODY_SIZE, SETTLE_TIMEOUT};
@@ -39,16 +39,20 @@ const TOO_LARGE: Declined = (
 );
 
 pub(crate) struct HttpEndpoint {
-    settings: Arc<Settings>,
+    settings: Arc<SessionSettings>,
     filters: Vec<TopicFilter>,
-    pub(crate) inbox: Inbox,
+    pub(crate) inbox: SourceInbox,
     authorization: Authorization,
     keys: Mutex<KnownKeys>,
     bodies: Semaphore,
 }
 
 impl HttpEndpoint {
-    pub(crate) fn new(settings: Arc<Settings>, filters: Vec<TopicFilter>, inbox: Inbox) -> Self {
+    pub(crate) fn new(
+        settings: Arc<SessionSettings>,
+        filters: Vec<TopicFilter>,
+        inbox: SourceInbox,
+    ) -> Self {
         Self {
             settings,
             filters,
@@ -99,19 +103,18 @@ impl HttpEndpoint {
             ));
         }
         let topic = self.topic(head.uri.path())?;
-        let limit = self.settings.number(&MAX_BODY_SIZE).unwrap_or(4 << 20);
-        let size = Some(body.size_hint().exact().unwrap_or(limit)).filter(|size| *size <= limit);
-        let size = size
-            .and_then(|size| u32::try_from(size).ok())
-            .ok_or(TOO_LARGE)?;
+        let read = self.settings.in_time(self.read(body)).await;
+        let (payload, memory) = read.map_err(|_| {
+            (
+                StatusCode::REQUEST_TIMEOUT,
+                "the body did not arrive within answer_timeout",
+            )
+        })??;
         let patience = self
             .settings
             .duration(&SETTLE_TIMEOUT)
             .unwrap_or(Duration::from_secs(10));
-        let memory = timeout(patience, self.bodies.acquire_many(size))
-            .await
-            .map_err(|_| NOT_SETTLED)?;
-        let message = message(&head, topic, self.read(body, size).await?);
+        let message = message(&head, topic, payload);
         let key = head
             .headers
             .get("idempotency-key")
@@ -170,21 +173,31 @@ impl HttpEndpoint {
         is_taken.then_some(topic).ok_or(NO_ROUTE)
     }
 
-    async fn read(&self, body: Incoming, limit: u32) -> Result<Bytes, Declined> {
-        match self
-            .settings
-            .in_time(Limited::new(body, limit as usize).collect())
-            .await
+    /// Reads a body. Also returns its part of the memory for all bodies.
+    async fn read(&self, mut body: Incoming) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
+        let limit = self.settings.number(&MAX_BODY_SIZE).unwrap_or(4 << 20);
+        let reserve = |bytes: usize| {
+            u32::try_from(bytes)
+                .ok()
+                .and_then(|bytes| self.bodies.try_acquire_many(bytes).ok())
+                .ok_or(NOT_SETTLED)
+        };
+        let (mut payload, mut memory) = (Vec::new(), reserve(0)?);
+        while body
+            .size_hint()
+            .lower()
+            .saturating_add(payload.len() as u64)
+            <= limit
         {
-            // A copy, so that the message does not keep the whole buffer of the connection.
-            Ok(Ok(body)) => Ok(Bytes::copy_from_slice(&body.to_bytes())),
-            Ok(Err(error)) if error.is::<LengthLimitError>() => Err(TOO_LARGE),
-            Ok(Err(_)) => Err((StatusCode::BAD_REQUEST, "the body is incomplete")),
-            Err(_) => Err((
-                StatusCode::REQUEST_TIMEOUT,
-                "the body did not arrive within answer_timeout",
-            )),
+            let Some(frame) = body.frame().await else {
+                return Ok((payload.into_boxed_slice().into(), memory));
+            };
+            let frame = frame.map_err(|_| (StatusCode::BAD_REQUEST, "the body is incomplete"))?;
+            let data = frame.into_data().unwrap_or_default();
+            memory.merge(reserve(data.len())?);
+            payload.extend_from_slice(&data);
         }
+        Err(TOO_LARGE)
     }
 
     /// Puts the message into the inbox as soon as there is room, unless its request has come before.
@@ -192,7 +205,7 @@ impl HttpEndpoint {
         &self,
         message: Message,
         key: Option<KeyedRequest>,
-    ) -> Result<Arc<Progress>, Declined> {
+    ) -> Result<Arc<SettleState>, Declined> {
         loop {
             {
                 let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);

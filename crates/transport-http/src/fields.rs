@@ -4,7 +4,7 @@ use bridge_transport_kit::fields::Kind::{self, Choice, Pairs, Secret, Text};
 use bridge_transport_kit::fields::Presence::{Default, Optional, Required};
 use bridge_transport_kit::fields::{Field, PASSWORD, PASSWORD_FILE, Section, USERNAME, field};
 use bridge_transport_kit::keys::Trust;
-use bridge_transport_kit::{Batching, Description, Mistake, Roles, Scheme, Settings};
+use bridge_transport_kit::{Batching, Description, Mistake, Roles, SessionSettings, UrlScheme};
 use hyper::header::{HeaderName, HeaderValue};
 
 use crate::{login, request};
@@ -12,12 +12,12 @@ use crate::{login, request};
 pub(crate) static DESCRIPTION: Description = Description {
     name: "HTTP",
     schemes: &[
-        Scheme {
+        UrlScheme {
             name: "http",
             port: 80,
             encrypted: false,
         },
-        Scheme {
+        UrlScheme {
             name: "https",
             port: 443,
             encrypted: true,
@@ -153,7 +153,7 @@ static QUERY: Field = field(
     "the parameters of the query; their values are templates",
 );
 
-pub(crate) fn check(settings: &Settings, roles: Roles) -> Vec<Mistake> {
+pub(crate) fn check(settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
     let mut mistakes = Vec::new();
     let mut rule = |broken: bool, field, problem: &str, remedy: &str| {
         mistakes.extend(broken.then(|| Mistake::new(field, problem, remedy)));

@@ -4,7 +4,7 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use bridge_core::Message;
-use bridge_transport_kit::Progress;
+use bridge_transport_kit::SettleState;
 use ring::digest::{Context, SHA256};
 
 /// How many keys are remembered.
@@ -25,7 +25,7 @@ pub(crate) struct KeyReused;
 
 #[derive(Debug, Default)]
 pub(crate) struct KnownKeys {
-    messages: HashMap<Fingerprint, (Fingerprint, Arc<Progress>)>,
+    messages: HashMap<Fingerprint, (Fingerprint, Arc<SettleState>)>,
     oldest_first: VecDeque<Fingerprint>,
 }
 
@@ -41,14 +41,17 @@ impl KeyedRequest {
 
 impl KnownKeys {
     /// The message of the same request, if that has come before.
-    pub(crate) fn find(&self, request: KeyedRequest) -> Result<Option<Arc<Progress>>, KeyReused> {
+    pub(crate) fn find(
+        &self,
+        request: KeyedRequest,
+    ) -> Result<Option<Arc<SettleState>>, KeyReused> {
         match self.messages.get(&request.topic_and_key) {
             Some((payload, _)) if *payload != request.payload => Err(KeyReused),
             known => Ok(known.map(|(_, progress)| progress.clone())),
         }
     }
 
-    pub(crate) fn add(&mut self, request: KeyedRequest, progress: Arc<Progress>) {
+    pub(crate) fn add(&mut self, request: KeyedRequest, progress: Arc<SettleState>) {
         if self.oldest_first.len() >= REMEMBERED
             && let Some(oldest) = self.oldest_first.pop_front()
         {

@@ -23,7 +23,7 @@ use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
 use bridge_transport_kit::{
-    Description, Fault, Mistake, Receiver, Roles, Sender, Settings, Transport,
+    Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
 };
 
 /// The transport for `http://` and `https://`.
@@ -35,19 +35,22 @@ impl Transport for Http {
         &fields::DESCRIPTION
     }
 
-    fn check_session(&self, settings: &Settings, roles: Roles) -> Vec<Mistake> {
+    fn check_session(&self, settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
         fields::check(settings, roles)
     }
 
     fn check_binding(&self, path: &Topic, envelope: &Envelope) -> Result<(), Mistake> {
-        for (name, _) in &envelope.headers {
+        let headers = envelope.headers.iter().map(|(name, _)| ("headers", name));
+        for (field, name) in
+            headers.chain(envelope.id_header.iter().map(|name| ("id_header", name)))
+        {
             if !name
                 .parse()
                 .is_ok_and(|name| request::is_of_the_message(&name))
             {
                 let problem = format!("a message cannot have the header `{name}`");
                 return Err(Mistake::new(
-                    "headers",
+                    field,
                     problem,
                     "use a name such as X-Tenant; credentials, `Host` and `User-Agent` belong to the session",
                 ));
@@ -63,13 +66,35 @@ impl Transport for Http {
         Err(Mistake::new("path", "this is more than a path", remedy))
     }
 
-    fn connect(&self, settings: Arc<Settings>) -> BoxFuture<'_, Result<Box<dyn Sender>, Fault>> {
+    fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
+        if filter.as_str().starts_with('/') {
+            return Err(Mistake::new(
+                "topics",
+                "the topic of a request is its path below the URL, without the first `/`",
+                "remove this `/`",
+            ));
+        }
+        Ok(())
+    }
+
+    fn advice(&self, roles: Roles) -> Option<&'static str> {
+        Some(if roles.source {
+            "a port that is in use passes this check, because the running bridge may have it"
+        } else {
+            "only --publish sends a request, and so tests the path and the login"
+        })
+    }
+
+    fn connect(
+        &self,
+        settings: Arc<SessionSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(sender::HttpSender::connect(settings).await?) as _) })
     }
 
     fn receiver(
         &self,
-        settings: Arc<Settings>,
+        settings: Arc<SessionSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(listener::HttpListener {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, TopicFilter};
 use bridge_transport_kit::keys::server_config;
-use bridge_transport_kit::{Fault, Inbox, Receiver, RefusedFilters, Settings};
+use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SessionSettings, SourceInbox};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -25,13 +25,14 @@ use crate::login::READ_AGAIN;
 const CONNECTIONS: usize = 512;
 /// How long a TLS handshake and the head of a request may take, and how long a connection may be idle.
 const HEAD: Duration = Duration::from_secs(15);
-/// After this time, the running request is the last one of its connection, and has this time again.
+/// After this time, the running request is the last one of its connection, and gets the same time
+/// to finish.
 const LIFETIME: Duration = Duration::from_secs(300);
 /// How long a client may still send after its last answer.
 const LINGER: Duration = Duration::from_secs(1);
 
 pub(crate) struct HttpListener {
-    pub(crate) settings: Arc<Settings>,
+    pub(crate) settings: Arc<SessionSettings>,
     pub(crate) filters: Vec<TopicFilter>,
 }
 
@@ -41,14 +42,14 @@ impl HttpListener {
         TcpListener::bind((address.host.as_str(), address.port)).await
     }
 
-    async fn acceptor(&self) -> Result<Option<TlsAcceptor>, Fault> {
+    async fn acceptor(&self) -> Result<Option<TlsAcceptor>, LinkFault> {
         match &self.settings.tls {
             Some(tls) => Ok(Some(Arc::new(tls.read(server_config).await?).into())),
             None => Ok(None),
         }
     }
 
-    async fn listen(&self, inbox: &Inbox) -> Result<(), Fault> {
+    async fn listen(&self, inbox: &SourceInbox) -> Result<(), LinkFault> {
         let mut acceptor = self.acceptor().await?;
         let listener = self.bind().await.map_err(|error| cannot_listen(&error))?;
         let endpoint = Arc::new(HttpEndpoint::new(
@@ -90,11 +91,11 @@ impl HttpListener {
 }
 
 impl Receiver for HttpListener {
-    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>> {
+    fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(self.listen(inbox))
     }
 
-    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>> {
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(async {
             self.acceptor().await?;
             match self.bind().await {
@@ -106,8 +107,8 @@ impl Receiver for HttpListener {
     }
 }
 
-fn cannot_listen(error: &std::io::Error) -> Fault {
-    Fault::Away(format!(
+fn cannot_listen(error: &std::io::Error) -> LinkFault {
+    LinkFault::Away(format!(
         "cannot listen: {error}; the URL of an HTTP source is a free address of this machine"
     ))
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_transport_kit::fields::{PASSWORD, USERNAME};
 use bridge_transport_kit::keys::{Secret, Tls};
-use bridge_transport_kit::{Address, Fault, Settings, Url};
+use bridge_transport_kit::{Address, LinkFault, SessionSettings, Url};
 use bytes::Bytes;
 use data_encoding::BASE64;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
@@ -33,9 +33,9 @@ impl Authorization {
     /// if it is the value that the server has `refused`.
     pub(crate) async fn get(
         &self,
-        settings: &Settings,
+        settings: &SessionSettings,
         refused: Option<&HeaderValue>,
-    ) -> Result<Option<HeaderValue>, Fault> {
+    ) -> Result<Option<HeaderValue>, LinkFault> {
         let mut current = self.0.lock().await;
         if let Some((value, due)) = &*current
             && Instant::now() < *due
@@ -45,18 +45,19 @@ impl Authorization {
         }
         let (text, lifetime) = obtain(settings).await?;
         let value = text.map(HeaderValue::try_from).transpose();
-        let value = value
-            .map_err(|_| Fault::away("the token contains a character that a header cannot have"))?;
+        let value = value.map_err(|_| {
+            LinkFault::away("the token contains a character that a header cannot have")
+        })?;
         *current = Some((value.clone(), Instant::now() + lifetime));
         Ok(value)
     }
 }
 
-async fn obtain(settings: &Settings) -> Result<(Option<String>, Duration), Fault> {
+async fn obtain(settings: &SessionSettings) -> Result<(Option<String>, Duration), LinkFault> {
     if let Some(url) = settings.text(&TOKEN_URL).and_then(parse_url) {
         let token = fetch_token(settings, &url).await;
-        let (token, lifetime) =
-            token.map_err(|fault| Fault::Away(format!("no OAuth 2 token from {url}: {fault}")))?;
+        let (token, lifetime) = token
+            .map_err(|fault| LinkFault::Away(format!("no OAuth 2 token from {url}: {fault}")))?;
         return Ok((Some(format!("Bearer {token}")), lifetime));
     }
     let text = match settings.text(&USERNAME) {
@@ -84,10 +85,13 @@ fn basic(user: &str, password: &str) -> String {
 }
 
 /// Asks for a token. Returns it with the time after which it should be renewed.
-async fn fetch_token(settings: &Settings, url: &Url) -> Result<(String, Duration), Fault> {
+async fn fetch_token(
+    settings: &SessionSettings,
+    url: &Url,
+) -> Result<(String, Duration), LinkFault> {
     let secret = settings.secret(&CLIENT_SECRET).await?;
     let request = token_request(settings, url, secret.as_ref().map_or("", Secret::expose))
-        .map_err(Fault::away)?;
+        .map_err(LinkFault::away)?;
     let tls = url.scheme.encrypted.then(|| Tls {
         server_name: None,
         ..settings.tls.clone().unwrap_or_default()
@@ -99,7 +103,10 @@ async fn fetch_token(settings: &Settings, url: &Url) -> Result<(String, Duration
     let Some(token) = text("access_token").filter(|_| response.status().is_success()) else {
         // The rest of the body is not shown, because it may contain a secret.
         let error = text("error").unwrap_or("the answer has no `access_token`");
-        return Err(Fault::Away(format!("HTTP {}: {error}", response.status())));
+        return Err(LinkFault::Away(format!(
+            "HTTP {}: {error}",
+            response.status()
+        )));
     };
     // Some servers send the number as a text.
     let seconds = body
@@ -114,7 +121,7 @@ async fn fetch_token(settings: &Settings, url: &Url) -> Result<(String, Duration
 
 /// RFC 6749 §4.4.2 and §2.3.1.
 fn token_request(
-    settings: &Settings,
+    settings: &SessionSettings,
     url: &Url,
     secret: &str,
 ) -> hyper::http::Result<Request<Bytes>> {

@@ -1,10 +1,11 @@
 //! Makes a request of a message.
 
 use bridge_core::Outgoing;
-use bridge_transport_kit::{Settings, headers};
+use bridge_transport_kit::{SessionSettings, headers};
 use bytes::Bytes;
 use hyper::Request;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
+use hyper::http::request::Builder;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use crate::fields::{HEADERS, METHOD};
@@ -24,11 +25,16 @@ const IN_PATH: &AsciiSet = &IN_WORD
     .remove(b',')
     .remove(b'=');
 
+/// Servers accept about 100 headers, and the library panics at about 25,000.
+const MOST_HEADERS: usize = 1_000;
+
 /// Why a message cannot become a request.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NoRequest {
     #[error("not sent: with a level `.` or `..`, the path could leave the URL of the session")]
     DotLevel,
+    #[error("not sent: the message has more than {MOST_HEADERS} headers")]
+    TooManyHeaders,
     #[error("not sent: {0}")]
     Invalid(#[from] hyper::http::Error),
 }
@@ -51,34 +57,48 @@ pub(crate) fn is_of_the_connection(name: &HeaderName) -> bool {
 /// Whether a header belongs to the message. Other headers are neither stored nor sent for a
 /// publisher, who could otherwise log in as somebody else or redirect the request.
 pub(crate) fn is_of_the_message(name: &HeaderName) -> bool {
-    const NAMES: [&str; 10] = [
+    const NAMES: [&str; 12] = [
         "accept-encoding",
+        "api-key",
         "authorization",
         "cookie",
         "forwarded",
         "host",
         "user-agent",
+        "x-api-key",
         "x-method-override",
         "x-original-url",
         "x-real-ip",
         "x-rewrite-url",
     ];
     const PREFIXES: [&str; 3] = ["proxy-", "x-forwarded-", "x-http-method"];
-    let text = name.as_str();
+    // Many servers read `_` in a name as `-`.
+    let text = &*name.as_str().replace('_', "-");
     !is_of_the_connection(name)
         && !NAMES.contains(&text)
         && !PREFIXES.iter().any(|prefix| text.starts_with(prefix))
 }
 
+/// A request with the headers of the session.
+pub(crate) fn of_session(settings: &SessionSettings) -> Builder {
+    let fixed = settings.pairs(&HEADERS).iter();
+    fixed.fold(Request::builder(), |request, (name, value)| {
+        request.header(name, value.expose())
+    })
+}
+
 /// The request for a message, without its login.
-pub(crate) fn of(settings: &Settings, outgoing: &Outgoing) -> Result<Request<Bytes>, NoRequest> {
-    let mut request = Request::builder()
+pub(crate) fn of(
+    settings: &SessionSettings,
+    outgoing: &Outgoing,
+) -> Result<Request<Bytes>, NoRequest> {
+    if outgoing.message.properties.user_properties.len() > MOST_HEADERS {
+        return Err(NoRequest::TooManyHeaders);
+    }
+    let mut request = of_session(settings)
         .method(outgoing.parameter(METHOD.name).unwrap_or("POST"))
         .uri(target(settings.url.path.expose(), outgoing)?);
     let fixed = settings.pairs(&HEADERS);
-    for (name, value) in fixed {
-        request = request.header(name, value.expose());
-    }
     for (name, value) in headers::of(&outgoing.message.properties) {
         let is_fixed = fixed
             .iter()

@@ -3,19 +3,24 @@
 use std::time::Duration;
 
 use bridge_core::{Answer, Reason, Refusal};
-use bridge_transport_kit::Fault;
+use bridge_transport_kit::{LinkFault, SessionSettings};
 use hyper::Response;
-use hyper::header::{DATE, LOCATION, RETRY_AFTER};
+use hyper::header::{DATE, HeaderValue, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 
+use crate::fields::HEADERS;
+
+/// Shorter texts, such as the path `/v1`, are not treated as secrets.
+const SHORTEST_SECRET: usize = 8;
+
 /// The answer for the message, or the fault of the link.
-pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Answer, Fault> {
+pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Answer, LinkFault> {
     let retry_after = retry_after(response, now);
     let refusal = match (response.status().as_u16(), retry_after) {
         (200..=299, _) => return Ok(Answer::Accepted),
         (408 | 425 | 429 | 503 | 507, _) | (500..=599, Some(_)) => {
-            return Err(Fault::Overloaded {
+            return Err(LinkFault::Overloaded {
                 words: words(response),
                 retry_after,
             });
@@ -23,7 +28,7 @@ pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Ans
         // A gateway cannot reach the server. The codes from 520 on are those of Cloudflare. The
         // body is left out: it often differs each time, and each new reason is logged.
         (502 | 504 | 520..=530, _) => {
-            return Err(Fault::Away(format!("HTTP {}", response.status())));
+            return Err(LinkFault::Away(format!("HTTP {}", response.status())));
         }
         (401 | 403, _) => Refusal::Forbidden,
         (404 | 410, _) => Refusal::NotFound,
@@ -32,6 +37,31 @@ pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Ans
         _ => return Ok(failed(words(response))),
     };
     Ok(Answer::Refused(refusal, words(response)))
+}
+
+/// Removes the secrets of the session from the body of an error: many servers repeat the request.
+pub(crate) fn hide_secrets(
+    response: &mut Response<Vec<u8>>,
+    settings: &SessionSettings,
+    login: Option<&HeaderValue>,
+) {
+    if response.status().is_success() {
+        return;
+    }
+    let of_url = settings.url.path.expose().split(['/', '?', '&', '=']);
+    let of_headers = settings
+        .pairs(&HEADERS)
+        .iter()
+        .map(|(_, value)| value.expose());
+    let of_login = login.and_then(|login| login.to_str().ok()?.rsplit(' ').next());
+    let secrets = of_url
+        .chain(of_headers)
+        .chain(of_login)
+        .filter(|secret| secret.len() >= SHORTEST_SECRET);
+    let body = String::from_utf8_lossy(response.body()).into_owned();
+    *response.body_mut() = secrets
+        .fold(body, |body, secret| body.replace(secret, "•••"))
+        .into();
 }
 
 /// An answer that spends one attempt of the message.
@@ -43,7 +73,7 @@ pub(crate) const fn failed(words: String) -> Answer {
 }
 
 /// The status and the body, on one line.
-pub(crate) fn words(response: &Response<Vec<u8>>) -> String {
+fn words(response: &Response<Vec<u8>>) -> String {
     let status = response.status();
     if response.headers().contains_key(LOCATION) && status.is_redirection() {
         return format!("HTTP {status}: the bridge follows no redirects; correct `url` or `path`");
@@ -77,7 +107,7 @@ fn retry_after(response: &Response<Vec<u8>>, now: Timestamp) -> Option<Duration>
 mod tests {
     use super::*;
 
-    fn answer_to(status: u16, headers: &[(&str, &str)]) -> Result<Answer, Fault> {
+    fn answer_to(status: u16, headers: &[(&str, &str)]) -> Result<Answer, LinkFault> {
         let response = Response::builder().status(status);
         let response = headers.iter().fold(response, |response, (name, value)| {
             response.header(*name, *value)
@@ -112,7 +142,7 @@ mod tests {
                 ("date", "Fri, 25 Dec 2026 10:00:00 GMT"),
                 ("retry-after", asked),
             ];
-            let Err(Fault::Overloaded { retry_after, .. }) = answer_to(503, &headers) else {
+            let Err(LinkFault::Overloaded { retry_after, .. }) = answer_to(503, &headers) else {
                 panic!("{asked}")
             };
             assert_eq!(retry_after, seconds.map(Duration::from_secs), "{asked}");

@@ -1,35 +1,34 @@
 //! Sends each message as one request.
 
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
-use bridge_transport_kit::{Fault, Sender, Settings, Slot};
+use bridge_transport_kit::{BatchSlot, LinkFault, Sender, SessionSettings};
 use bytes::Bytes;
 use hyper::header::{AUTHORIZATION, HeaderValue};
-use hyper::{Request, StatusCode};
+use hyper::{Method, StatusCode};
 use jiff::Timestamp;
+use tokio::time::Instant;
 
 use crate::connection::HttpConnection;
-use crate::login::Authorization;
+use crate::login::{Authorization, READ_AGAIN};
 use crate::{request, response};
 
 pub(crate) struct HttpSender {
-    settings: Arc<Settings>,
+    settings: Arc<SessionSettings>,
     authorization: Authorization,
-    /// Whether the latest message got a 401 although its token was new. Then the next 401 is not a
-    /// reason to ask for another token.
-    renewed_in_vain: AtomicBool,
+    /// When a new token last got a 401. For a while, further ones are no reason to renew it.
+    renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<HttpConnection>>,
 }
 
 impl HttpSender {
     /// Checks that the server accepts connections, and gets a token.
-    pub(crate) async fn connect(settings: Arc<Settings>) -> Result<Self, Fault> {
+    pub(crate) async fn connect(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
         let sender = Self {
             settings,
             authorization: Authorization::default(),
-            renewed_in_vain: AtomicBool::new(false),
+            renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
         };
         sender.open().await?;
@@ -37,7 +36,7 @@ impl HttpSender {
         Ok(sender)
     }
 
-    async fn open(&self) -> Result<HttpConnection, Fault> {
+    async fn open(&self) -> Result<HttpConnection, LinkFault> {
         let settings = &self.settings;
         HttpConnection::open(settings, &settings.url, settings.tls.as_ref()).await
     }
@@ -50,19 +49,26 @@ impl HttpSender {
 
     /// Sends a message. After a 401 it is sent once more if there is a newer token, because the
     /// server may have revoked the old one.
-    async fn deliver(&self, outgoing: &Outgoing) -> Result<Answer, Fault> {
+    async fn deliver(&self, outgoing: &Outgoing) -> Result<Answer, LinkFault> {
         let login = self.authorization.get(&self.settings, None).await?;
-        let (mut answer, mut unauthorized) = self.attempt(outgoing, login.clone()).await?;
-        if unauthorized && !self.renewed_in_vain.load(Ordering::Relaxed) {
-            let renewed = self
-                .authorization
-                .get(&self.settings, login.as_ref())
-                .await?;
-            if renewed != login {
-                (answer, unauthorized) = self.attempt(outgoing, renewed).await?;
-            }
+        let (answer, unauthorized) = self.attempt(outgoing, login.clone()).await?;
+        let in_vain = || {
+            self.renewed_in_vain
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        };
+        if !unauthorized || in_vain().is_some_and(|at| at.elapsed() < READ_AGAIN) {
+            return Ok(answer);
         }
-        self.renewed_in_vain.store(unauthorized, Ordering::Relaxed);
+        let renewed = self
+            .authorization
+            .get(&self.settings, login.as_ref())
+            .await?;
+        if renewed == login {
+            return Ok(answer);
+        }
+        let (answer, unauthorized) = self.attempt(outgoing, renewed).await?;
+        *in_vain() = unauthorized.then(Instant::now);
         Ok(answer)
     }
 
@@ -71,21 +77,22 @@ impl HttpSender {
         &self,
         outgoing: &Outgoing,
         login: Option<HeaderValue>,
-    ) -> Result<(Answer, bool), Fault> {
+    ) -> Result<(Answer, bool), LinkFault> {
         let mut request = match request::of(&self.settings, outgoing) {
             Ok(request) => request,
             Err(why) => return Ok((Answer::Refused(Refusal::Rejected, why.to_string()), false)),
         };
         request
             .headers_mut()
-            .extend(login.map(|login| (AUTHORIZATION, login)));
+            .extend(login.clone().map(|login| (AUTHORIZATION, login)));
         let reused = self.idle().pop();
         let (mut connection, is_new) = match reused {
             Some(connection) => (connection, false),
             None => (self.open().await?, true),
         };
         let fault = match connection.exchange(&self.settings, request).await {
-            Ok(response) => {
+            Ok(mut response) => {
+                response::hide_secrets(&mut response, &self.settings, login.as_ref());
                 self.idle().push(connection);
                 let answer = response::answer(&response, Timestamp::now())?;
                 return Ok((answer, response.status() == StatusCode::UNAUTHORIZED));
@@ -99,22 +106,27 @@ impl HttpSender {
             return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
         }
         // Either the server is away, or it fails on this message. Only the second spends an attempt.
-        self.ask_without_message().await?;
+        self.ask_without_message(login).await?;
         Ok((response::failed(fault.to_string()), false))
     }
 
     /// Succeeds if the server answers a request that carries no message.
-    async fn ask_without_message(&self) -> Result<(), Fault> {
-        let request = Request::head(self.settings.url.path.expose())
+    async fn ask_without_message(&self, login: Option<HeaderValue>) -> Result<(), LinkFault> {
+        let mut request = request::of_session(&self.settings)
+            .method(Method::HEAD)
+            .uri(self.settings.url.path.expose())
             .body(Bytes::new())
-            .map_err(Fault::away)?;
+            .map_err(LinkFault::away)?;
+        request
+            .headers_mut()
+            .extend(login.map(|login| (AUTHORIZATION, login)));
         let response = self.open().await?.exchange(&self.settings, request).await?;
         response::answer(&response, Timestamp::now()).map(drop)
     }
 }
 
 impl Sender for HttpSender {
-    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>> {
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async move {
             for slot in batch {
                 slot.answer = Some(self.deliver(&slot.outgoing).await?);

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bridge_transport_kit::fields::{PASSWORD, USERNAME};
 use bridge_transport_kit::keys::{TlsVersion, Trust};
-use bridge_transport_kit::{Fault, Mistake, Settings};
+use bridge_transport_kit::{LinkFault, Mistake, SessionSettings};
 use rdkafka::client::Client;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
@@ -16,9 +16,10 @@ use tracing::{debug, error};
 use crate::{PROPERTIES, SASL_MECHANISM};
 
 /// The properties that the guarantees depend on, or that have a field of their own.
-const RESERVED: [&str; 19] = [
+const RESERVED: [&str; 22] = [
     "acks",
     "auto.commit.enable",
+    "auto.commit.interval.ms",
     "auto.offset.reset",
     "bootstrap.servers",
     "delivery.report.only.error",
@@ -31,6 +32,8 @@ const RESERVED: [&str; 19] = [
     "message.send.max.retries",
     "message.timeout.ms",
     "metadata.broker.list",
+    "queue.buffering.max.kbytes",
+    "queue.buffering.max.messages",
     "request.required.acks",
     "retries",
     "sasl.password",
@@ -38,7 +41,7 @@ const RESERVED: [&str; 19] = [
     "transactional.id",
 ];
 
-pub(crate) fn check(settings: &Settings) -> Vec<Mistake> {
+pub(crate) fn check(settings: &SessionSettings) -> Vec<Mistake> {
     let mut mistakes = Vec::new();
     if settings.urls().any(|url| url.path.expose() != "/") {
         mistakes.push(Mistake::new(
@@ -68,7 +71,7 @@ pub(crate) fn check(settings: &Settings) -> Vec<Mistake> {
         if RESERVED.contains(&name.trim_start_matches("topic.")) {
             mistakes.push(Mistake::new(
                 "properties",
-                format!("the bridge sets `{name}` itself"),
+                format!("the bridge needs its own value of `{name}`"),
                 "remove it",
             ));
         } else if ClientConfig::new()
@@ -90,9 +93,9 @@ pub(crate) fn check(settings: &Settings) -> Vec<Mistake> {
 
 /// The settings for librdkafka, with those of a `role`. The user's `properties` come last.
 pub(crate) async fn config(
-    settings: &Settings,
+    settings: &SessionSettings,
     role: &[(&str, &str)],
-) -> Result<ClientConfig, Fault> {
+) -> Result<ClientConfig, LinkFault> {
     // Started by librdkafka, OpenSSL would free its memory when the process exits. A thread of
     // librdkafka that still runs then would crash the process.
     openssl_sys::init();
@@ -154,13 +157,13 @@ pub(crate) async fn config(
 /// Collects the errors that librdkafka reports from its threads.
 #[derive(Clone)]
 pub(crate) struct ClientErrors {
-    pub(crate) settings: Arc<Settings>,
+    pub(crate) settings: Arc<SessionSettings>,
     latest: Arc<Mutex<Option<String>>>,
     unchecked: Arc<AtomicBool>,
 }
 
 impl ClientErrors {
-    pub(crate) fn new(settings: Arc<Settings>) -> Self {
+    pub(crate) fn new(settings: Arc<SessionSettings>) -> Self {
         Self {
             settings,
             latest: Arc::default(),
@@ -175,9 +178,9 @@ impl ClientErrors {
     }
 
     /// The fault for a failed request. The error of the connection says more than that of the request.
-    pub(crate) fn explain(&self, error: &KafkaError) -> Fault {
+    pub(crate) fn explain(&self, error: &KafkaError) -> LinkFault {
         let latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
-        Fault::Away(latest.clone().unwrap_or_else(|| error.to_string()))
+        LinkFault::Away(latest.clone().unwrap_or_else(|| error.to_string()))
     }
 
     /// How long a request for metadata may take. It ends before `connect_timeout`, so that the outage
@@ -228,7 +231,7 @@ pub(crate) fn topic_error(
 /// Runs a call of librdkafka that blocks.
 pub(crate) async fn blocking<T: Send + 'static>(
     call: impl FnOnce() -> T + Send + 'static,
-) -> Result<T, Fault> {
+) -> Result<T, LinkFault> {
     let (done, result) = tokio::sync::oneshot::channel();
     // The end of the process would wait for a blocking task of tokio, but not for this thread.
     std::thread::Builder::new()
@@ -236,7 +239,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
         .spawn(move || drop(done.send(call())))?;
     result
         .await
-        .map_err(|_| Fault::away("the Kafka client has a defect; please report it"))
+        .map_err(|_| LinkFault::away("the Kafka client has a defect; please report it"))
 }
 
 /// Drops a client on another thread, because this waits for the cluster.

@@ -16,18 +16,19 @@ use bridge_transport_kit::fields::{
     Field, GROUP, Kind, PASSWORD, PASSWORD_FILE, START, USERNAME, field,
 };
 use bridge_transport_kit::{
-    Batching, Description, Fault, Mistake, Receiver, Roles, Scheme, Sender, Settings, Transport,
+    Batching, Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
+    UrlScheme,
 };
 
 static DESCRIPTION: Description = Description {
     name: "Kafka",
     schemes: &[
-        Scheme {
+        UrlScheme {
             name: "kafka",
             port: 9092,
             encrypted: false,
         },
-        Scheme {
+        UrlScheme {
             name: "kafkas",
             port: 9093,
             encrypted: true,
@@ -98,7 +99,7 @@ impl Transport for Kafka {
         &DESCRIPTION
     }
 
-    fn check_session(&self, settings: &Settings, _: Roles) -> Vec<Mistake> {
+    fn check_session(&self, settings: &SessionSettings, _: Roles) -> Vec<Mistake> {
         client::check(settings)
     }
 
@@ -139,13 +140,16 @@ impl Transport for Kafka {
         Ok(())
     }
 
-    fn connect(&self, settings: Arc<Settings>) -> BoxFuture<'_, Result<Box<dyn Sender>, Fault>> {
+    fn connect(
+        &self,
+        settings: Arc<SessionSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(sender::KafkaSender::connect(settings).await?) as _) })
     }
 
     fn receiver(
         &self,
-        settings: Arc<Settings>,
+        settings: Arc<SessionSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(receiver::KafkaReceiver::new(settings, filters)))

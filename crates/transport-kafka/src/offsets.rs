@@ -5,10 +5,10 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use bridge_core::Topic;
-use bridge_transport_kit::Progress;
+use bridge_transport_kit::SettleState;
 
 /// The offsets of one partition that cannot be committed yet, the oldest first.
-type Uncommitted = VecDeque<(i64, Arc<Progress>)>;
+type Uncommitted = VecDeque<(i64, Arc<SettleState>)>;
 
 #[derive(Debug, Default)]
 pub(crate) struct Offsets(HashMap<(Topic, i32), Uncommitted>);
@@ -19,7 +19,7 @@ impl Offsets {
         topic: Topic,
         partition: i32,
         offset: i64,
-        progress: Arc<Progress>,
+        progress: Arc<SettleState>,
     ) {
         let records = self.0.entry((topic, partition)).or_default();
         if records.len() == records.capacity() {

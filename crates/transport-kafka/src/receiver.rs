@@ -1,14 +1,17 @@
 //! Consumes records as a member of a group, on a thread of its own.
 
+use std::collections::BTreeSet;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Message, Topic, TopicFilter};
 use bridge_transport_kit::fields::START;
-use bridge_transport_kit::{Fault, Inbox, Receiver, RefusedFilters, Settings, headers};
+use bridge_transport_kit::{
+    LinkFault, Receiver, RefusedFilters, SessionSettings, SourceInbox, headers,
+};
 use rdkafka::config::RDKafkaLogLevel;
-use rdkafka::consumer::{BaseConsumer, Consumer as _, ConsumerContext, Rebalance};
+use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext, Rebalance};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
 use rdkafka::message::{BorrowedMessage, Headers as _};
 use rdkafka::{ClientContext, Message as _, Offset, TopicPartitionList};
@@ -32,7 +35,7 @@ type GroupConsumer = BaseConsumer<GroupContext>;
 
 #[derive(Clone)]
 pub(crate) struct KafkaReceiver {
-    settings: Arc<Settings>,
+    settings: Arc<SessionSettings>,
     topics: Vec<TopicFilter>,
 }
 
@@ -44,7 +47,7 @@ struct GroupContext {
 }
 
 impl KafkaReceiver {
-    pub(crate) fn new(settings: Arc<Settings>, topics: &[TopicFilter]) -> Self {
+    pub(crate) fn new(settings: Arc<SessionSettings>, topics: &[TopicFilter]) -> Self {
         Self {
             settings,
             topics: topics.to_vec(),
@@ -54,20 +57,17 @@ impl KafkaReceiver {
     /// Runs `work` with a new consumer.
     async fn with_consumer<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Self, &GroupConsumer) -> Result<T, Fault> + Send + 'static,
-    ) -> Result<T, Fault> {
+        work: impl FnOnce(&Self, &GroupConsumer) -> Result<T, LinkFault> + Send + 'static,
+    ) -> Result<T, LinkFault> {
         let group = self.settings.group();
         let role = [
             ("group.id", group.as_str()),
-            (
-                "auto.offset.reset",
-                self.settings.text(&START).unwrap_or("earliest"),
-            ),
+            ("auto.offset.reset", "earliest"),
             // librdkafka commits the offsets that `store_settled` gives it: at this interval, before
             // it gives a partition away, and when it closes.
             ("enable.auto.offset.store", "false"),
             ("auto.commit.interval.ms", "200"),
-            // So long nobody reads the partitions of a replica that was killed. The default is 45 s.
+            // For this time, nobody reads the partitions of a replica that was killed. The default is 45 s.
             ("session.timeout.ms", "10000"),
             ("topic.metadata.refresh.interval.ms", "10000"),
             ("fetch.queue.backoff.ms", "10"),
@@ -80,7 +80,9 @@ impl KafkaReceiver {
                 offsets: Mutex::default(),
                 commit_error: Mutex::default(),
             };
-            let consumer = config.create_with_context(context).map_err(Fault::away)?;
+            let consumer = config
+                .create_with_context(context)
+                .map_err(LinkFault::away)?;
             let result = work(&receiver, &consumer);
             if result.is_err() {
                 drop_elsewhere(consumer);
@@ -105,7 +107,7 @@ impl KafkaReceiver {
     }
 
     /// Like `refused`, before the consumer has subscribed.
-    fn first_contact(&self, consumer: &GroupConsumer) -> Result<RefusedFilters, Fault> {
+    fn first_contact(&self, consumer: &GroupConsumer) -> Result<RefusedFilters, LinkFault> {
         self.refused(consumer).map_err(|error| {
             // The errors of the connections arrive only by polling.
             let until = Instant::now() + ROUND;
@@ -116,11 +118,11 @@ impl KafkaReceiver {
         })
     }
 
-    fn consume(&self, consumer: &GroupConsumer, inbox: &Inbox) -> Result<(), Fault> {
+    fn consume(&self, consumer: &GroupConsumer, inbox: &SourceInbox) -> Result<(), LinkFault> {
         let context = consumer.context();
         inbox.subscribed(&self.first_contact(consumer)?);
         let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
-        consumer.subscribe(&topics).map_err(Fault::away)?;
+        consumer.subscribe(&topics).map_err(LinkFault::away)?;
         let [mut stored, mut checked, mut had_room] = [Instant::now(); 3];
         let (mut paused, mut logged) = (false, None);
         while !inbox.is_closed() {
@@ -143,7 +145,7 @@ impl KafkaReceiver {
                     consumer
                         .assignment()
                         .and_then(|all| consumer.resume(&all))
-                        .map_err(Fault::away)?;
+                        .map_err(LinkFault::away)?;
                 }
             } else if now - had_room < PAUSE_AFTER {
                 std::thread::park_timeout(FULL);
@@ -155,10 +157,10 @@ impl KafkaReceiver {
                         consumer
                             .assignment()
                             .and_then(|all| consumer.pause(&all))
-                            .map_err(Fault::away)?;
+                            .map_err(LinkFault::away)?;
                         paused = true;
                     }
-                    let topic = Topic::parse(record.topic()).map_err(Fault::away)?;
+                    let topic = Topic::parse(record.topic()).map_err(LinkFault::away)?;
                     let progress = inbox.put(message(topic.clone(), &record), false);
                     context
                         .offsets()
@@ -180,12 +182,12 @@ impl KafkaReceiver {
 }
 
 impl Receiver for KafkaReceiver {
-    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>> {
+    fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
         let inbox = inbox.clone();
         Box::pin(self.with_consumer(move |receiver, consumer| receiver.consume(consumer, &inbox)))
     }
 
-    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>> {
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(self.with_consumer(Self::first_contact))
     }
 }
@@ -193,6 +195,31 @@ impl Receiver for KafkaReceiver {
 impl GroupContext {
     fn offsets(&self) -> MutexGuard<'_, Offsets> {
         self.offsets.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Commits the end of each partition if the group has never read the topic. With
+    /// `auto.offset.reset=latest`, each restart before the first commit would skip more records.
+    fn skip_old_records(&self, consumer: &GroupConsumer, topic: &str) -> KafkaResult<()> {
+        let (patience, mut ends) = (self.errors.patience(), TopicPartitionList::new());
+        let metadata = consumer.fetch_metadata(Some(topic), patience)?;
+        for partition in metadata
+            .topics()
+            .iter()
+            .flat_map(rdkafka::metadata::MetadataTopic::partitions)
+        {
+            ends.add_partition_offset(topic, partition.id(), Offset::End)?;
+        }
+        let committed = consumer.committed_offsets(ends.clone(), patience)?;
+        for partition in committed.elements() {
+            partition.error()?;
+            if partition.offset() != Offset::Invalid {
+                return Ok(());
+            }
+        }
+        consumer.commit(
+            &consumer.offsets_for_times(ends, patience)?,
+            CommitMode::Sync,
+        )
     }
 
     /// Gives librdkafka the offsets for its next commit.
@@ -220,6 +247,20 @@ impl ClientContext for GroupContext {
 
 impl ConsumerContext for GroupContext {
     fn pre_rebalance(&self, consumer: &GroupConsumer, rebalance: &Rebalance<'_>) {
+        if let Rebalance::Assign(partitions) = rebalance
+            && self.errors.settings.text(&START) == Some("latest")
+        {
+            let topics: BTreeSet<_> = partitions
+                .to_topic_map()
+                .into_keys()
+                .map(|(topic, _)| topic)
+                .collect();
+            // After a failure, the consumer begins at the oldest record, which loses nothing.
+            let skipped = topics
+                .iter()
+                .try_for_each(|topic| self.skip_old_records(consumer, topic));
+            self.commit_callback(skipped, partitions);
+        }
         let Rebalance::Revoke(partitions) = rebalance else {
             return;
         };

@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
-use bridge_transport_kit::{Fault, Sender, Settings, Slot, headers};
+use bridge_transport_kit::{BatchSlot, LinkFault, Sender, SessionSettings, headers};
 use rdkafka::error::RDKafkaErrorCode as Code;
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{FutureProducer, FutureRecord, Producer as _};
@@ -22,10 +22,10 @@ const PRODUCER: [(&str, &str); 6] = [
     ("message.timeout.ms", "0"),
     // The same key has the same partition as with the Java client.
     ("partitioner", "murmur2_random"),
-    // All messages wait so long when a topic is unknown, because the cluster may be creating it.
+    // All messages wait for this time when a topic is unknown, because the cluster may be creating it.
     // The default is 30 s.
     ("topic.metadata.propagation.max.ms", "2000"),
-    // So long a topic stays refused after somebody has created or allowed it. The default is 5 min.
+    // For this time, a topic stays refused after somebody has created or allowed it. The default is 5 min.
     ("topic.metadata.refresh.interval.ms", "5000"),
 ];
 
@@ -38,7 +38,7 @@ pub(crate) struct KafkaSender {
 }
 
 impl KafkaSender {
-    pub(crate) async fn connect(settings: Arc<Settings>) -> Result<Self, Fault> {
+    pub(crate) async fn connect(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
         let sender = Self {
             errors: ClientErrors::new(settings),
             producer: Mutex::default(),
@@ -51,7 +51,7 @@ impl KafkaSender {
         self.producer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    async fn producer(&self) -> Result<KafkaProducer, Fault> {
+    async fn producer(&self) -> Result<KafkaProducer, LinkFault> {
         if let Some(producer) = &*self.current() {
             return Ok(producer.clone());
         }
@@ -61,7 +61,7 @@ impl KafkaSender {
         );
         let producer = blocking(move || config.create_with_context(errors))
             .await?
-            .map_err(Fault::away)?;
+            .map_err(LinkFault::away)?;
         Ok(self.current().get_or_insert(producer).clone())
     }
 
@@ -78,7 +78,7 @@ impl KafkaSender {
     }
 
     /// Succeeds if a broker answers.
-    async fn ask_cluster(&self) -> Result<(), Fault> {
+    async fn ask_cluster(&self) -> Result<(), LinkFault> {
         let (producer, patience) = (self.producer().await?, self.errors.patience());
         let answered = blocking(move || producer.client().fetch_metadata(None, patience).map(drop));
         answered.await?.map_err(|error| self.errors.explain(&error))
@@ -86,15 +86,15 @@ impl KafkaSender {
 
     /// Kafka refuses all records that were sent together to one partition if one of them is bad.
     /// So refused records are sent again in halves, until each bad one is alone (I02).
-    async fn send_all(&self, batch: &mut [Slot]) -> Result<(), Fault> {
+    async fn send_all(&self, batch: &mut [BatchSlot]) -> Result<(), LinkFault> {
         for slot in &mut *batch {
             slot.answer =
                 impossible(&slot.outgoing).map(|why| Answer::Refused(Refusal::Rejected, why));
         }
-        let mut groups: Vec<Vec<&mut Slot>> = vec![batch.iter_mut().collect()];
+        let mut groups: Vec<Vec<&mut BatchSlot>> = vec![batch.iter_mut().collect()];
         while let Some(mut group) = groups.pop() {
             let mut refusal = self.produce(&mut group).await;
-            if matches!(refusal, Err(Fault::Away(_))) {
+            if matches!(refusal, Err(LinkFault::Away(_))) {
                 // Some brokers do not accept a producer any more after they have refused a batch.
                 self.end_producer();
                 refusal = self.produce(&mut group).await;
@@ -113,7 +113,7 @@ impl KafkaSender {
 
     /// Produces the records that have no answer yet, and waits for their answers. A refusal that may
     /// be the fault of another record is returned, and its slots stay without an answer.
-    async fn produce(&self, slots: &mut Vec<&mut Slot>) -> Result<Option<Answer>, Fault> {
+    async fn produce(&self, slots: &mut Vec<&mut BatchSlot>) -> Result<Option<Answer>, LinkFault> {
         let producer = self.producer().await?;
         let patience = self.errors.settings.answer_timeout;
         let deadline = Instant::now() + patience;
@@ -158,14 +158,14 @@ impl KafkaSender {
             }
         }
         if let Some((_, words)) = producer.client().fatal_error() {
-            return Err(Fault::Away(words));
+            return Err(LinkFault::Away(words));
         }
         if let Some(topic) = stuck {
             self.ask_cluster().await?;
             let words = format!(
                 "the cluster has not stored records of `{topic}` within {patience:?}; check its disks, leaders and in-sync replicas"
             );
-            return Err(Fault::Overloaded {
+            return Err(LinkFault::Overloaded {
                 words,
                 retry_after: None,
             });
@@ -175,7 +175,7 @@ impl KafkaSender {
 }
 
 impl Sender for KafkaSender {
-    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>> {
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async {
             self.send_all(batch)
                 .await
@@ -183,7 +183,7 @@ impl Sender for KafkaSender {
         })
     }
 
-    fn lost(&self) -> BoxFuture<'_, Fault> {
+    fn lost(&self) -> BoxFuture<'_, LinkFault> {
         Box::pin(async {
             loop {
                 sleep(Duration::from_secs(1)).await;
@@ -241,7 +241,7 @@ fn record<'a>(outgoing: &'a Outgoing, key: &'a [u8]) -> FutureRecord<'a, [u8], [
 }
 
 /// What the error of a record means. Only its code decides this (I01).
-fn answer(code: Code) -> Result<Answer, Fault> {
+fn answer(code: Code) -> Result<Answer, LinkFault> {
     let words = code.to_string();
     let refusal = match code {
         Code::TopicAuthorizationFailed => Refusal::Forbidden,
@@ -261,12 +261,12 @@ fn answer(code: Code) -> Result<Answer, Fault> {
         | Code::NotEnoughReplicas
         | Code::NotEnoughReplicasAfterAppend
         | Code::ThrottlingQuotaExceeded => {
-            return Err(Fault::Overloaded {
+            return Err(LinkFault::Overloaded {
                 words,
                 retry_after: None,
             });
         }
-        _ => return Err(Fault::Away(words)),
+        _ => return Err(LinkFault::Away(words)),
     };
     Ok(Answer::Refused(refusal, words))
 }

@@ -15,14 +15,19 @@ use bridge_core::{
 use bridge_testkit::transport_conformance::PATIENCE;
 use bridge_testkit::{ScriptedPermit, wait_until};
 use bridge_transport_kafka::Kafka;
-use bridge_transport_kit::{Address, BatchSink, InboxSource, Settings, Transport as _};
+use bridge_transport_kit::{
+    Address, BatchSink, ReceiverSource, SessionSettings, Setting, Transport as _,
+};
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::mocking::MockCluster;
 use rdkafka::producer::DefaultProducerContext;
 use rdkafka::types::{RDKafkaApiKey, RDKafkaRespErr as Error};
 use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
-fn cluster() -> (MockCluster<'static, DefaultProducerContext>, Arc<Settings>) {
+fn cluster() -> (
+    MockCluster<'static, DefaultProducerContext>,
+    Arc<SessionSettings>,
+) {
     let cluster = MockCluster::new(3).unwrap();
     cluster.create_topic("t", 1, 3).unwrap();
     let port = cluster
@@ -36,19 +41,37 @@ fn cluster() -> (MockCluster<'static, DefaultProducerContext>, Arc<Settings>) {
         host: "127.0.0.1".to_owned(),
         port,
     };
-    let settings = Settings::new(
+    let settings = SessionSettings::new(
         "k".parse().unwrap(),
         &Kafka.description().schemes[0],
         address,
     );
     (
         cluster,
-        Arc::new(Settings {
+        Arc::new(SessionSettings {
             answer_timeout: Duration::from_secs(6),
             receive_maximum: 3,
             ..settings
         }),
     )
+}
+
+/// Returns a function that asks for the committed offset.
+fn observer(servers: &str) -> impl Fn() -> Offset + use<> {
+    let observer: BaseConsumer = ClientConfig::new()
+        .set("bootstrap.servers", servers)
+        .set("group.id", "k.k")
+        .create()
+        .unwrap();
+    move || {
+        let mut asked = TopicPartitionList::new();
+        asked.add_partition("t", 0);
+        observer
+            .committed_offsets(asked, PATIENCE)
+            .unwrap()
+            .elements()[0]
+            .offset()
+    }
 }
 
 async fn send(sink: &BatchSink, topic: &str) -> Answer {
@@ -123,21 +146,9 @@ async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
     for _ in 0..40 {
         assert_eq!(send(&sink, "t").await, Answer::Accepted);
     }
-    let observer: BaseConsumer = ClientConfig::new()
-        .set("bootstrap.servers", cluster.bootstrap_servers())
-        .set("group.id", "k.k")
-        .create()
-        .unwrap();
-    let committed = || {
-        let mut asked = TopicPartitionList::new();
-        asked.add_partition("t", 0);
-        observer
-            .committed_offsets(asked, PATIENCE)
-            .unwrap()
-            .elements()[0]
-            .offset()
-    };
-    let source = InboxSource::start(&Kafka, settings, vec!["t".parse().unwrap()], clock).unwrap();
+    let committed = observer(&cluster.bootstrap_servers());
+    let source =
+        ReceiverSource::start(&Kafka, settings, vec!["t".parse().unwrap()], clock).unwrap();
     let next = async |offset: u32| {
         let delivery = tokio::time::timeout(PATIENCE, source.next())
             .await
@@ -169,4 +180,30 @@ async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
     next(1).await.settled();
     source.close().await;
     assert_eq!(committed(), Offset::Offset(40));
+}
+
+#[tokio::test]
+async fn i07_start_latest_is_committed_before_the_first_record_arrives() {
+    let (cluster, mut settings) = cluster();
+    Arc::make_mut(&mut settings)
+        .values
+        .insert("start", Setting::Text("latest".to_owned()));
+    let (clock, committed) = (
+        Arc::new(SystemClock::new()),
+        observer(&cluster.bootstrap_servers()),
+    );
+    let sink = BatchSink::start(&Kafka, settings.clone(), clock.clone(), None);
+    assert_eq!(send(&sink, "t").await, Answer::Accepted);
+    let source =
+        ReceiverSource::start(&Kafka, settings, vec!["t".parse().unwrap()], clock).unwrap();
+    let (first, _) = tokio::join!(tokio::time::timeout(PATIENCE, source.next()), async {
+        wait_until("the end is committed", PATIENCE, || {
+            committed() == Offset::Offset(1)
+        })
+        .await;
+        send(&sink, "t").await
+    });
+    let headers = first.unwrap().unwrap().message.properties.user_properties;
+    assert!(headers.contains(&("kafka-offset".to_owned(), "1".to_owned())));
+    source.close().await;
 }

@@ -10,7 +10,7 @@ use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_util::either::Either;
 
-use crate::Fault;
+use crate::LinkFault;
 use crate::keys::{Tls, client_config};
 
 /// A host and a TCP port.
@@ -47,7 +47,7 @@ impl Address {
     pub async fn dial(
         &self,
         tls: Option<&Tls>,
-    ) -> Result<Either<TcpStream, TlsStream<TcpStream>>, Fault> {
+    ) -> Result<Either<TcpStream, TlsStream<TcpStream>>, LinkFault> {
         let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
         stream.set_nodelay(true)?;
         let Some(tls) = tls else {
@@ -55,12 +55,12 @@ impl Address {
         };
         let (config, _) = tls.read(client_config).await?;
         let name = tls.server_name.as_ref().unwrap_or(&self.host);
-        let name = ServerName::try_from(name.clone()).map_err(Fault::away)?;
+        let name = ServerName::try_from(name.clone()).map_err(LinkFault::away)?;
         let stream = TlsConnector::from(Arc::new(config))
             .connect(name, stream)
             .await;
         stream
             .map(Either::Right)
-            .map_err(|error| Fault::Away(format!("TLS failed: {error}")))
+            .map_err(|error| LinkFault::Away(format!("TLS failed: {error}")))
     }
 }

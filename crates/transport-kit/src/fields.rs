@@ -138,7 +138,7 @@ pub static PASSWORD_FILE: Field = field(
     Presence::Optional,
     "a file that contains the password; the bridge reads it again at each connect",
 );
-/// The consumer group: see [`Settings::group`](crate::Settings::group).
+/// The consumer group: see [`SessionSettings::group`](crate::SessionSettings::group).
 pub static GROUP: Field = field(
     "group",
     Kind::Text,

@@ -8,7 +8,7 @@ use bridge_core::{Clock, Outage};
 use futures_util::FutureExt as _;
 use tracing::{info, warn};
 
-use crate::{Fault, Settings};
+use crate::{LinkFault, SessionSettings};
 
 /// A fault after this time without one begins a new outage.
 const STABLE: Duration = Duration::from_secs(5);
@@ -35,18 +35,20 @@ pub struct ConnectionCounts {
 
 #[derive(Debug)]
 pub(crate) struct Health {
-    pub(crate) settings: Arc<Settings>,
+    pub(crate) settings: Arc<SessionSettings>,
     pub(crate) clock: Arc<dyn Clock>,
     role: &'static str,
-    history: Mutex<History>,
+    history: Mutex<FaultHistory>,
 }
 
 #[derive(Debug, Default)]
-struct History {
+struct FaultHistory {
     counts: ConnectionCounts,
     /// The current outage. A connection alone does not end it: a proxy accepts connections for a
     /// server that is away.
     outage: Option<Outage>,
+    /// Whether the current outage is an overload.
+    is_overload: bool,
     /// The faults of the current outage.
     faults: u32,
     /// When the session last began to send or receive, on the monotonic clock.
@@ -58,7 +60,11 @@ struct History {
 }
 
 impl Health {
-    pub(crate) fn new(settings: Arc<Settings>, role: &'static str, clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(
+        settings: Arc<SessionSettings>,
+        role: &'static str,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
         Self {
             settings,
             clock,
@@ -67,7 +73,7 @@ impl Health {
         }
     }
 
-    fn history(&self) -> MutexGuard<'_, History> {
+    fn history(&self) -> MutexGuard<'_, FaultHistory> {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -98,7 +104,7 @@ impl Health {
     }
 
     /// Notes a fault, and returns how long to wait before the next attempt.
-    pub(crate) fn failed(&self, fault: &Fault) -> Duration {
+    pub(crate) fn failed(&self, fault: &LinkFault) -> Duration {
         let (now, wall) = (self.clock.monotonic(), self.clock.wall());
         let mut history = self.history();
         let was_connected = history.counts.connected;
@@ -116,7 +122,7 @@ impl Health {
             self.role,
             self.settings.url.to_string(),
         );
-        if let Fault::Overloaded { retry_after, .. } = fault {
+        if let LinkFault::Overloaded { retry_after, .. } = fault {
             delay = retry_after.map_or(delay, |asked| asked.clamp(PAUSE.0, PAUSE.1));
             let latest = history.overloaded.replace(now + delay);
             if latest.is_none_or(|end| now.saturating_sub(end) >= CALM) {
@@ -135,8 +141,12 @@ impl Health {
                 }
             }
         }
+        let is_overload = matches!(fault, LinkFault::Overloaded { .. });
+        let same_kind = std::mem::replace(&mut history.is_overload, is_overload) == is_overload;
         history.outage = Some(Outage {
-            since: before.map_or(wall, |before| before.since),
+            since: before
+                .filter(|_| same_kind)
+                .map_or(wall, |before| before.since),
             address,
             reason,
             next_attempt: Some(wall.after(delay)),
@@ -155,8 +165,12 @@ pub(crate) fn shorten(words: &mut String) {
 
 /// Runs code of a transport. A panic costs the connection, and is shown as the reason of an outage.
 pub(crate) async fn without_panic<T>(
-    work: impl Future<Output = Result<T, Fault>>,
-) -> Result<T, Fault> {
+    work: impl Future<Output = Result<T, LinkFault>>,
+) -> Result<T, LinkFault> {
     let done = AssertUnwindSafe(work).catch_unwind().await;
-    done.unwrap_or_else(|_| Err(Fault::away("the transport has a defect; please report it")))
+    done.unwrap_or_else(|_| {
+        Err(LinkFault::away(
+            "the transport has a defect; please report it",
+        ))
+    })
 }

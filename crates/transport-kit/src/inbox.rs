@@ -21,7 +21,7 @@ const UNSETTLED_BYTES: u64 = 64 << 20;
 /// A message that is [left](Acknowledge::leave) returns to its place in the inbox, and is delivered
 /// again from there. The server does not learn of this, and so counts nothing (I19).
 #[derive(Debug, Clone)]
-pub struct Inbox(pub(crate) Arc<InboxParts>);
+pub struct SourceInbox(pub(crate) Arc<InboxParts>);
 
 #[derive(Debug)]
 pub(crate) struct InboxParts {
@@ -50,18 +50,18 @@ struct Received {
     message: Message,
     at: Timestamp,
     redelivered: bool,
-    progress: Arc<Progress>,
+    progress: Arc<SettleState>,
 }
 
 /// Tells a receiver whether one of its messages has settled.
 #[derive(Debug, Default)]
-pub struct Progress {
+pub struct SettleState {
     settled: AtomicBool,
     withdrawn: AtomicBool,
     changed: Notify,
 }
 
-impl Progress {
+impl SettleState {
     /// Whether every binding has settled the message, so that the server may forget it (I07).
     pub fn is_settled(&self) -> bool {
         self.settled.load(Ordering::SeqCst)
@@ -81,7 +81,7 @@ impl Progress {
     }
 }
 
-impl Inbox {
+impl SourceInbox {
     pub(crate) fn new(health: Health) -> Self {
         Self(Arc::new(InboxParts {
             health,
@@ -137,8 +137,8 @@ impl Inbox {
     }
 
     /// Adds a message. `redelivered` says that the server has handed it out before.
-    pub fn put(&self, message: Message, redelivered: bool) -> Arc<Progress> {
-        let (progress, at) = (Arc::<Progress>::default(), self.0.health.clock.wall());
+    pub fn put(&self, message: Message, redelivered: bool) -> Arc<SettleState> {
+        let (progress, at) = (Arc::<SettleState>::default(), self.0.health.clock.wall());
         let mut state = self.state();
         state.unsettled += 1;
         state.unsettled_bytes += message.size();
@@ -214,7 +214,7 @@ impl Inbox {
 /// The right to acknowledge a message. Dropping it unused returns the message to the inbox.
 #[derive(Debug)]
 struct HandedOut {
-    inbox: Inbox,
+    inbox: SourceInbox,
     number: u64,
     received: Option<Received>,
 }

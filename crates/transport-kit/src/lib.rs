@@ -1,12 +1,12 @@
 //! What all transports share, so that a transport contains only what its protocol makes different.
 //!
 //! ```text
-//!   configuration file ──► Settings ──► Transport ──► Sender   ──► BatchSink   (a Sink)
-//!     as in its Description                 └───────► Receiver ──► InboxSource (a Source)
+//!   SessionSettings ──► Transport ──► Sender   ──► BatchSink      (a Sink)
+//!                           └───────► Receiver ──► ReceiverSource (a Source)
 //! ```
 //!
 //! A transport implements [`Transport`], [`Sender`] and, if it can be read from, [`Receiver`].
-//! [`BatchSink`] and [`InboxSource`] add reconnects, back-off, batches, the log and the state of the
+//! [`BatchSink`] and [`ReceiverSource`] add reconnects, back-off, batches, the log and the state of the
 //! link. Nothing here counts attempts or gives up a message (I19).
 //!
 //! The chapter "Write a transport" of the book has a complete example. MQTT uses only [`keys`] and
@@ -26,11 +26,11 @@ mod transport;
 
 pub use dial::Address;
 pub use health::ConnectionCounts;
-pub use inbox::{Inbox, Progress};
-pub use settings::{Setting, Settings, Url};
+pub use inbox::{SettleState, SourceInbox};
+pub use settings::{SessionSettings, Setting, Url};
 pub use sink::BatchSink;
-pub use source::InboxSource;
+pub use source::ReceiverSource;
 pub use transport::{
-    Batching, Description, Fault, Mistake, Receiver, RefusedFilters, Roles, Scheme, Sender, Slot,
-    Transport,
+    BatchSlot, Batching, Description, LinkFault, Mistake, Receiver, RefusedFilters, Roles, Sender,
+    Transport, UrlScheme,
 };

@@ -9,11 +9,11 @@ use tokio::time::timeout;
 
 use crate::fields::{Field, GROUP};
 use crate::keys::{Password, Secret, Tls};
-use crate::{Address, Fault, Scheme};
+use crate::{Address, LinkFault, UrlScheme};
 
 /// The settings of one session. A reload reconnects the session if they change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Settings {
+pub struct SessionSettings {
     /// The name of the session.
     pub name: Name,
     /// The name of the bridge, which all its replicas have.
@@ -64,7 +64,7 @@ pub enum Setting {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Url {
     /// The scheme.
-    pub scheme: &'static Scheme,
+    pub scheme: &'static UrlScheme,
     /// The host and the port.
     pub address: Address,
     /// The path and the query, beginning with a slash. The path of a webhook is often its password.
@@ -78,9 +78,9 @@ impl fmt::Display for Url {
     }
 }
 
-impl Settings {
-    /// Settings for a program that has no configuration file. They contain no [`Settings::values`].
-    pub fn new(name: Name, scheme: &'static Scheme, address: Address) -> Self {
+impl SessionSettings {
+    /// Settings for a program that has no configuration file. They contain no [`SessionSettings::values`].
+    pub fn new(name: Name, scheme: &'static UrlScheme, address: Address) -> Self {
         Self {
             bridge: name.clone(),
             instance: name.to_string(),
@@ -119,6 +119,19 @@ impl Settings {
         }
     }
 
+    /// The value of a list of texts.
+    pub fn texts(&self, field: &Field) -> &[String] {
+        match self.values.get(field.name) {
+            Some(Setting::Texts(texts)) => texts,
+            _ => &[],
+        }
+    }
+
+    /// Whether a flag is `true`.
+    pub fn flag(&self, field: &Field) -> bool {
+        self.values.get(field.name) == Some(&Setting::Flag(true))
+    }
+
     /// The value of a count, a size or a rate.
     pub fn number(&self, field: &Field) -> Option<u64> {
         match self.values.get(field.name)? {
@@ -144,7 +157,7 @@ impl Settings {
     }
 
     /// The current value of a secret. If it is in a file, the file is read now.
-    pub async fn secret(&self, field: &Field) -> Result<Option<Secret>, Fault> {
+    pub async fn secret(&self, field: &Field) -> Result<Option<Secret>, LinkFault> {
         match self.values.get(field.name) {
             Some(Setting::Secret(password)) => Ok(Some(password.read().await?)),
             _ => Ok(None),
@@ -158,21 +171,21 @@ impl Settings {
     }
 
     /// Waits for `answer`, at most for `answer_timeout`.
-    pub async fn in_time<T>(&self, answer: impl Future<Output = T>) -> Result<T, Fault> {
+    pub async fn in_time<T>(&self, answer: impl Future<Output = T>) -> Result<T, LinkFault> {
         let limit = self.answer_timeout;
         timeout(limit, answer)
             .await
-            .map_err(|_| Fault::Away(format!("no answer within {limit:?} (answer_timeout)")))
+            .map_err(|_| LinkFault::Away(format!("no answer within {limit:?} (answer_timeout)")))
     }
 
     /// Waits for `connecting`, at most for `connect_timeout`.
     pub async fn connect_in_time<T>(
         &self,
-        connecting: impl Future<Output = Result<T, Fault>>,
-    ) -> Result<T, Fault> {
+        connecting: impl Future<Output = Result<T, LinkFault>>,
+    ) -> Result<T, LinkFault> {
         let limit = self.connect_timeout;
-        timeout(limit, connecting)
-            .await
-            .map_err(|_| Fault::Away(format!("no connection within {limit:?} (connect_timeout)")))?
+        timeout(limit, connecting).await.map_err(|_| {
+            LinkFault::Away(format!("no connection within {limit:?} (connect_timeout)"))
+        })?
     }
 }

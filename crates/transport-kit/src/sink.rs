@@ -14,35 +14,35 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, shorten, without_panic};
-use crate::{Batching, ConnectionCounts, Fault, Sender, Settings, Slot, Transport};
+use crate::{BatchSlot, Batching, ConnectionCounts, LinkFault, Sender, SessionSettings, Transport};
 
 /// How many admitted messages may wait for their batch, and the largest number in one batch.
 pub(crate) const WINDOW: u16 = 1_000;
-/// A batch with this many bytes gets no further message.
+/// Only a batch of one message has more bytes.
 const BATCH_BYTES: u64 = 512 * 1024;
 /// The largest number of calls at a time with [`Batching::Single`].
 const CALLS: usize = 256;
 /// How long a close waits for answers.
 const CLOSING: Duration = Duration::from_secs(2);
 
-type Request = (Outgoing, oneshot::Sender<Answer>);
+type SendRequest = (Outgoing, oneshot::Sender<Answer>);
 
 /// A destination session: it connects, collects messages into batches, and waits after a fault.
 #[derive(Debug)]
 pub struct BatchSink {
-    driver: Arc<Driver>,
+    driver: Arc<SinkDriver>,
     ended: CancellationToken,
     task: AbortOnDropHandle<()>,
 }
 
 #[derive(Debug)]
-struct Driver {
+struct SinkDriver {
     transport: &'static dyn Transport,
     permit: Option<Arc<dyn Permit>>,
     health: Health,
     /// The link, and while it is up the channel for messages. After a fault the channel is new, so
     /// that no waiting message overtakes an interrupted one.
-    link: watch::Sender<(Link, Option<mpsc::Sender<Request>>)>,
+    link: watch::Sender<(Link, Option<mpsc::Sender<SendRequest>>)>,
     hurry: Notify,
     closing: CancellationToken,
 }
@@ -51,11 +51,11 @@ impl BatchSink {
     /// Starts to connect. With a `permit`, a batch is sent only while the permit is granted.
     pub fn start(
         transport: &'static dyn Transport,
-        settings: Arc<Settings>,
+        settings: Arc<SessionSettings>,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Self {
-        let driver = Arc::new(Driver {
+        let driver = Arc::new(SinkDriver {
             transport,
             permit,
             health: Health::new(settings, "writer", clock),
@@ -129,17 +129,17 @@ impl Sink for BatchSink {
     }
 }
 
-impl Driver {
+impl SinkDriver {
     /// Connects and sends until the sink is closed.
     async fn run(&self) {
-        let mut kept = None;
+        let (mut kept, mut batch_bytes) = (None, BATCH_BYTES);
         for epoch in 1.. {
             let connected = self.closing.run_until_cancelled(self.connect(kept.take()));
             let next_attempt = match connected.await {
                 None => return,
                 Some(Err(fault)) => self.interrupt(&fault),
                 Some(Ok((sender, token))) => {
-                    let next_attempt = self.serve(&*sender, epoch, token).await;
+                    let next_attempt = self.serve(&*sender, epoch, token, &mut batch_bytes).await;
                     kept = Some(sender).filter(|_| self.link.borrow().0 == Link::Overloaded);
                     next_attempt
                 }
@@ -157,7 +157,7 @@ impl Driver {
     async fn connect(
         &self,
         kept: Option<Box<dyn Sender>>,
-    ) -> Result<(Box<dyn Sender>, Option<u64>), Fault> {
+    ) -> Result<(Box<dyn Sender>, Option<u64>), LinkFault> {
         if let Some(permit) = &self.permit {
             let mut seen = permit.now();
             while self.token().is_none() {
@@ -185,7 +185,16 @@ impl Driver {
     }
 
     /// Sends batches until a fault or the close. Returns the time of the next attempt.
-    async fn serve(&self, sender: &dyn Sender, epoch: u64, token: Option<u64>) -> Instant {
+    ///
+    /// `batch_bytes` shrinks with each fault and grows again with each answer: a slow line, or a
+    /// server that is almost full, may accept a smaller batch.
+    async fn serve(
+        &self,
+        sender: &dyn Sender,
+        epoch: u64,
+        token: Option<u64>,
+        batch_bytes: &mut u64,
+    ) -> Instant {
         let (batch_size, most_calls) = match self.transport.description().batching {
             Batching::Ordered => (usize::from(WINDOW), 1),
             Batching::Single => (1, CALLS),
@@ -197,6 +206,7 @@ impl Driver {
             retain_available: false,
         };
         let (channel, mut requests) = mpsc::channel(WINDOW.into());
+        let mut waiting = Vec::new();
         self.health.connected();
         self.link.send_replace((
             Link::Up {
@@ -209,17 +219,19 @@ impl Driver {
         let (mut calls, mut lost) = (FuturesUnordered::new(), sender.lost());
         // The link always changes before a message is told that it has no answer. Otherwise its
         // lane would offer it again behind later messages.
-        let next_attempt = loop {
+        let mut next_attempt = loop {
             tokio::select! {
                 biased;
                 Some((batch, result)) = calls.next() => {
                     if let Err(fault) = result {
+                        *batch_bytes /= 4;
                         let next_attempt = self.interrupt(&fault);
-                        Batch::reply(batch);
+                        OpenBatch::reply(batch);
                         break next_attempt;
                     }
+                    *batch_bytes = BATCH_BYTES.min(*batch_bytes * 5 / 4 + 1_024);
                     self.health.answered();
-                    Batch::reply(batch);
+                    OpenBatch::reply(batch);
                 }
                 fault = &mut lost => {
                     let next_attempt = self.interrupt(&fault);
@@ -230,65 +242,89 @@ impl Driver {
                     self.link.send_replace((Link::Down, None));
                     break Instant::now();
                 }
-                Some(first) = requests.recv(), if calls.len() < most_calls => {
+                () = fill(&mut waiting, &mut requests, batch_size), if calls.len() < most_calls => {
                     if token.is_none() || self.token() != token {
-                        break self.interrupt(&Fault::away("this replica did not renew its lease in time"));
+                        break self.interrupt(&LinkFault::away("this replica did not renew its lease in time"));
                     }
-                    calls.push(Batch::collect(first, &mut requests, batch_size).send(sender));
+                    calls.push(OpenBatch::take_from(&mut waiting, *batch_bytes).send(sender));
                 }
             }
         };
         requests.close();
-        while let Some((_, reply)) = requests.recv().await {
+        while requests.recv_many(&mut waiting, WINDOW.into()).await > 0 {}
+        for (_, reply) in waiting {
             // The lane may have ended.
             let _ = reply.send(Answer::Unanswered(Unanswered::NeverSent));
         }
-        // Further faults belong to the same outage.
-        while let Some((batch, _)) = calls.next().await {
+        // Further faults belong to the same outage, but may ask for a longer pause.
+        while let Some((batch, result)) = calls.next().await {
+            if let Err(
+                fault @ LinkFault::Overloaded {
+                    retry_after: Some(_),
+                    ..
+                },
+            ) = result
+            {
+                next_attempt = next_attempt.max(self.interrupt(&fault));
+            }
             batch.reply();
         }
         next_attempt
     }
 
     /// Changes the link after a fault. Returns the time of the next attempt.
-    fn interrupt(&self, fault: &Fault) -> Instant {
+    fn interrupt(&self, fault: &LinkFault) -> Instant {
         let delay = self.health.failed(fault);
         let link = match fault {
-            Fault::Away(_) => Link::Down,
-            Fault::Overloaded { .. } => Link::Overloaded,
+            LinkFault::Away(_) => Link::Down,
+            LinkFault::Overloaded { .. } => Link::Overloaded,
         };
         self.link.send_replace((link, None));
         Instant::now() + delay
     }
 }
 
+/// Fills `waiting` up to `size` requests. Waits only while it is empty.
+async fn fill(
+    waiting: &mut Vec<SendRequest>,
+    requests: &mut mpsc::Receiver<SendRequest>,
+    size: usize,
+) {
+    if waiting.is_empty() || !requests.is_empty() {
+        requests.recv_many(waiting, size - waiting.len()).await;
+    }
+}
+
 /// The messages of one call, and where their answers go.
 #[derive(Default)]
-struct Batch {
-    slots: Vec<Slot>,
+struct OpenBatch {
+    slots: Vec<BatchSlot>,
     replies: Vec<oneshot::Sender<Answer>>,
 }
 
-impl Batch {
-    /// A batch of `first` and the requests that wait behind it.
-    fn collect(first: Request, requests: &mut mpsc::Receiver<Request>, size: usize) -> Self {
+impl OpenBatch {
+    /// Takes the first requests, as many as fit.
+    fn take_from(waiting: &mut Vec<SendRequest>, most_bytes: u64) -> Self {
         let (mut batch, mut bytes) = (Self::default(), 0);
-        let waiting = std::iter::from_fn(|| requests.try_recv().ok());
-        for (outgoing, reply) in std::iter::once(first).chain(waiting).take(size) {
-            bytes += outgoing.message.size();
-            batch.slots.push(Slot {
+        let fitting = waiting
+            .iter()
+            .take_while(|(outgoing, _)| {
+                let is_first = bytes == 0;
+                bytes += outgoing.message.size();
+                is_first || bytes <= most_bytes
+            })
+            .count();
+        for (outgoing, reply) in waiting.drain(..fitting) {
+            batch.slots.push(BatchSlot {
                 outgoing,
                 answer: None,
             });
             batch.replies.push(reply);
-            if bytes >= BATCH_BYTES {
-                break;
-            }
         }
         batch
     }
 
-    async fn send(mut self, sender: &dyn Sender) -> (Self, Result<(), Fault>) {
+    async fn send(mut self, sender: &dyn Sender) -> (Self, Result<(), LinkFault>) {
         let result = without_panic(sender.send(&mut self.slots)).await;
         (self, result)
     }

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, without_panic};
-use crate::{ConnectionCounts, Inbox, Receiver, Settings, Transport};
+use crate::{ConnectionCounts, Receiver, SessionSettings, SourceInbox, Transport};
 
 /// How long a close waits for the last acknowledgements.
 const CLOSING: Duration = Duration::from_secs(5);
@@ -22,24 +22,24 @@ const CLOSING: Duration = Duration::from_secs(5);
 /// It connects at the first [`Source::next`], so its subscriptions are marked as owned before the
 /// receiver could give up a message.
 #[derive(Debug)]
-pub struct InboxSource {
-    inbox: Inbox,
+pub struct ReceiverSource {
+    inbox: SourceInbox,
     filters: Vec<TopicFilter>,
     asked: Arc<Notify>,
     ended: CancellationToken,
     task: AbortOnDropHandle<()>,
 }
 
-impl InboxSource {
+impl ReceiverSource {
     /// Creates the source; `None` if the transport is only a destination.
     pub fn start(
         transport: &dyn Transport,
-        settings: Arc<Settings>,
+        settings: Arc<SessionSettings>,
         filters: Vec<TopicFilter>,
         clock: Arc<dyn Clock>,
     ) -> Option<Self> {
         let receiver = transport.receiver(settings.clone(), &filters)?;
-        let inbox = Inbox::new(Health::new(settings, "reader", clock));
+        let inbox = SourceInbox::new(Health::new(settings, "reader", clock));
         let (asked, ended) = (Arc::new(Notify::new()), CancellationToken::new());
         let (work, guard) = (
             receive(receiver, inbox.clone(), asked.clone()),
@@ -64,19 +64,19 @@ impl InboxSource {
     }
 }
 
-async fn receive(mut receiver: Box<dyn Receiver>, inbox: Inbox, asked: Arc<Notify>) {
+async fn receive(mut receiver: Box<dyn Receiver>, inbox: SourceInbox, asked: Arc<Notify>) {
     let closed = &inbox.0.closed;
     closed.run_until_cancelled(asked.notified()).await;
     while !inbox.is_closed()
         && let Err(fault) = without_panic(receiver.run(&inbox)).await
     {
         // A receiver connects anew after every fault, also after an overload.
-        let delay = inbox.0.health.failed(&crate::Fault::away(fault));
+        let delay = inbox.0.health.failed(&crate::LinkFault::away(fault));
         closed.run_until_cancelled(sleep(delay)).await;
     }
 }
 
-impl Source for InboxSource {
+impl Source for ReceiverSource {
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         self.asked.notify_one();
         Box::pin(self.ended.run_until_cancelled(self.inbox.take()))
@@ -135,7 +135,7 @@ impl Source for InboxSource {
     }
 }
 
-impl Drop for InboxSource {
+impl Drop for ReceiverSource {
     fn drop(&mut self) {
         // The abort of the task does not reach a thread of the receiver.
         self.inbox.0.closed.cancel();

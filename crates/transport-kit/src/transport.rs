@@ -9,7 +9,7 @@ use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Topic, TopicFilter};
 
 use crate::fields::Field;
 use crate::keys::KeyError;
-use crate::{Inbox, Settings};
+use crate::{SessionSettings, SourceInbox};
 
 /// One protocol. The checks do no I/O: they run whenever the configuration is read.
 pub trait Transport: Send + Sync + fmt::Debug {
@@ -17,7 +17,7 @@ pub trait Transport: Send + Sync + fmt::Debug {
     fn description(&self) -> &'static Description;
 
     /// Checks the rules between the fields of a session. The types of the fields are already checked.
-    fn check_session(&self, settings: &Settings, roles: Roles) -> Vec<Mistake> {
+    fn check_session(&self, settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
         let _ = (settings, roles);
         Vec::new()
     }
@@ -35,13 +35,22 @@ pub trait Transport: Send + Sync + fmt::Debug {
         Ok(())
     }
 
+    /// What `bridge check --connect` should say about things that it cannot check.
+    fn advice(&self, roles: Roles) -> Option<&'static str> {
+        let _ = roles;
+        None
+    }
+
     /// Connects to a destination and logs in. The caller limits the time.
-    fn connect(&self, settings: Arc<Settings>) -> BoxFuture<'_, Result<Box<dyn Sender>, Fault>>;
+    fn connect(
+        &self,
+        settings: Arc<SessionSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>>;
 
     /// Creates a receiver, which does not connect yet. `None` if the transport is only a destination.
     fn receiver(
         &self,
-        settings: Arc<Settings>,
+        settings: Arc<SessionSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         let _ = (settings, filters);
@@ -55,10 +64,10 @@ pub struct Description {
     /// The name for people, for example `Redis Streams`.
     pub name: &'static str,
     /// A session belongs to the transport if its URL has one of these schemes.
-    pub schemes: &'static [Scheme],
+    pub schemes: &'static [UrlScheme],
     /// Whether a session may have a list of URLs.
     pub several_urls: bool,
-    /// The fields of a session, beside those that every session has. See [`Settings::values`].
+    /// The fields of a session, beside those that every session has. See [`SessionSettings::values`].
     pub session_fields: &'static [&'static Field],
     /// The field of a binding that says where a message goes, for example `stream`. It is a topic
     /// template, and its result is the topic of the [`Outgoing`] message.
@@ -72,7 +81,7 @@ pub struct Description {
 
 /// The scheme of a URL.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Scheme {
+pub struct UrlScheme {
     /// The text before `://`.
     pub name: &'static str,
     /// The default port.
@@ -140,18 +149,18 @@ pub trait Sender: Send + Sync {
     /// Sends the messages in their order, and writes the answer of the destination into each slot.
     /// A message without an answer is sent again later, and spends no attempt.
     ///
-    /// Every wait needs a limit: see [`Settings::in_time`].
-    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>>;
+    /// Every wait needs a limit: see [`SessionSettings::in_time`].
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>>;
 
     /// Completes when the connection is lost. With the default, only the next message finds this out.
-    fn lost(&self) -> BoxFuture<'_, Fault> {
+    fn lost(&self) -> BoxFuture<'_, LinkFault> {
         Box::pin(std::future::pending())
     }
 }
 
 /// One message of a batch.
 #[derive(Debug)]
-pub struct Slot {
+pub struct BatchSlot {
     /// The message.
     pub outgoing: Outgoing,
     /// The answer of the destination, as soon as it is known.
@@ -163,19 +172,19 @@ pub type RefusedFilters = Vec<(TopicFilter, String)>;
 
 /// Reads from a source. It is kept across connections, so it can remember its unsettled messages.
 pub trait Receiver: Send {
-    /// Connects, calls [`Inbox::subscribed`], puts messages into `inbox` while there is room, and
+    /// Connects, calls [`SourceInbox::subscribed`], puts messages into `inbox` while there is room, and
     /// acknowledges those that have settled. Returns `Ok` when the inbox is closed, after the last
     /// acknowledgements. After a fault, it is called again.
-    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>>;
+    fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>>;
 
-    /// Tries whether [`Receiver::run`] would work. This must not take a message, change the server
+    /// Checks whether [`Receiver::run`] would work. This must not take a message, change the server
     /// or disturb a running bridge.
-    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>>;
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>>;
 }
 
 /// Why a server cannot be used now. A fault says nothing about a message.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Fault {
+pub enum LinkFault {
     /// The server cannot be reached, or refuses the login. The session connects again later.
     #[error("{0}")]
     Away(String),
@@ -189,20 +198,20 @@ pub enum Fault {
     },
 }
 
-impl Fault {
+impl LinkFault {
     /// The server is away because of `error`.
     pub fn away(error: impl fmt::Display) -> Self {
         Self::Away(error.to_string())
     }
 }
 
-impl From<std::io::Error> for Fault {
+impl From<std::io::Error> for LinkFault {
     fn from(error: std::io::Error) -> Self {
         Self::away(error)
     }
 }
 
-impl From<KeyError> for Fault {
+impl From<KeyError> for LinkFault {
     fn from(error: KeyError) -> Self {
         Self::away(error)
     }

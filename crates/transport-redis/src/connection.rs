@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bridge_transport_kit::fields::{PASSWORD, USERNAME};
-use bridge_transport_kit::{Fault, Settings};
+use bridge_transport_kit::{LinkFault, SessionSettings};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, FromRedisValue, Pipeline, RedisConnectionInfo, ServerError, Value,
@@ -12,14 +12,14 @@ use redis::{
 use tokio_util::task::AbortOnDropHandle;
 
 pub(crate) struct RedisConnection {
-    pub(crate) settings: Arc<Settings>,
+    pub(crate) settings: Arc<SessionSettings>,
     commands: MultiplexedConnection,
     _task: AbortOnDropHandle<()>,
 }
 
 impl RedisConnection {
     /// Connects, logs in and selects the database.
-    pub(crate) async fn open(settings: Arc<Settings>) -> Result<Self, Fault> {
+    pub(crate) async fn open(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
         let stream = settings
             .connect_in_time(settings.url.address.dial(settings.tls.as_ref()))
             .await?;
@@ -27,7 +27,7 @@ impl RedisConnection {
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)
             .await
-            .map_err(Fault::away)?;
+            .map_err(LinkFault::away)?;
         let connection = Self {
             settings: settings.clone(),
             commands,
@@ -51,44 +51,44 @@ impl RedisConnection {
     }
 
     /// Succeeds if the server is ready, also for a user who may not ping.
-    pub(crate) async fn ping(&self) -> Result<(), Fault> {
+    pub(crate) async fn ping(&self) -> Result<(), LinkFault> {
         match self.call(&cmd("PING")).await? {
             Value::ServerError(error) if error.code() != "NOPERM" => {
-                Err(Fault::Away(words(&error)))
+                Err(LinkFault::Away(words(&error)))
             }
             _ => Ok(()),
         }
     }
 
     /// Sends a command. An error of the server is a value.
-    pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, Fault> {
+    pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, LinkFault> {
         let mut commands = self.commands.clone();
         self.settings
             .in_time(commands.send_packed_command(command))
             .await?
-            .map_err(Fault::away)
+            .map_err(LinkFault::away)
     }
 
     /// Sends commands together, and returns one value for each.
-    pub(crate) async fn call_all(&self, pipeline: &Pipeline) -> Result<Vec<Value>, Fault> {
+    pub(crate) async fn call_all(&self, pipeline: &Pipeline) -> Result<Vec<Value>, LinkFault> {
         let mut commands = self.commands.clone();
         self.settings
             .in_time(commands.send_packed_commands(pipeline, 0, pipeline.len()))
             .await?
-            .map_err(Fault::away)
+            .map_err(LinkFault::away)
     }
 
     /// Sends a command that has to succeed.
-    pub(crate) async fn ask<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, Fault> {
+    pub(crate) async fn ask<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, LinkFault> {
         match self.call(command).await? {
-            Value::ServerError(error) => Err(Fault::Away(words(&error))),
+            Value::ServerError(error) => Err(LinkFault::Away(words(&error))),
             value => T::from_redis_value(value).map_err(|_| unexpected()),
         }
     }
 }
 
 /// The number of the database; `None` if the path of the URL is not a number.
-pub(crate) fn database(settings: &Settings) -> Option<u32> {
+pub(crate) fn database(settings: &SessionSettings) -> Option<u32> {
     match settings.url.path.expose().strip_prefix('/')? {
         "" => Some(0),
         number => number.parse().ok(),
@@ -101,6 +101,6 @@ pub(crate) fn words(error: &ServerError) -> String {
 }
 
 /// The answer itself is not shown, because it may contain a payload.
-pub(crate) fn unexpected() -> Fault {
-    Fault::away("the server has sent an answer that Redis does not send")
+pub(crate) fn unexpected() -> LinkFault {
+    LinkFault::away("the server has sent an answer that Redis does not send")
 }

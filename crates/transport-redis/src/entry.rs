@@ -1,7 +1,7 @@
 //! Converts between messages and the entries of a stream.
 
 use bridge_core::{Message, Outgoing, Topic};
-use bridge_transport_kit::{Fault, Settings, headers};
+use bridge_transport_kit::{LinkFault, SessionSettings, headers};
 use redis::{Cmd, Value, cmd};
 
 use crate::connection::unexpected;
@@ -16,7 +16,7 @@ pub(crate) struct StreamEntry {
 
 impl StreamEntry {
     /// Parses a list of entries. Redis 6.2 claims a deleted entry as nil, which is left out.
-    pub(crate) fn list(entries: Value) -> Result<Vec<Self>, Fault> {
+    pub(crate) fn list(entries: Value) -> Result<Vec<Self>, LinkFault> {
         let entries = entries.into_sequence().map_err(|_| unexpected())?;
         let parse = |entry| {
             let (id, fields) = redis::from_redis_value(entry).map_err(|_| unexpected())?;
@@ -29,7 +29,14 @@ impl StreamEntry {
             .collect()
     }
 
-    pub(crate) fn into_message(mut self, settings: &Settings, topic: Topic) -> Message {
+    pub(crate) fn size(&self) -> usize {
+        self.fields
+            .iter()
+            .map(|(name, value)| name.len() + value.len())
+            .sum()
+    }
+
+    pub(crate) fn into_message(mut self, settings: &SessionSettings, topic: Topic) -> Message {
         let wanted = payload_field(settings).as_bytes();
         let payload = match self.fields.iter().position(|(name, _)| name == wanted) {
             Some(index) => self.fields.remove(index).1,
@@ -48,7 +55,7 @@ impl StreamEntry {
 }
 
 /// The command that adds a message to its stream.
-pub(crate) fn add(settings: &Settings, outgoing: &Outgoing) -> Cmd {
+pub(crate) fn add(settings: &SessionSettings, outgoing: &Outgoing) -> Cmd {
     let (message, payload_field) = (&outgoing.message, payload_field(settings));
     let mut command = cmd("XADD");
     command.arg(message.topic.as_str());
@@ -68,7 +75,7 @@ pub(crate) fn add(settings: &Settings, outgoing: &Outgoing) -> Cmd {
     command
 }
 
-fn payload_field(settings: &Settings) -> &str {
+fn payload_field(settings: &SessionSettings) -> &str {
     settings.text(&PAYLOAD_FIELD).unwrap_or("payload")
 }
 

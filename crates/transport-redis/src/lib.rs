@@ -21,7 +21,8 @@ use bridge_transport_kit::fields::{
     Field, GROUP, Kind, PASSWORD, PASSWORD_FILE, START, USERNAME, field,
 };
 use bridge_transport_kit::{
-    Batching, Description, Fault, Mistake, Receiver, Roles, Scheme, Sender, Settings, Transport,
+    Batching, Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
+    UrlScheme,
 };
 
 use self::connection::RedisConnection;
@@ -29,12 +30,12 @@ use self::connection::RedisConnection;
 static DESCRIPTION: Description = Description {
     name: "Redis Streams",
     schemes: &[
-        Scheme {
+        UrlScheme {
             name: "redis",
             port: 6379,
             encrypted: false,
         },
-        Scheme {
+        UrlScheme {
             name: "rediss",
             port: 6379,
             encrypted: true,
@@ -94,7 +95,7 @@ impl Transport for Redis {
         &DESCRIPTION
     }
 
-    fn check_session(&self, settings: &Settings, _: Roles) -> Vec<Mistake> {
+    fn check_session(&self, settings: &SessionSettings, _: Roles) -> Vec<Mistake> {
         let mut mistakes = Vec::new();
         if connection::database(settings).is_none() {
             mistakes.push(Mistake::new(
@@ -114,7 +115,7 @@ impl Transport for Redis {
     }
 
     fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
-        if filter.as_str().contains(['+', '#']) {
+        if filter.as_str().contains(['+', '#', '*']) {
             return Err(Mistake::new(
                 "topics",
                 "Redis has no wildcards for streams",
@@ -124,13 +125,22 @@ impl Transport for Redis {
         Ok(())
     }
 
-    fn connect(&self, settings: Arc<Settings>) -> BoxFuture<'_, Result<Box<dyn Sender>, Fault>> {
+    fn advice(&self, _: Roles) -> Option<&'static str> {
+        Some(
+            "by default, Redis loses its latest entries in a crash: set `appendonly yes` and `appendfsync always`",
+        )
+    }
+
+    fn connect(
+        &self,
+        settings: Arc<SessionSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(RedisConnection::open(settings).await?) as _) })
     }
 
     fn receiver(
         &self,
-        settings: Arc<Settings>,
+        settings: Arc<SessionSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(receiver::RedisReceiver::new(settings, filters)))

@@ -5,11 +5,14 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Topic, TopicFilter};
 use bridge_transport_kit::fields::START;
-use bridge_transport_kit::{Fault, Inbox, Progress, Receiver, RefusedFilters, Settings};
+use bridge_transport_kit::{
+    LinkFault, Receiver, RefusedFilters, SessionSettings, SettleState, SourceInbox,
+};
 use redis::{Cmd, Value, cmd};
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
@@ -20,6 +23,8 @@ use crate::entry::StreamEntry;
 
 /// The longest wait for new entries or for room. Acknowledgements wait as long.
 const WAIT: Duration = Duration::from_millis(50);
+/// About this many bytes are read at a time.
+const READ_BYTES: usize = 1 << 20;
 /// Without an owner, an entry is given up after this many deliveries.
 const MAX_DELIVERIES: u64 = 5;
 /// The id before all entries.
@@ -28,7 +33,7 @@ const BEGINNING: &str = "0-0";
 const END: &str = "18446744073709551615-0";
 
 pub(crate) struct RedisReceiver {
-    settings: Arc<Settings>,
+    settings: Arc<SessionSettings>,
     streams: Vec<StreamState>,
 }
 
@@ -36,8 +41,10 @@ struct StreamState {
     filter: TopicFilter,
     key: Topic,
     step: ReadStep,
+    /// Whether the group has existed while this receiver ran.
+    has_joined: bool,
     /// The entries that were put into the inbox and are not acknowledged, by their ids.
-    open: HashMap<String, Arc<Progress>>,
+    open: HashMap<String, Arc<SettleState>>,
 }
 
 /// What is read next from a stream.
@@ -55,19 +62,22 @@ enum ReadStep {
 /// This consumer, on one connection.
 struct Member<'a> {
     redis: RedisConnection,
-    inbox: &'a Inbox,
+    inbox: &'a SourceInbox,
     group: String,
     name: &'a str,
     claim_after: Duration,
+    /// How many entries the next read may return. Redis cannot limit their bytes.
+    count: AtomicUsize,
 }
 
 impl RedisReceiver {
-    pub(crate) fn new(settings: Arc<Settings>, filters: &[TopicFilter]) -> Self {
+    pub(crate) fn new(settings: Arc<SessionSettings>, filters: &[TopicFilter]) -> Self {
         let stream = |filter: &TopicFilter| {
             Some(StreamState {
                 filter: filter.clone(),
                 key: Topic::parse(filter.as_str()).ok()?,
                 step: ReadStep::Join,
+                has_joined: false,
                 open: HashMap::new(),
             })
         };
@@ -77,13 +87,14 @@ impl RedisReceiver {
         }
     }
 
-    async fn receive(&mut self, inbox: &Inbox) -> Result<(), Fault> {
+    async fn receive(&mut self, inbox: &SourceInbox) -> Result<(), LinkFault> {
         let Self { settings, streams } = self;
         let member = Member {
             redis: RedisConnection::open(settings.clone()).await?,
             inbox,
             group: settings.group(),
             name: &settings.instance,
+            count: AtomicUsize::new(1),
             claim_after: settings
                 .duration(&CLAIM_AFTER)
                 .unwrap_or(Duration::from_secs(30)),
@@ -116,16 +127,16 @@ impl RedisReceiver {
 }
 
 impl Receiver for RedisReceiver {
-    fn run<'a>(&'a mut self, inbox: &'a Inbox) -> BoxFuture<'a, Result<(), Fault>> {
+    fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(self.receive(inbox))
     }
 
-    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, Fault>> {
+    fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
         Box::pin(async {
             let redis = RedisConnection::open(self.settings.clone()).await?;
             let mut refused = Vec::new();
             for stream in &self.streams {
-                // Redis checks the permission and the type of the key before it misses the group.
+                // Redis checks the permission and the type of the key before it looks for the group.
                 let read = read_nothing("bridge-check", "bridge-check", &stream.key);
                 if let Value::ServerError(error) = redis.call(&read).await?
                     && error.code() != "NOGROUP"
@@ -147,7 +158,7 @@ impl Member<'_> {
     }
 
     /// Joins the groups, keeps others from claiming the open entries, and plans the next claim.
-    async fn upkeep(&self, streams: &mut [StreamState]) -> Result<(), Fault> {
+    async fn upkeep(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
         let mut refused = Vec::new();
         for stream in streams {
             match stream.step {
@@ -157,6 +168,7 @@ impl Member<'_> {
                         continue;
                     }
                     stream.step = ReadStep::Pending(BEGINNING.to_owned());
+                    stream.has_joined = true;
                 }
                 ReadStep::New => stream.step = ReadStep::Claim(BEGINNING.to_owned()),
                 ReadStep::Pending(_) | ReadStep::Claim(_) => {}
@@ -178,13 +190,17 @@ impl Member<'_> {
 
     /// Returns why the stream cannot be read. The group is created only if it is missing, because a
     /// full server refuses that command.
-    async fn join(&self, stream: &StreamState) -> Result<Option<String>, Fault> {
+    async fn join(&self, stream: &StreamState) -> Result<Option<String>, LinkFault> {
         let mut reply = self
             .redis
             .call(&read_nothing(&self.group, self.name, &stream.key))
             .await?;
         if matches!(&reply, Value::ServerError(error) if error.code() == "NOGROUP") {
-            let start = if self.redis.settings.text(&START) == Some("latest") {
+            if stream.has_joined {
+                error!(event = "group_lost", session = %self.redis.settings.name, stream = %stream.key, "Redis no longer has the consumer group, so entries may be lost; check who deletes the stream, and `appendonly`");
+            }
+            let start = if !stream.has_joined && self.redis.settings.text(&START) == Some("latest")
+            {
                 "$"
             } else {
                 BEGINNING
@@ -207,11 +223,11 @@ impl Member<'_> {
             // Another replica has just created the group.
             "BUSYGROUP" => Ok(None),
             "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(words(&error))),
-            _ => Err(Fault::Away(words(&error))),
+            _ => Err(LinkFault::Away(words(&error))),
         }
     }
 
-    async fn acknowledge(&self, stream: &mut StreamState) -> Result<(), Fault> {
+    async fn acknowledge(&self, stream: &mut StreamState) -> Result<(), LinkFault> {
         let settled = stream
             .open
             .iter()
@@ -229,8 +245,12 @@ impl Member<'_> {
     }
 
     /// Reads once: older entries of one stream if there may be some, otherwise new entries of all.
-    async fn read(&self, streams: &mut [StreamState]) -> Result<(), Fault> {
-        let room = self.inbox.room().max(1);
+    async fn read(&self, streams: &mut [StreamState]) -> Result<(), LinkFault> {
+        let room = self
+            .inbox
+            .room()
+            .min(self.count.load(Ordering::Relaxed))
+            .max(1);
         let mut keys = Vec::new();
         for stream in &mut *streams {
             match stream.step.clone() {
@@ -263,7 +283,7 @@ impl Member<'_> {
         keys: &[String],
         after: &str,
         count: usize,
-    ) -> Result<Vec<(String, Value)>, Fault> {
+    ) -> Result<Vec<(String, Value)>, LinkFault> {
         let mut command = cmd("XREADGROUP");
         command.arg((
             "GROUP",
@@ -284,7 +304,7 @@ impl Member<'_> {
         stream: &mut StreamState,
         after: &str,
         room: usize,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), LinkFault> {
         let found = self
             .read_group(&[stream.key.to_string()], after, room)
             .await?
@@ -297,7 +317,12 @@ impl Member<'_> {
         self.put(stream, entries, true).await
     }
 
-    async fn claim(&self, stream: &mut StreamState, from: &str, room: usize) -> Result<(), Fault> {
+    async fn claim(
+        &self,
+        stream: &mut StreamState,
+        from: &str,
+        room: usize,
+    ) -> Result<(), LinkFault> {
         let mut command = self.command("XAUTOCLAIM", stream);
         command.arg((self.name, self.claim_after.as_millis(), from, "COUNT", room));
         let mut reply: Vec<Value> = self.redis.ask(&command).await?;
@@ -332,7 +357,12 @@ impl Member<'_> {
         stream: &mut StreamState,
         entries: Vec<StreamEntry>,
         redelivered: bool,
-    ) -> Result<(), Fault> {
+    ) -> Result<(), LinkFault> {
+        if let Some(largest) = entries.iter().map(StreamEntry::size).max() {
+            let grown = self.count.load(Ordering::Relaxed).max(1) * 4;
+            self.count
+                .store(grown.min(READ_BYTES / largest.max(1)), Ordering::Relaxed);
+        }
         let (settings, mut deleted) = (&self.redis.settings, Vec::new());
         for entry in entries {
             if redelivered && stream.open.contains_key(&entry.id) {
@@ -360,7 +390,7 @@ impl Member<'_> {
         &self,
         stream: &mut StreamState,
         entry: &StreamEntry,
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, LinkFault> {
         let id = &entry.id;
         let pending: Vec<(String, String, u64, u64)> = self
             .redis

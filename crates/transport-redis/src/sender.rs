@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use bridge_core::{Answer, BoxFuture, Refusal};
-use bridge_transport_kit::{Fault, Sender, Slot};
+use bridge_core::{Answer, BoxFuture, Reason, Refusal};
+use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
 use redis::Value;
 
 use crate::connection::{RedisConnection, unexpected, words};
@@ -15,10 +15,20 @@ use crate::entry;
 /// The time between two pings, which find a lost connection while no message is sent.
 const PING: Duration = Duration::from_secs(2);
 
+/// No setting of Redis limits the size of a value below this.
+const SMALLEST_LIMIT: u64 = 1 << 20;
+
 impl RedisConnection {
+    /// Whether the message may be too large, and this connection has ended while a new one works.
+    async fn has_closed_on(&self, slot: &BatchSlot) -> bool {
+        slot.outgoing.message.size() > SMALLEST_LIMIT
+            && self.ping().await.is_err()
+            && Self::open(self.settings.clone()).await.is_ok()
+    }
+
     /// Sends the messages in one transaction. If Redis refuses one of them before the transaction
     /// runs, it runs none, and the others get no answer.
-    async fn transact(&self, slots: Vec<&mut Slot>) -> Result<(), Fault> {
+    async fn transact(&self, slots: Vec<&mut BatchSlot>) -> Result<(), LinkFault> {
         let mut pipeline = redis::pipe();
         pipeline.cmd("MULTI");
         for slot in &slots {
@@ -45,29 +55,37 @@ impl RedisConnection {
             (Some(fault), _) => Err(fault),
             (None, _) if answered => Ok(()),
             // The server became full or read-only after the last command.
-            (None, Value::ServerError(error)) => Err(Fault::Away(words(error))),
+            (None, Value::ServerError(error)) => Err(LinkFault::Away(words(error))),
             (None, _) => Err(unexpected()),
         }
     }
 }
 
 impl Sender for RedisConnection {
-    fn send<'a>(&'a self, batch: &'a mut [Slot]) -> BoxFuture<'a, Result<(), Fault>> {
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
         Box::pin(async move {
             while batch.iter().any(|slot| slot.answer.is_none()) {
-                self.transact(
-                    batch
-                        .iter_mut()
-                        .filter(|slot| slot.answer.is_none())
-                        .collect(),
-                )
-                .await?;
+                let open = batch.iter_mut().filter(|slot| slot.answer.is_none());
+                if let Err(fault) = self.transact(open.collect()).await {
+                    if let [slot] = batch
+                        && self.has_closed_on(slot).await
+                    {
+                        let detail = format!(
+                            "Redis closes the connection on this message ({fault}); check `proto-max-bulk-len`"
+                        );
+                        slot.answer = Some(Answer::Failed {
+                            reason: Reason::DestinationFailed,
+                            detail: Some(detail),
+                        });
+                    }
+                    return Err(fault);
+                }
             }
             Ok(())
         })
     }
 
-    fn lost(&self) -> BoxFuture<'_, Fault> {
+    fn lost(&self) -> BoxFuture<'_, LinkFault> {
         Box::pin(async {
             loop {
                 tokio::time::sleep(PING).await;
@@ -81,7 +99,7 @@ impl Sender for RedisConnection {
 }
 
 /// What the reply to an `XADD` means. Only the code of an error decides this (I01).
-fn answer(reply: &Value) -> Result<Option<Answer>, Fault> {
+fn answer(reply: &Value) -> Result<Option<Answer>, LinkFault> {
     let error = match reply {
         Value::BulkString(_) => return Ok(Some(Answer::Accepted)),
         Value::ServerError(error) => error,
@@ -91,14 +109,14 @@ fn answer(reply: &Value) -> Result<Option<Answer>, Fault> {
     match error.code() {
         "NOPERM" => Ok(Some(Answer::Refused(Refusal::Forbidden, words))),
         "WRONGTYPE" | "ERR" => Ok(Some(Answer::Refused(Refusal::Rejected, words))),
-        "OOM" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Err(Fault::Overloaded {
+        "OOM" | "BUSY" | "MISCONF" | "NOREPLICAS" | "TRYAGAIN" => Err(LinkFault::Overloaded {
             words,
             retry_after: None,
         }),
-        "MOVED" | "ASK" | "CROSSSLOT" => Err(Fault::Away(format!(
+        "MOVED" | "ASK" | "CROSSSLOT" => Err(LinkFault::Away(format!(
             "{words}; the bridge does not support Redis Cluster"
         ))),
         // For example READONLY: a new connection may reach the new primary.
-        _ => Err(Fault::Away(words)),
+        _ => Err(LinkFault::Away(words)),
     }
 }

@@ -2,14 +2,19 @@
 
 use bridge_config::{Config, OtherSession};
 use bridge_core::{Answer, Outgoing};
-use bridge_transport_kit::{Fault, Sender, Slot};
+use bridge_transport_kit::{BatchSlot, LinkFault, Roles, Sender};
 use tokio::time::Instant;
 
 use super::{SessionReport, test_messages};
-use crate::sessions::{filters, sinks};
+use crate::sessions::{filters, sinks, sources};
 
 /// Tests the sides of a session that its routes use.
 pub(super) async fn ask(config: &Config, session: &OtherSession, publish: bool) -> SessionReport {
+    let name = &session.settings.name;
+    let roles = Roles {
+        source: sources(config).contains(name),
+        destination: sinks(config).contains(name),
+    };
     let mut report = SessionReport {
         session: session.settings.name.clone(),
         broker: session.settings.url.to_string(),
@@ -18,7 +23,12 @@ pub(super) async fn ask(config: &Config, session: &OtherSession, publish: bool) 
         filters: Vec::new(),
         topics: Vec::new(),
         tried_topics: publish,
-        advice: Vec::new(),
+        advice: session
+            .transport
+            .advice(roles)
+            .map(str::to_owned)
+            .into_iter()
+            .collect(),
     };
     if let Err(fault) = fill(&mut report, config, session).await {
         report.result = Err(fault.to_string());
@@ -30,7 +40,7 @@ async fn fill(
     report: &mut SessionReport,
     config: &Config,
     session: &OtherSession,
-) -> Result<(), Fault> {
+) -> Result<(), LinkFault> {
     let OtherSession {
         transport,
         settings,
@@ -72,14 +82,14 @@ async fn fill(
 }
 
 async fn why_not_accepted(sender: &dyn Sender, outgoing: Outgoing) -> Option<String> {
-    let mut batch = [Slot {
+    let mut batch = [BatchSlot {
         outgoing,
         answer: None,
     }];
     if let Err(fault) = sender.send(&mut batch).await {
         return Some(fault.to_string());
     }
-    let [Slot { answer, .. }] = batch;
+    let [BatchSlot { answer, .. }] = batch;
     match answer {
         Some(Answer::Accepted) => None,
         Some(

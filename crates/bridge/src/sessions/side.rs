@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bridge_config::OtherSession;
 use bridge_core::{Clock, Permit, Sink, Source, TopicFilter};
 use bridge_transport::{Reader, SessionConfig, SessionStats, Wanted, Writer, WriterIdentity};
-use bridge_transport_kit::{BatchSink, ConnectionCounts, InboxSource};
+use bridge_transport_kit::{BatchSink, ConnectionCounts, ReceiverSource};
 
 /// How one side of a session connects. A reload keeps the connection if this is unchanged.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub(crate) enum Side {
 #[derive(Debug, Clone)]
 pub(crate) enum AnyReader {
     Mqtt(Arc<Reader>),
-    Other(Arc<InboxSource>),
+    Other(Arc<ReceiverSource>),
 }
 
 /// The connection that writes.
@@ -60,7 +60,7 @@ impl Side {
                 Some(permit) => Reader::start_with_permit(*session, wanted, clock, permit),
                 None => Reader::start(*session, wanted, clock),
             })),
-            Self::Other(session, filters) => AnyReader::Other(Arc::new(InboxSource::start(
+            Self::Other(session, filters) => AnyReader::Other(Arc::new(ReceiverSource::start(
                 session.transport,
                 session.settings,
                 filters,

@@ -72,7 +72,7 @@ fn i25_each_mistake_has_its_place_and_its_remedy() {
 data_dir: data
 sessions:
   m: { url: "mqtt://localhost", client_id: m }
-  h: { url: "http://example.com", token: hunter2, username: me, client_id: h }
+  h: { url: "http://example.com/hook/hunter2", token: hunter2, username: me, client_id: h }
   in: { url: "https://0.0.0.0:8443" }
   k: { url: "kafka://k/t", properties: { acks: "0", linger: hunter2 } }
   r: { url: "redis://localhost/first" }
@@ -86,7 +86,7 @@ routes:
       c: { session: k, topic: t, partition: first, key: "{id}" }
   in:
     from: { session: in, topics: [a], qos: 2 }
-    bindings: { a: { session: u, max_attempts: 3 } }
+    bindings: { a: { session: u, headers: { x: "{topic[5]}" } } }
   circle:
     from: { session: r, topics: [a, "b/#"] }
     bindings: { a: { session: r } }

@@ -273,3 +273,19 @@ async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
     std::fs::rename(next, path).unwrap();
     far.until(|ledger| ledger.delivered == 1).await;
 }
+
+#[tokio::test]
+async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
+    let (app, site) = to_app("token: very-secret", "").await;
+    app.answer(|head, _| format!("400 No\n\nwhat is {:?}", head.header("authorization")));
+    let many = (0..24_572).fold(Publish::new("t", "1"), |message, number| {
+        message.with(Property::user(&format!("h{number}"), "1"))
+    });
+    site.publish([many, Publish::new("t", "2")]).await;
+    site.until(|ledger| ledger.dead_letters == 2).await;
+    let letters = site.api("GET", "dead-letters").await.to_string();
+    assert!(
+        letters.contains("more than 1000 headers") && letters.contains("Bearer •••"),
+        "{letters}"
+    );
+}

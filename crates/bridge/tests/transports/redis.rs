@@ -68,6 +68,26 @@ async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream
         site.api("GET", "routes").await["items"][0]["refused_topics"][0],
         "text"
     );
+    assert!(
+        command(&site, "status")
+            .await
+            .1
+            .contains("cannot read text")
+    );
+    let next = site.installation.config_path().with_file_name("next.yaml");
+    std::fs::write(
+        &next,
+        std::fs::read_to_string(site.installation.config_path())
+            .unwrap()
+            .replace("group: g", "group: h"),
+    )
+    .unwrap();
+    assert!(
+        command(&site, &format!("plan {}", next.display()))
+            .await
+            .1
+            .contains("another consumer group")
+    );
     let (succeeded, output) = command(&site, "check --connect").await;
     assert!(
         !succeeded
@@ -75,4 +95,38 @@ async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream
             && output.contains("s  granted"),
         "{output}"
     );
+}
+
+#[tokio::test]
+async fn i29_start_latest_skips_only_what_was_there_before_the_first_start() {
+    let redis = RedisServer::start().await;
+    redis.call("XADD s * payload old").await;
+    let site = receiving(
+        &format!("url: '{}', start: latest", redis.source().0),
+        "[s]",
+        "outbox",
+    )
+    .await;
+    site.subscribed().await;
+    let mut subscriber = site.subscriber().await;
+    redis.call("MULTI\nDEL s\nXADD s * payload new\nEXEC").await;
+    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().payload, "new");
+    assert_eq!(site.until(|ledger| ledger.delivered > 0).await.received, 1);
+    assert!(site.bridge.output().contains("group_lost"));
+}
+
+#[tokio::test]
+async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() {
+    let redis = RedisServer::start().await;
+    redis.call("CONFIG SET proto-max-bulk-len 1mb").await;
+    let site = Site::sending(
+        PROGRAM,
+        &format!("url: '{}'", redis.destination().0),
+        "max_attempts: 2",
+    )
+    .await;
+    site.publish([1, 2 << 20, 1].map(|size| Publish::new("numbers", vec![b'1'; size])))
+        .await;
+    site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 1)
+        .await;
 }

@@ -2,10 +2,11 @@
 
 use std::num::{NonZeroU8, NonZeroU32};
 
-use bridge_core::{Name, TemplateContext, Topic, TopicFilter, TopicShape, TopicTemplate};
+use bridge_core::{Envelope, Name, TemplateContext, Topic, TopicFilter, TopicShape, TopicTemplate};
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, QueueBounds, RetainPolicy,
 };
+use bridge_transport_kit::Mistake;
 
 use super::session::window;
 use super::{Sessions, envelope, other};
@@ -40,6 +41,7 @@ pub(super) fn check(
         None => template(reader, map, context),
     };
     let envelope = envelope::check(reader, map, description);
+    check_levels(reader, map, &envelope, context);
     if let (Some(transport), Some(topic)) = (transport, &topic) {
         let mut examples = context
             .filters
@@ -264,6 +266,40 @@ fn target(
         .ok()?;
     check_shape(reader, &template, &text.at, context);
     Some(template)
+}
+
+/// Reports headers and parameters that need more levels than the topics of a filter have.
+fn check_levels(
+    reader: &mut Reader<'_>,
+    map: &Map<'_>,
+    envelope: &Envelope,
+    context: &Context<'_>,
+) {
+    let (session, route) = (context.source.unwrap_or(context.route), context.route);
+    for Found { value: filter, .. } in context.filters {
+        // A filter with `#` has topics of every length.
+        let Ok(topic) = &Topic::parse(&filter.pattern().replace('+', "a")) else {
+            continue;
+        };
+        for (name, template) in envelope.headers.iter().chain(&envelope.parameters) {
+            if let Err(why) = template.render(
+                &TemplateContext {
+                    topic,
+                    session,
+                    route,
+                },
+                &[],
+            ) {
+                let problem = format!("`{name}` cannot be filled in for `{filter}`: {why}");
+                let mistake = Mistake::new(
+                    "headers",
+                    problem,
+                    "levels count from 0: use fewer levels, or another filter",
+                );
+                reader.report(&map.at, Problem::Transport(mistake));
+            }
+        }
+    }
 }
 
 /// The result of `template` for a topic that `filter` matches.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bridge_core::Name;
 use bridge_transport::{Password, Secret, Tls};
-use bridge_transport_kit::{Mistake, Roles, Scheme, Setting, Settings, Transport, Url};
+use bridge_transport_kit::{Mistake, Roles, SessionSettings, Setting, Transport, Url, UrlScheme};
 
 use super::{credentials, session, tls, url};
 use crate::OtherSession;
@@ -17,7 +17,7 @@ use crate::secrets::is_credential_header;
 use crate::transports::UrlKind;
 
 /// What the settings of a session take from the rest of the file.
-pub(super) struct Surroundings<'a> {
+pub(super) struct SessionContext<'a> {
     pub(super) bridge: Option<&'a Name>,
     pub(super) instance: &'a str,
     pub(super) folder: &'a Path,
@@ -29,7 +29,7 @@ pub(super) fn check(
     reader: &mut Reader<'_>,
     name: &Name,
     map: &Map<'_>,
-    around: &Surroundings<'_>,
+    around: &SessionContext<'_>,
 ) -> Option<OtherSession> {
     let UrlKind::Other(transport, scheme) = UrlKind::of(&reader.peek(map, &fields::URL)) else {
         return None;
@@ -52,7 +52,7 @@ pub(super) fn check(
         // The transport would take a wrong field for a missing one.
         return None;
     }
-    let settings = Arc::new(Settings {
+    let settings = Arc::new(SessionSettings {
         name: name.clone(),
         bridge: around.bridge.unwrap_or(name).clone(),
         instance: around.instance.to_owned(),
@@ -96,7 +96,7 @@ fn urls(
     reader: &mut Reader<'_>,
     map: &Map<'_>,
     transport: &dyn Transport,
-    scheme: &'static Scheme,
+    scheme: &'static UrlScheme,
 ) -> Vec<Url> {
     let description = transport.description();
     let mut urls = Vec::new();
@@ -124,6 +124,10 @@ fn urls(
                 &example,
             ),
             Err(UrlProblem::UserInfo) => Problem::Url(UrlProblem::UserInfo),
+            Err(_) if text.value.value.contains(',') => mistake(
+                "a URL has only one host".to_owned(),
+                "write a list of URLs, each with its scheme",
+            ),
             Err(problem) if text.value.substituted => {
                 mistake(problem.quoting(&text.value.shown).to_string(), &example)
             }
@@ -141,7 +145,7 @@ fn urls(
 fn encryption(
     reader: &mut Reader<'_>,
     map: &Map<'_>,
-    scheme: &Scheme,
+    scheme: &UrlScheme,
     folder: &Path,
 ) -> Option<Tls> {
     if scheme.encrypted {
@@ -242,7 +246,7 @@ fn value(reader: &mut Reader<'_>, map: &Map<'_>, field: &Field) -> Option<Settin
 }
 
 /// Reports credentials that cross a network unencrypted.
-fn plaintext(reader: &mut Reader<'_>, map: &Map<'_>, settings: &Settings) {
+fn plaintext(reader: &mut Reader<'_>, map: &Map<'_>, settings: &SessionSettings) {
     let has_credentials = settings.values.values().any(|value| match value {
         Setting::Pairs(pairs) => pairs.iter().any(|(name, _)| is_credential_header(name)),
         value => matches!(value, Setting::Secret(_)),

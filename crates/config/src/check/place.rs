@@ -2,7 +2,7 @@
 //! the URLs show it.
 
 use bridge_transport::{Address, Brokers, Endpoint, Place};
-use bridge_transport_kit::{Settings, Url};
+use bridge_transport_kit::{SessionSettings, Url};
 
 /// The addresses to which a session may connect. Two sessions that have an address in common use
 /// the same broker. Two sessions that have none in common use different brokers: a host with two
@@ -19,7 +19,7 @@ pub(super) fn brokers(brokers: &Brokers) -> Vec<String> {
 }
 
 /// Like `brokers`, for a session of another transport.
-pub(super) fn servers(settings: &Settings) -> Vec<String> {
+pub(super) fn servers(settings: &SessionSettings) -> Vec<String> {
     let place = |url: &Url| {
         let server = broker(&Endpoint::tcp(url.address.clone()));
         // A number selects a database. Other paths may be secret, and a place is shown in errors.

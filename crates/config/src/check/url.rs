@@ -12,7 +12,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
 
 use bridge_transport::{Address, Place, Secret};
-use bridge_transport_kit::{Scheme, Url};
+use bridge_transport_kit::{Url, UrlScheme};
 
 use crate::problem::UrlProblem;
 
@@ -65,7 +65,7 @@ pub(super) fn parse(text: &str) -> Result<Location, UrlProblem> {
 }
 
 /// Parses a URL of a transport other than MQTT. Its scheme is already known.
-pub(super) fn other(text: &str, scheme: &'static Scheme) -> Result<Url, UrlProblem> {
+pub(super) fn other(text: &str, scheme: &'static UrlScheme) -> Result<Url, UrlProblem> {
     let (_, rest) = text.split_once("://").ok_or(UrlProblem::NoScheme)?;
     no_user_info(rest)?;
     let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());

@@ -158,7 +158,7 @@ impl Lane {
             return;
         }
         match phase {
-            Phase::LinkDown | Phase::Overloaded | Phase::Blocked | Phase::Paused => {
+            Phase::LinkDown | Phase::Blocked | Phase::Paused => {
                 if !std::mem::replace(&mut self.logged_held, true) {
                     info!(
                         event = "binding_held",
@@ -179,7 +179,8 @@ impl Lane {
                     );
                 }
             }
-            Phase::Replaying | Phase::Recalling => debug!(
+            // The session logs an overload, which may return every second.
+            Phase::Replaying | Phase::Recalling | Phase::Overloaded => debug!(
                 event = "binding_state",
                 binding = %self.terms.key,
                 state = phase.as_str(),

@@ -8,7 +8,7 @@ use bridge_runtime::DeliveryMode;
 use bridge_testkit::systems::{RedisServer, System as _};
 use bridge_testkit::transport_conformance::PATIENCE;
 use bridge_testkit::{wait_for, wait_until};
-use bridge_transport_kit::{Address, InboxSource, Setting, Settings, Transport as _};
+use bridge_transport_kit::{Address, ReceiverSource, SessionSettings, Setting, Transport as _};
 use bridge_transport_redis::Redis;
 
 use crate::parts::{Running, Unmarked, asking, name, outage};
@@ -16,17 +16,17 @@ use crate::{ROUNDS, refused_by_all};
 
 const PENDING: &str = "XPENDING t reader.reader - + 10";
 
-fn source(redis: &RedisServer, claim_after: Duration) -> InboxSource {
+fn source(redis: &RedisServer, claim_after: Duration) -> ReceiverSource {
     let address = Address {
         host: "127.0.0.1".to_owned(),
         port: redis.port(),
     };
-    let settings = Settings {
+    let settings = SessionSettings {
         values: [("claim_after", Setting::Duration(claim_after))].into(),
         backoff: Backoff::try_new(Duration::from_nanos(1), Duration::from_secs(1)).unwrap(),
-        ..Settings::new(name("reader"), &Redis.description().schemes[0], address)
+        ..SessionSettings::new(name("reader"), &Redis.description().schemes[0], address)
     };
-    InboxSource::start(
+    ReceiverSource::start(
         &Redis,
         settings.into(),
         vec![asking("t").filter],
@@ -67,7 +67,7 @@ async fn without_an_owner_redis_gives_up_the_message_and_with_one_it_does_not() 
 }
 
 #[tokio::test]
-async fn i20_redis_holds_a_message_through_10_000_redeliveries_and_a_dead_letter_outage() {
+async fn i20_redis_holds_a_message_through_10_000_nacks_and_a_dead_letter_outage() {
     let (redis, store) = (RedisServer::start().await, Arc::new(outage()));
     let mode = DeliveryMode::DirectHold {
         send_retry_budget: Duration::ZERO,
@@ -80,7 +80,7 @@ async fn i20_redis_holds_a_message_through_10_000_redeliveries_and_a_dead_letter
     );
     running.sink.answer_with(0x97);
     redis.call("XADD t * payload poison").await;
-    wait_until("10,000 redeliveries", PATIENCE, || running.left() >= ROUNDS).await;
+    wait_until("10,000 nacks", PATIENCE, || running.left() >= ROUNDS).await;
     running.sink.fail();
     wait_until("the lane counts the attempts", PATIENCE, || {
         running.counted() == 1
@@ -109,5 +109,51 @@ async fn i20_redis_holds_a_message_through_10_000_redeliveries_and_a_dead_letter
         (1, Reason::RetriesExhausted, 3)
     );
     assert_eq!((running.open(), running.counted()), (0, 0));
+    assert_eq!(redis.call("XLEN t:dead").await, 0);
+}
+
+#[tokio::test]
+async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
+    let (redis, store) = (RedisServer::start().await, Arc::new(outage()));
+    // The source claims its own entry again and again, and Redis counts each delivery.
+    let source = Arc::new(source(&redis, Duration::ZERO));
+    redis.call("XADD t 1 payload poison\nXGROUP CREATE t reader.reader $\nXCLAIM t reader.reader dead 0 1 FORCE").await;
+    let mode = DeliveryMode::DirectHold {
+        send_retry_budget: PATIENCE,
+    };
+    let running = Running::adjusted(mode, source, store.clone(), |spec| {
+        spec.max_attempts = std::num::NonZeroU32::MAX;
+    });
+    let delivered = async |times| {
+        wait_for("Redis delivers the entry again", PATIENCE, async || {
+            redis.call(PENDING).await[0][3]
+                .as_u64()
+                .filter(|count| *count >= times)
+        })
+        .await
+    };
+    delivered(ROUNDS).await;
+    assert_eq!((running.open(), running.counted()), (1, 1));
+    running.sink.answer_with(0x99);
+    wait_until("the dead letter cannot be written", PATIENCE, || {
+        store.failed() > 0
+    })
+    .await;
+    delivered(delivered(0).await + 100).await;
+    assert_eq!(running.open(), 1);
+
+    store.fail(false);
+    wait_for("the entry is acknowledged", PATIENCE, async || {
+        redis.call(PENDING).await[0].is_null().then_some(())
+    })
+    .await;
+    assert_eq!(
+        (
+            running.dead_letters().await.len(),
+            running.open(),
+            running.counted()
+        ),
+        (1, 0, 0)
+    );
     assert_eq!(redis.call("XLEN t:dead").await, 0);
 }

@@ -124,6 +124,7 @@ impl Nginx {
 
 impl System for Nginx {
     const BINDING: &str = "path: '{topic}'";
+    const UNACKNOWLEDGED: u64 = 1;
     const REFUSAL: (&str, &str) = ("too_large", "413 Request Entity Too Large");
 
     async fn start() -> Self {

@@ -145,6 +145,10 @@ impl Tansu {
 
 impl System for Tansu {
     const BINDING: &str = "topic: '{topic}'";
+    /// Without its storage, Tansu may not answer at all.
+    const WHEN_FULL: &[&str] = &["overloaded", "link_down"];
+    /// Offsets are committed every 200 ms, and the messages of a test need less time.
+    const UNACKNOWLEDGED: u64 = 200;
     const REFUSAL: (&str, &str) = ("rejected", "InvalidRecord");
 
     async fn start() -> Self {

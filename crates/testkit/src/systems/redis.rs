@@ -49,6 +49,7 @@ impl RedisServer {
 
 impl System for RedisServer {
     const BINDING: &str = "stream: '{topic}'";
+    const UNACKNOWLEDGED: u64 = 40;
     const REFUSAL: (&str, &str) = ("rejected", "WRONGTYPE");
 
     async fn start() -> Self {

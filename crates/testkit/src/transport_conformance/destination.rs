@@ -113,7 +113,7 @@ pub async fn i19_a_full_destination_spends_no_attempt<S: System>(program: &str) 
     .await;
     system.set_full(true).await;
     site.publish(numbers(0..ROUND)).await;
-    site.is_in(&["overloaded", "link_down"]).await;
+    site.is_in(S::WHEN_FULL).await;
     site.until(|ledger| ledger.queued == ROUND).await;
     system.set_full(false).await;
     site.publish(numbers(ROUND..2 * ROUND)).await;
@@ -149,5 +149,5 @@ pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: System>(
             .filter(|all| all.iter().any(|arrival| arrival.payload == last))
     })
     .await;
-    judge(&arrivals, 2 * ROUND, 2 * ROUND);
+    judge(&arrivals, 2 * ROUND, ROUND);
 }

@@ -58,6 +58,18 @@ impl<S: System> Run<S> {
         .await;
     }
 
+    /// Resumes the bridge, and returns when its first message arrives.
+    async fn let_it_flow(&mut self) {
+        self.site.pause(false).await;
+        self.arrivals.push(
+            self.subscriber
+                .recv(PATIENCE)
+                .await
+                .expect("a message")
+                .into(),
+        );
+    }
+
     /// Receives until the last message has arrived.
     async fn receive_all(&mut self) {
         let last = (self.fed - 1).to_string();
@@ -112,10 +124,10 @@ pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System
 pub async fn i07_a_source_that_is_killed_loses_nothing<S: System>(program: &str) {
     let mut run = Run::<S>::start(program).await;
     run.hold_a_round().await;
+    run.let_it_flow().await;
     run.system.kill().await;
-    run.site.pause(false).await;
     run.system.restart().await;
-    run.finish(2 * ROUND).await;
+    run.finish(S::UNACKNOWLEDGED).await;
 }
 
 pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: System>(program: &str) {
@@ -126,12 +138,16 @@ pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: System>(prog
         run.receive_all().await;
         crate::wait_until("the cut", PATIENCE, || !run.system.source().1.will_cut()).await;
     }
-    run.finish(25 * CUTS.len() as u64).await;
+    run.finish(S::UNACKNOWLEDGED).await;
 }
 
 pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: System>(program: &str) {
     let mut run = Run::<S>::start(program).await;
     run.hold_a_round().await;
     run.site.kill_and_start().await;
-    run.finish(ROUND).await;
+    run.receive_all().await;
+    run.hold_a_round().await;
+    run.let_it_flow().await;
+    run.site.kill_and_start().await;
+    run.finish(2 * S::UNACKNOWLEDGED).await;
 }
