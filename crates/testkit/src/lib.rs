@@ -4,7 +4,7 @@
 //!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`] and
 //!   [`Aedes`] are used if they are installed.
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
-//!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`transport_conformance`].
+//!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
 //! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
 //!   and [`HttpProxy`] add other ways to reach it. An [`Authority`] creates the certificates during
 //!   the test.

@@ -21,7 +21,7 @@ pub struct Arrival {
     pub headers: BTreeMap<String, String>,
 }
 
-/// A server for the [conformance suite](crate::transport_conformance). Its messages have the topic
+/// A server for the [conformance suite](mod@crate::transport_conformance). Its messages have the topic
 /// `numbers`, and a number as their payload.
 #[expect(async_fn_in_trait, reason = "a test runs on one thread")]
 pub trait System {

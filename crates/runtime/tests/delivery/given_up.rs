@@ -323,6 +323,8 @@ async fn i20_retries_that_are_exhausted_while_the_store_fails_leave_one_dead_let
 #[tokio::test]
 async fn i19_a_subscription_is_marked_as_owned_before_its_first_message() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let is_marked = || !fixture.source.owned.lock().unwrap().is_empty();
+    bridge_testkit::wait_until("the mark", std::time::Duration::from_secs(30), is_marked).await;
     assert_eq!(*fixture.source.owned.lock().unwrap(), ["#"]);
 }
 
