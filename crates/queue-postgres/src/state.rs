@@ -62,6 +62,17 @@ pub(crate) struct Put {
     answer: Answer<Seq>,
 }
 
+impl Put {
+    /// Lets the later puts of its bindings fail, until `resume` is called.
+    fn refuse_those_behind(&self, slots: &mut HashMap<BindingKey, Slot>) {
+        for (to, epoch) in self.to.iter().zip(&self.epochs) {
+            if let Some(slot) = slots.get_mut(&to.binding) {
+                slot.failed = slot.failed.max(Some(*epoch));
+            }
+        }
+    }
+}
+
 /// A table with messages.
 #[derive(Debug)]
 struct Block {
@@ -476,6 +487,8 @@ impl State {
                     slot.is_some_and(|slot| slot.failed >= Some(*epoch))
                 };
                 if put.to.iter().zip(&put.epochs).any(is_behind) {
+                    // At once, or a later put of this batch overtakes it at its other bindings.
+                    put.refuse_those_behind(&mut self.slots);
                     return Some(Outcome::NotThere);
                 }
                 let size = put.message.message.size();
@@ -696,11 +709,7 @@ impl State {
     /// Answers a failed put, and refuses the puts behind it until `resume` is called.
     fn put_failed(&mut self, put: Put, error: StoreError) {
         self.put_ended(&put);
-        for (to, epoch) in put.to.iter().zip(&put.epochs) {
-            if let Some(slot) = self.slots.get_mut(&to.binding) {
-                slot.failed = slot.failed.max(Some(*epoch));
-            }
-        }
+        put.refuse_those_behind(&mut self.slots);
         let _ = put.answer.send(Err(error));
     }
 
