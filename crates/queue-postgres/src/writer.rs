@@ -7,7 +7,7 @@ use bridge_core::{Permission, StoreError};
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use crate::database::{Owner, Refused};
+use crate::database::{Opened, Owner, Refused};
 use crate::state::{Draft, Work};
 use crate::store::{COUNTING, Ownership, RETRY, Shared};
 
@@ -156,6 +156,12 @@ impl Writer {
             Work::Drop(block) => match self.shared.database.drop_block(&owner, block).await {
                 Ok(()) => self.shared.state().dropped(block),
                 Err(Refused::Failed(_)) => self.shared.state().drop_later(now),
+                Err(refused @ Refused::Unsure(..)) => {
+                    self.refused(refused)?;
+                    if self.was_dropped(&owner, block).await? {
+                        self.shared.state().dropped(block);
+                    }
+                }
                 Err(refused) => self.refused(refused)?,
             },
             Work::Rest(_) if closing => return Ok(true),
@@ -248,6 +254,30 @@ impl Writer {
                 Err(refused) => self.shared.fails(&refused.into_error()),
             }
             tokio::time::sleep(RETRY).await;
+        }
+    }
+
+    /// Finds out whether a block was dropped although the answer was lost. No batch is written until
+    /// this is known: it could add rows about the block, which nobody would ever delete.
+    async fn was_dropped(&mut self, owner: &Owner, block: u64) -> Result<bool, Over> {
+        let block = Opened {
+            blocks: vec![block],
+            ..Opened::default()
+        };
+        loop {
+            // `last_batch` waits for a transaction that is still being committed.
+            let exists = match self.shared.database.last_batch(owner).await {
+                Ok(_) => self.shared.database.has(owner, &block).await,
+                Err(Refused::NotOwner) => return Err(Over),
+                Err(refused) => Err(refused.into_error()),
+            };
+            match exists {
+                Ok(exists) => {
+                    self.shared.works();
+                    return Ok(!exists);
+                }
+                Err(failure) => self.repeat_after(&failure).await?,
+            }
         }
     }
 
