@@ -141,6 +141,8 @@ pub(crate) struct State {
     drop_not_before: Duration,
     /// Whether the disk of the database was full at the latest attempt.
     disk_is_full: bool,
+    /// A batch that may change dead letters has no result yet. The database may count it already.
+    moves_in_flight: bool,
 }
 
 impl State {
@@ -326,7 +328,15 @@ impl State {
             return if self.needs_block(now) {
                 Work::NewBlock
             } else {
-                Work::Commit(self.draft())
+                let draft = self.draft();
+                let Batch {
+                    moved,
+                    redriven,
+                    deleted,
+                    ..
+                } = &draft.batch;
+                self.moves_in_flight = moved.len() + redriven.len() + deleted.len() > 0;
+                Work::Commit(draft)
             };
         }
         if self.not_before > now && !closing {
@@ -532,7 +542,7 @@ impl State {
 
     /// The requests of a batch are durable: applies them, and answers the callers.
     pub(crate) fn land(&mut self, draft: Draft, committed: &Committed) {
-        self.disk_is_full = false;
+        (self.disk_is_full, self.moves_in_flight) = (false, false);
         let Draft {
             batch, requests, ..
         } = draft;
@@ -665,6 +675,7 @@ impl State {
 
     /// The requests of a batch have failed, and nothing was changed.
     pub(crate) fn fail(&mut self, draft: Draft, error: &StoreError) {
+        self.moves_in_flight = false;
         self.disk_is_full = matches!(error, StoreError::Full { .. });
         for Done {
             binding,

@@ -169,6 +169,9 @@ impl State {
         totals: Vec<(BindingKey, Total)>,
         before: &HashMap<BindingKey, u64>,
     ) {
+        if self.moves_in_flight {
+            return;
+        }
         let mut totals: HashMap<_, _> = totals.into_iter().collect();
         for key in totals.keys() {
             if !self.slots.contains_key(key) {

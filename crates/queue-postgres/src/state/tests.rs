@@ -82,3 +82,40 @@ fn i07_what_has_left_a_block_does_not_wait_in_it() {
     let numbers: Vec<u64> = waiting.iter().map(|(_, message)| message.number).collect();
     assert_eq!(numbers, [0, 6, 7, 9]);
 }
+
+#[test]
+fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit_is_answered() {
+    let (binding, at): (BindingKey, _) = ("r/b".parse().unwrap(), Timestamp::default());
+    let message = Arc::new(StoredMessage {
+        id: MessageId::new(at, [0; 10]),
+        cause: None,
+        session: "s".parse().unwrap(),
+        received: at,
+        message: Message::new("t".parse().unwrap(), ""),
+    });
+    let placement = Placement::DeadLetter(bridge_core::DeadLetterInfo {
+        reason: bridge_core::Reason::Expired,
+        reason_string: None,
+        first_refusal: at,
+        last_refusal: at,
+        attempts: 0,
+    });
+    let mut state = State::default();
+    state.fill(1, SECOND);
+    state.put(
+        message,
+        vec![Destination {
+            binding: binding.clone(),
+            placement,
+        }],
+        oneshot::channel().0,
+    );
+    let Work::Commit(draft) = state.next(SECOND, false) else {
+        panic!("the put is written");
+    };
+    let own = state.usage(&binding).dead_letters;
+    let total = crate::database::Total { own, all: 1 };
+    state.dead_letters_are(vec![(binding.clone(), total)], &state.dead_changes());
+    state.land(draft, &Committed::default());
+    assert_eq!(state.usage(&binding).dead_letters.entries, 1);
+}
