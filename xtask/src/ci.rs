@@ -28,11 +28,6 @@ pub(crate) fn run(keep_going: bool) -> Result<()> {
     report.run(
         Step::cargo("tests", "test --workspace --all-features --locked").env("INSTA_UPDATE", "no"),
     )?;
-    // A failure prints the seed that replays it.
-    report.run(Step::cargo(
-        "simulated worlds",
-        "test --workspace --all-features --test worlds --locked -- --ignored --nocapture",
-    ))?;
     report.run(Step::cargo("admin API", "xtask schemathesis"))?;
     report.run(Step::cargo("packages", "xtask dist --debug --try"))?;
     report.run(

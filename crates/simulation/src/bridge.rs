@@ -24,26 +24,28 @@ use bridge_transport::{
 };
 use prometheus::{Registry, TextEncoder};
 use tokio::task::JoinHandle;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::clock::{ProcessClock, SimClock};
 use crate::database::SimDatabase;
 use crate::disk;
 use crate::lease::{LeaseLine, SimLeases};
 use crate::network::{Network, Uplink};
-use crate::plan::{Binding, Plan, SOURCE};
+use crate::plan::{Binding, Plan, ROUTES, SOURCE};
 use crate::replica::{Change, Replica};
 use crate::trace::Trace;
 use crate::world::Surroundings;
 
-/// The name of the only route.
-pub const ROUTE: &str = "route";
-/// The filters of the route.
+/// The name of the session that reads from the source.
+const READER: &str = "from-source";
+/// The filters. A single route has both, and two routes have one each.
 const FILTERS: [&str; 2] = ["t/#", OTHER_FILTER];
-/// The second filter. No published message matches it.
+/// The second filter. Only the messages of a second route match it.
 pub const OTHER_FILTER: &str = "u/#";
 /// How long a refused message may be deferred.
 pub const WINDOW: Duration = Duration::from_secs(900);
+/// How often a deferred message is retried.
+pub const RETRY_INTERVAL: Duration = Duration::from_secs(120);
 /// The process numbers of an instance begin at a multiple of this.
 const LIVES: u32 = 1000;
 /// How often a journal may fail to open. A fault of the disk makes this many syncs fail.
@@ -72,7 +74,12 @@ pub struct Bridge {
     disk_is_full: bool,
     journal: JournalOptions,
     chance: Chance,
-    route: RouteSpec,
+    routes: Vec<RouteSpec>,
+    longest_sync: Duration,
+    /// The metrics at some moments.
+    samples: Vec<(Instant, Metrics)>,
+    /// The writes that [`Self::writes`] does not count.
+    earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
     life: u32,
     running: Option<Running>,
@@ -168,7 +175,7 @@ fn spec(binding: &Binding) -> BindingSpec {
         },
         deferral: DeferralSpec {
             window: WINDOW,
-            retry_interval: Duration::from_secs(120),
+            retry_interval: RETRY_INTERVAL,
             max_entries: binding.max_deferred,
             max_bytes,
         },
@@ -194,15 +201,24 @@ impl Bridge {
             qos: QoS::ExactlyOnce,
             no_local: false,
         });
-        let route = RouteSpec {
-            name: name(ROUTE),
-            source: name("from-source"),
-            subscriptions: subscriptions.to_vec(),
-            except: Vec::new(),
-            mode: plan.mode,
-            bindings: plan.bindings.iter().map(spec).collect(),
-        };
-        let mut source = session(SOURCE, "from-source", plan.source_protocol);
+        let single = plan
+            .messages
+            .iter()
+            .all(|(_, one)| one.topic.starts_with("t/"));
+        let subscriptions = subscriptions.chunks(if single { 2 } else { 1 });
+        let routes = ROUTES.into_iter().zip(subscriptions);
+        let routes = routes.map(|(route, subscriptions)| {
+            let bindings = plan.bindings.iter().filter(|one| one.route == route);
+            RouteSpec {
+                name: name(route),
+                source: name(READER),
+                subscriptions: subscriptions.to_vec(),
+                except: Vec::new(),
+                mode: plan.mode,
+                bindings: bindings.map(spec).collect(),
+            }
+        });
+        let mut source = session(SOURCE, READER, plan.source_protocol);
         if let Ok(most) = plan.receive_maximum.try_into() {
             source.receive_maximum = most;
         }
@@ -235,7 +251,10 @@ impl Bridge {
                 ..JournalOptions::default()
             },
             chance: Chance::new(plan.seed),
-            route,
+            routes: routes.filter(|route| !route.bindings.is_empty()).collect(),
+            longest_sync: plan.longest_sync,
+            samples: Vec::new(),
+            earlier_writes: 0,
             sessions,
             life: instance * LIVES,
             running: None,
@@ -287,10 +306,10 @@ impl Bridge {
             }
             (journal, _) => journal.expect("a journal"),
         };
-        let source = self.route.source.clone();
+        let source = name(READER);
         let reader = connect_reader(
             &self.sessions[&source],
-            &self.route,
+            &self.routes,
             &uplink,
             permit.as_ref(),
             &clock,
@@ -305,7 +324,7 @@ impl Bridge {
         let registry = Registry::new();
         let (first, longest) = (Duration::from_millis(200), Duration::from_secs(30));
         let runtime = Runtime::start(Parts {
-            routes: vec![self.route.clone()],
+            routes: self.routes.clone(),
             sources: sources.clone(),
             sinks: sinks.clone(),
             store: storage.store(),
@@ -347,10 +366,10 @@ impl Bridge {
         };
         let (uplink, clock) = (running.uplink.clone(), running.clock.clone());
         let (uplink, permit, clock) = (&uplink, running.permit.clone(), &clock);
-        if session == self.route.source {
+        if session == name(READER) {
             let ended = BTreeSet::from([session.clone()]);
             running.runtime.end_sources(&ended, DRAIN).await;
-            let reader = connect_reader(config, &self.route, uplink, permit.as_ref(), clock);
+            let reader = connect_reader(config, &self.routes, uplink, permit.as_ref(), clock);
             running.sources.insert(session, reader);
         } else {
             running.sinks[&session].close().await;
@@ -364,7 +383,7 @@ impl Bridge {
     /// exists for the same host, the binding then uses that session.
     pub fn reload_binding(&mut self, binding: &str) {
         let binding = name(binding);
-        let mut bindings = self.route.bindings.iter_mut();
+        let mut bindings = self.routes.iter_mut().flat_map(|route| &mut route.bindings);
         let Some(spec) = bindings.find(|spec| spec.name == binding) else {
             return;
         };
@@ -389,7 +408,7 @@ impl Bridge {
             .as_mut()
             .filter(|running| !running.clock.is_halted())
         {
-            let (routes, sinks) = (vec![self.route.clone()], running.sinks.clone());
+            let (routes, sinks) = (self.routes.clone(), running.sinks.clone());
             let changed = running.runtime.change(routes, &running.sources, sinks);
             self.trace
                 .note("bridge", format_args!("reloads its settings: {changed:?}"));
@@ -414,7 +433,7 @@ impl Bridge {
         self.fill_disk(self.disk_is_full);
         let (journal, steps) = self.open_journal().await;
         let chance = Chance::new(self.chance.below(u64::MAX));
-        let work = disk::work(steps, clock.clone(), chance);
+        let work = disk::work(steps, clock.clone(), chance, self.longest_sync);
         let work = tokio::spawn(process_task(clock.clone(), work));
         Storage::Journal(Arc::new(journal), work)
     }
@@ -595,7 +614,7 @@ impl Bridge {
 
     /// An operator pauses or resumes a binding, if a process runs.
     pub fn set_paused(&self, binding: &str, paused: bool) {
-        let key = BindingKey::new(name(ROUTE), name(binding));
+        let key = BindingKey::new(name(ROUTES[0]), name(binding));
         if let Some(control) = self.control() {
             let done = if paused {
                 control.pause(&key)
@@ -648,6 +667,33 @@ impl Bridge {
         Some(read(&running.registry))
     }
 
+    /// Keeps the metrics of this moment for the judge.
+    pub fn sample(&mut self) {
+        let sample = self.metrics().map(|metrics| (Instant::now(), metrics));
+        self.samples.extend(sample);
+    }
+
+    /// The metrics that [`Self::sample`] has kept.
+    pub fn samples(&self) -> &[(Instant, Metrics)] {
+        &self.samples
+    }
+
+    /// How many processes were started.
+    pub const fn lives(&self) -> u32 {
+        self.life - self.instance * LIVES
+    }
+
+    /// The number of operations on the disk, or of transactions in the database.
+    pub fn writes(&self) -> u64 {
+        let database = self.database.as_deref();
+        database.map_or(self.disk.operations(), SimDatabase::transactions) - self.earlier_writes
+    }
+
+    /// Sets [`Self::writes`] to 0.
+    pub fn count_writes_from_now(&mut self) {
+        self.earlier_writes += self.writes();
+    }
+
     /// The overview of the running process.
     pub fn overview(&self) -> Option<Overview> {
         self.running
@@ -664,14 +710,14 @@ impl Bridge {
 
 fn connect_reader(
     config: &SessionConfig,
-    route: &RouteSpec,
+    routes: &[RouteSpec],
     uplink: &Arc<Uplink>,
     permit: Option<&Arc<dyn Permit>>,
     clock: &Arc<ProcessClock>,
 ) -> Arc<dyn Source> {
     let mut config = config.clone();
     config.network = Lines::Embedded(uplink.clone());
-    let asked = bridge_runtime::subscriptions_of([route]);
+    let asked = bridge_runtime::subscriptions_of(routes);
     Arc::new(match permit {
         Some(permit) => Reader::start_with_permit(config, asked, clock.clone(), permit.clone()),
         None => Reader::start(config, asked, clock.clone()),
@@ -694,7 +740,7 @@ fn connect_writer(
 }
 
 fn dropped(metrics: &Metrics, binding: &str) -> u64 {
-    let labels = [("route", ROUTE), ("binding", binding)];
+    let labels = [("binding", binding)];
     let counters = ["bridge_dropped_total", "bridge_dead_letters_deleted_total"];
     let counts = counters.map(|counter| metrics.whole(counter, &labels).unwrap_or(0));
     counts.iter().sum()

@@ -10,15 +10,24 @@ mod session;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use bridge_testkit::codec::Publish;
+use bridge_testkit::codec::{Property, Publish};
 use tokio::time::Instant;
 
 use crate::network::{End, Host};
 use crate::trace::Trace;
-pub use policy::{Policy, Refusal, Rule, Which};
+pub use policy::{Policy, Quota, Refusal, Rule, Which};
 pub use record::{Arrival, Record};
 use session::Session;
+
+/// `max_inflight_messages` of Mosquitto: its window if a client announces none, and its Receive
+/// Maximum.
+pub const DEFAULT_WINDOW: u16 = 20;
+/// The reason code "not authorized".
+pub const NOT_AUTHORIZED: u8 = 0x87;
+/// The reason code "quota exceeded".
+pub const QUOTA_EXCEEDED: u8 = 0x97;
 
 /// A broker. Its name is also the name of its host.
 #[derive(Debug)]
@@ -147,6 +156,15 @@ impl State {
 pub fn number_of(payload: &[u8]) -> Option<u64> {
     let digits = payload.split(|byte| *byte == b' ').next()?;
     std::str::from_utf8(digits).ok()?.parse().ok()
+}
+
+/// The Message Expiry Interval of a message.
+pub fn expiry_of(publish: &Publish) -> Option<Duration> {
+    let mut properties = publish.properties.iter();
+    properties.find_map(|property| match property {
+        Property::MessageExpiry(seconds) => Some(Duration::from_secs((*seconds).into())),
+        _ => None,
+    })
 }
 
 /// Whether a topic filter matches a topic (MQTT 5 §4.7).

@@ -23,8 +23,6 @@ use self::tables::Tables;
 use crate::network::{Reach, Uplink};
 use crate::trace::Trace;
 
-/// The longest way of a request or an answer, in microseconds.
-const LONGEST_WAY: u64 = 5_000;
 /// How long a process waits for a database that does not answer.
 const ANSWER: Duration = Duration::from_secs(30);
 /// How long a transaction may go on after its answer was lost, in milliseconds.
@@ -37,13 +35,15 @@ pub struct SimDatabase {
     tables: Mutex<Tables>,
     /// Held by the transaction that is carried out.
     writing: tokio::sync::Mutex<()>,
-    link: Mutex<Link>,
+    access: Mutex<Access>,
     transactions: AtomicU64,
+    /// The longest way of a request or an answer, in microseconds.
+    longest_way: u64,
 }
 
 /// How well the database can be reached.
 #[derive(Debug)]
-struct Link {
+struct Access {
     chance: Chance,
     reach: Reach,
     loses_answers: bool,
@@ -51,17 +51,18 @@ struct Link {
 
 impl SimDatabase {
     /// An empty database. Its random delays come from `seed`.
-    pub fn new(trace: Arc<Trace>, seed: u64) -> Self {
+    pub fn new(trace: Arc<Trace>, seed: u64, longest_round_trip: Duration) -> Self {
         Self {
             trace,
             tables: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
-            link: Mutex::new(Link {
+            access: Mutex::new(Access {
                 chance: Chance::new(seed),
                 reach: Reach::Open,
                 loses_answers: false,
             }),
             transactions: AtomicU64::new(0),
+            longest_way: u64::try_from(longest_round_trip.as_micros() / 2).unwrap_or(u64::MAX),
         }
     }
 
@@ -69,19 +70,19 @@ impl SimDatabase {
         self.tables.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn link(&self) -> MutexGuard<'_, Link> {
-        self.link.lock().unwrap_or_else(PoisonError::into_inner)
+    fn access(&self) -> MutexGuard<'_, Access> {
+        self.access.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sets what happens to requests from now on.
     pub fn set_reach(&self, reach: Reach) {
-        self.link().reach = reach;
+        self.access().reach = reach;
     }
 
     /// From now on, half of the answers to transactions are lost, or none. Half of these
     /// transactions take place.
     pub fn lose_answers(&self, lost: bool) {
-        self.link().loses_answers = lost;
+        self.access().loses_answers = lost;
     }
 
     /// How many transactions processes have sent.
@@ -90,17 +91,17 @@ impl SimDatabase {
     }
 
     fn way(&self) -> Duration {
-        Duration::from_micros(self.link().chance.below(LONGEST_WAY))
+        Duration::from_micros(self.access().chance.below(self.longest_way))
     }
 
     /// Returns `None` if the answer to a transaction arrives. Otherwise, returns whether the
     /// transaction takes place, and after which time.
     fn loses(&self) -> Option<(bool, Duration)> {
-        let Link {
+        let Access {
             chance,
             loses_answers,
             ..
-        } = &mut *self.link();
+        } = &mut *self.access();
         (*loses_answers && chance.below(2) == 0).then(|| {
             let after = Duration::from_millis(chance.below(LONGEST_COMMIT));
             (chance.below(2) == 0, after)
@@ -114,6 +115,11 @@ impl SimDatabase {
     ) {
         sleep(self.way()).await;
         let _alone = self.writing.lock().await;
+        if !self.access().loses_answers {
+            // A copy for each transaction would be slow with a long queue.
+            let _ = answer.send(work(&mut self.tables()).ok_or(Refused::NotOwner));
+            return;
+        }
         let mut tables = self.tables().clone();
         let Some(result) = work(&mut tables) else {
             let _ = answer.send(Err(Refused::NotOwner));
@@ -170,7 +176,7 @@ impl DatabaseLine {
 
     async fn connect(&self) -> Result<(), StoreError> {
         self.lives().await;
-        let reach = self.database.link().reach;
+        let reach = self.database.access().reach;
         match reach {
             Reach::Open => Ok(()),
             Reach::Refused => {

@@ -12,12 +12,15 @@ use bridge_queue::simulation::{Rest, Steps};
 use bridge_testkit::Chance;
 use tokio::time::{Instant, Sleep, sleep_until};
 
-/// The longest duration of a sync in microseconds.
-const LONGEST_SYNC: u64 = 20_000;
-
 /// Works until the journal is closed. If this future is dropped, the journal stops like in a killed
 /// process.
-pub async fn work(mut steps: Steps, clock: Arc<dyn Clock>, mut chance: Chance) {
+pub async fn work(
+    mut steps: Steps,
+    clock: Arc<dyn Clock>,
+    mut chance: Chance,
+    longest_sync: Duration,
+) {
+    let longest_sync = u64::try_from(longest_sync.as_micros()).unwrap_or(u64::MAX);
     let mut syncing: Option<Pin<Box<Sleep>>> = None;
     let mut resting: Option<Pin<Box<Sleep>>> = None;
     let begun = Instant::now() - clock.monotonic();
@@ -27,7 +30,7 @@ pub async fn work(mut steps: Steps, clock: Arc<dyn Clock>, mut chance: Chance) {
             let rest = steps.step(clock.monotonic());
             if steps.at_disk().is_some() {
                 let sync = syncing.get_or_insert_with(|| {
-                    let takes = Duration::from_micros(chance.below(LONGEST_SYNC));
+                    let takes = Duration::from_micros(chance.below(longest_sync));
                     Box::pin(sleep_until(Instant::now() + takes))
                 });
                 if sync.as_mut().poll(cx).is_ready() {

@@ -1,21 +1,30 @@
 //! Checks whether the bridge has kept its promises in a world.
+//!
+//! The judge stands outside: it counts from the publisher to the receiver. It checks a promise in
+//! both directions, what has to happen and what must not happen. Where a fault makes the answer
+//! uncertain, the check names that fault and is skipped.
 
 mod connections;
+mod history;
+mod load;
+mod metrics;
 mod order;
 mod pair;
+mod verdicts;
 mod whereabouts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Name, ReadLimit, View};
+use bridge_core::{BindingKey, Name, ReadLimit, Reason, View};
 use tokio::time::Instant;
 
-use crate::bridge::{Bridge, ROUTE};
-use crate::broker::{Refusal, number_of};
-use crate::plan::{Binding, Plan};
+use crate::bridge::Bridge;
+use crate::broker::{Arrival, Refusal, number_of};
+use crate::plan::{Binding, Plan, SOURCE};
 use crate::world::Surroundings;
+use history::History;
 pub use pair::judge_pair;
 
 /// How long a message may take if nothing holds it up. A session can wait up to a minute before it
@@ -64,7 +73,11 @@ struct Places {
     queued: BTreeSet<u64>,
     deferred: BTreeSet<u64>,
     /// Dead letters with their reasons.
-    dead: BTreeMap<u64, String>,
+    dead: BTreeMap<u64, Reason>,
+    /// How many entries the store has, including those without a number.
+    entries: usize,
+    /// Messages of which the store has several entries.
+    doubled: BTreeSet<u64>,
 }
 
 /// Checks all promises when the world has become quiet.
@@ -81,19 +94,16 @@ pub async fn judge(
             seen: format!("the journal reports damage, but the disk is intact: {report}"),
         });
     }
+    let source = &around.brokers[SOURCE];
+    findings.extend(
+        source.with_record(|record| load::the_source_never_waits(plan, record, times.begun)),
+    );
     for binding in &plan.bindings {
         let places = places(bridge, around, binding).await;
-        let mut judge = Judge {
-            plan,
-            around,
-            binding,
-            places,
-            times,
-            findings: &mut findings,
-        };
+        let mut judge = Judge::new(plan, around, binding, places, times, &mut findings);
         judge.nothing_is_lost(bridge);
         judge.nothing_stays(bridge);
-        judge.bounds_hold();
+        judge.bounds_hold(bridge);
         judge.retained_values_are_the_newest(bridge.dropped(binding.name));
         judge.order_holds(bridge.dropped(binding.name));
         judge.outages_condemn_nobody();
@@ -103,6 +113,10 @@ pub async fn judge(
         judge.nothing_comes_twice();
         judge.the_bridge_is_never_silent();
         judge.nothing_expires_early(bridge);
+        judge.nothing_is_stored_twice();
+        judge.every_verdict_is_followed(bridge);
+        judge.gauges_are_true(bridge);
+        judge.the_bottleneck_costs_no_more_than_it_must(bridge);
     }
     findings
 }
@@ -162,22 +176,25 @@ async fn places(bridge: &Bridge, around: &Surroundings, binding: &Binding) -> Pl
     let Some(store) = bridge.store() else {
         return places;
     };
+    let mut stored = BTreeSet::new();
     for view in [View::Queue, View::Deferred, View::DeadLetters] {
         let entries = store.read(&key(binding), view, None, all).await;
         for entry in entries.expect("a store that can be read") {
             let message = entry.message.expect("an entry that can be read");
+            places.entries += 1;
             let payload = &message.message.payload;
             let Some(number) = number_of(payload) else {
                 continue;
             };
+            if !stored.insert(number) {
+                places.doubled.insert(number);
+            }
             match view {
                 View::Queue => drop(places.queued.insert(number)),
                 View::Deferred => drop(places.deferred.insert(number)),
                 View::DeadLetters => {
-                    let reason = entry
-                        .dead_letter
-                        .map(|info| info.reason.as_str().into_owned());
-                    places.dead.insert(number, reason.unwrap_or_default());
+                    let info = entry.dead_letter.expect("the reason of a dead letter");
+                    places.dead.insert(number, info.reason);
                 }
             }
         }
@@ -187,7 +204,7 @@ async fn places(bridge: &Bridge, around: &Surroundings, binding: &Binding) -> Pl
 
 fn key(binding: &Binding) -> BindingKey {
     let name = |text| Name::parse(text).expect("a name that this crate chose");
-    BindingKey::new(name(ROUTE), name(binding.name))
+    BindingKey::new(name(binding.route), name(binding.name))
 }
 
 struct Judge<'a> {
@@ -195,11 +212,40 @@ struct Judge<'a> {
     around: &'a Surroundings,
     binding: &'a Binding,
     places: Places,
+    /// What the destination has received from this binding, in order.
+    arrivals: Vec<Arrival>,
+    histories: BTreeMap<u64, History<'a>>,
     times: Times,
     findings: &'a mut Vec<Finding>,
 }
 
-impl Judge<'_> {
+impl<'a> Judge<'a> {
+    fn new(
+        plan: &'a Plan,
+        around: &'a Surroundings,
+        binding: &'a Binding,
+        places: Places,
+        times: Times,
+        findings: &'a mut Vec<Finding>,
+    ) -> Self {
+        let prefix = format!("{}/", binding.name);
+        let mut arrivals =
+            around.brokers[binding.host].with_record(|record| record.arrivals.clone());
+        arrivals.retain(|arrival| arrival.topic.starts_with(&prefix));
+        let histories = around.brokers[SOURCE]
+            .with_record(|source| History::all(plan, binding, source, &arrivals, times.begun));
+        Self {
+            plan,
+            around,
+            binding,
+            places,
+            arrivals,
+            histories,
+            times,
+            findings,
+        }
+    }
+
     fn find(&mut self, promise: &'static str, seen: impl fmt::Display) {
         let seen = format!("binding {}: {seen}", self.binding.name);
         self.findings.push(Finding { promise, seen });

@@ -5,6 +5,9 @@
 //! milliseconds. At the end all faults are removed. After a quiet time, the [judge](mod@judge)
 //! checks what the bridge promises. The same seed always gives exactly the same world.
 //!
+//! Every eighth seed gives a world under load instead: a steady publisher, a source with the small
+//! queue of Mosquitto, and one [`Bottleneck`](plan::Bottleneck).
+//!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)
 //!                          │         and the journal, or the store that replicas share

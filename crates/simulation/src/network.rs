@@ -28,6 +28,24 @@ pub enum Direction {
     ToBridge,
 }
 
+/// How fast each connection to a host is, in each direction.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Link {
+    /// How long a byte takes.
+    pub latency: Duration,
+    /// Bits per second; `None` is no limit.
+    pub bandwidth: Option<u32>,
+}
+
+impl Default for Link {
+    fn default() -> Self {
+        Self {
+            latency: Duration::from_millis(5),
+            bandwidth: None,
+        }
+    }
+}
+
 /// What happens to a client that connects to a host.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reach {
@@ -64,8 +82,7 @@ struct State {
 struct Site {
     host: Arc<dyn Host>,
     reach: Reach,
-    /// How long a byte takes in one direction.
-    delay: Duration,
+    link: Link,
     lines: Vec<(u32, Line)>,
 }
 
@@ -86,12 +103,12 @@ impl Network {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Adds a host with this network delay.
-    pub fn add(&self, name: &str, host: Arc<dyn Host>, delay: Duration) {
+    /// Adds a host behind this link.
+    pub fn add(&self, name: &str, host: Arc<dyn Host>, link: Link) {
         let site = Site {
             host,
             reach: Reach::Open,
-            delay,
+            link,
             lines: Vec::new(),
         };
         self.state().hosts.insert(name.to_owned(), site);
@@ -145,7 +162,7 @@ impl Network {
             let mut state = self.state();
             let State { chance, hosts, .. } = &mut *state;
             let site = hosts.get(address).ok_or(io::ErrorKind::NotFound)?;
-            let delay = site.delay;
+            let delay = site.link.latency;
             let jitter = chance.below(1 + u64::try_from(delay.as_micros()).unwrap_or(u64::MAX) / 4);
             (site.reach, delay * 2 + Duration::from_micros(jitter))
         };
@@ -168,7 +185,7 @@ impl Network {
                 .note(address, format_args!("refuses life {life} the connection"));
             return Err(io::ErrorKind::ConnectionRefused.into());
         }
-        let (near, far, handle) = Line::new(site.delay);
+        let (near, far, handle) = Line::new(site.link);
         site.lines.retain(|(_, line)| line.stands());
         site.lines.push((life, handle));
         let host = Arc::clone(&site.host);

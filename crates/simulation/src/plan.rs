@@ -1,8 +1,11 @@
 //! The plan of a world: its settings, messages and faults, all generated from a seed.
 
+mod load;
 mod without;
 
+use std::collections::BTreeMap;
 use std::fmt;
+use std::ops::Range;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
@@ -10,29 +13,35 @@ use bridge_testkit::codec::{Property, Publish};
 use bridge_testkit::{Chance, Protocol};
 use bytes::Bytes;
 
-use crate::broker::{Refusal, Rule, Which, number_of};
-use crate::network::{Direction, Reach};
+use crate::broker::{Refusal, Rule, Which};
+use crate::network::{Direction, Link, Reach};
+pub use load::{Bottleneck, CONGESTED};
 pub use without::{InvalidWithout, Without};
 
 /// The host of the source broker.
 pub const SOURCE: &str = "source";
 /// The hosts of the destination brokers.
 pub const DESTINATIONS: [&str; 2] = ["east", "west"];
+/// The names of the routes. The first one takes `t/#`. Only a world under load may have the second
+/// one, which takes `u/#`.
+pub const ROUTES: [&str; 2] = ["route", "other"];
 /// The names of the bindings.
 pub const BINDINGS: [&str; 3] = ["one", "two", "three"];
 
 /// How many messages are published after all faults have ended. No broker refuses them. If a broker
 /// closes the connection because of a message, the bridge can only find out which one if it also
 /// sends other messages.
-pub const WITNESSES: u64 = 200;
+const WITNESSES: u64 = 200;
 /// The number of the first of these messages.
-pub const FIRST_WITNESS: u64 = 1_000_000;
+const FIRST_WITNESS: u64 = 1_000_000;
 
 /// The plan of one world.
 #[derive(Debug)]
 pub struct Plan {
     /// The seed that generated the plan.
     pub seed: u64,
+    /// What holds up the messages, if the world is under load.
+    pub bottleneck: Option<Bottleneck>,
     /// When the source is acknowledged.
     pub mode: DeliveryMode,
     /// The MQTT version of the source session.
@@ -45,7 +54,11 @@ pub struct Plan {
     pub source_limit: usize,
     /// The MQTT version for each destination.
     pub protocols: [Protocol; 2],
-    /// The bindings of the only route.
+    /// The Maximum Packet Size that the destinations announce on MQTT 5.
+    pub max_packet_size: Option<u32>,
+    /// The links that differ from the default, by host.
+    pub links: BTreeMap<&'static str, Link>,
+    /// The bindings of all routes.
     pub bindings: Vec<Binding>,
     /// Whether two bridges share a lease, so that only one of them is active. A fault of the bridge
     /// then affects either the first or the second one.
@@ -53,6 +66,8 @@ pub struct Plan {
     /// Whether the queue is in a database, and not in a journal on the disk of the bridge. A pair
     /// shares this queue.
     pub shared: bool,
+    /// The longest duration of a sync of the disk, or of a round trip to the database.
+    pub longest_sync: Duration,
     /// The highest size of a journal file.
     pub segment_bytes: u64,
     /// The messages, with the times at which they are published at the source. The number of a
@@ -65,6 +80,8 @@ pub struct Plan {
 /// One binding.
 #[derive(Debug, Clone)]
 pub struct Binding {
+    /// The name of its route.
+    pub route: &'static str,
     /// The name of the binding. It is also the first level of its topics at the destination.
     pub name: &'static str,
     /// The host of the destination.
@@ -118,6 +135,12 @@ pub enum Trouble {
     DeniedForGood(&'static str, Rule),
     /// A broker needs this long to answer.
     Slow(&'static str, Duration),
+    /// A broker answers one message after the other, and needs this long for each.
+    Throttled(&'static str, Duration),
+    /// A broker takes this many messages a second, and answers the others with 0x97.
+    RateLimit(&'static str, u32),
+    /// A broker is halted: its connections stay open, but it answers neither them nor new ones.
+    BrokerHalted(&'static str),
     /// The bridge is killed during a write, and started again at the end.
     Kill,
     /// The bridge is stopped in an orderly way, and started again at the end.
@@ -157,6 +180,58 @@ pub enum Trouble {
     Delete,
 }
 
+impl Binding {
+    /// Whether the route of the binding takes this topic of the source.
+    pub fn takes(&self, topic: &str) -> bool {
+        topic.starts_with("t/") == (self.route == ROUTES[0])
+    }
+
+    /// The labels of its metrics.
+    pub const fn labels(&self) -> [(&'static str, &'static str); 2] {
+        [("route", self.route), ("binding", self.name)]
+    }
+}
+
+impl Trouble {
+    /// The broker that the fault affects.
+    pub const fn host(&self) -> Option<&'static str> {
+        match self {
+            Self::Refused(host)
+            | Self::Silent(host)
+            | Self::Cut(host)
+            | Self::Held(host, _)
+            | Self::Restart(host, _)
+            | Self::Denied(host, _)
+            | Self::DeniedForGood(host, _)
+            | Self::Slow(host, _)
+            | Self::Throttled(host, _)
+            | Self::RateLimit(host, _)
+            | Self::BrokerHalted(host)
+            | Self::TakenOver(host)
+            | Self::SessionChanges(host) => Some(host),
+            Self::Ungranted(_) => Some(SOURCE),
+            _ => None,
+        }
+    }
+
+    /// Whether the process of the bridge ends.
+    pub const fn ends_the_process(&self) -> bool {
+        matches!(self, Self::Stop | Self::Kill | Self::PowerCut(_))
+    }
+
+    /// Whether a write to the store can fail or hang.
+    pub const fn affects_the_store(&self) -> bool {
+        matches!(
+            self,
+            Self::DiskFull
+                | Self::SyncsFail(_)
+                | Self::DatabaseAway(_)
+                | Self::AnswersLost
+                | Self::LeaseAway
+        )
+    }
+}
+
 /// Generates random parts of a plan.
 struct Draw(Chance);
 
@@ -185,6 +260,9 @@ impl Draw {
 impl Plan {
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
+        if let Some(bottleneck) = Bottleneck::of(seed) {
+            return bottleneck.plan(seed);
+        }
         let mut draw = Draw(Chance::new(seed));
         let protocol = |draw: &mut Draw| {
             if draw.one_in(3) {
@@ -202,13 +280,17 @@ impl Plan {
         };
         let hosts = &DESTINATIONS[..usize::try_from(draw.between(1, 2)).unwrap_or(1)];
         let names = &BINDINGS[..usize::try_from(draw.between(1, 3)).unwrap_or(1)];
-        let bindings = names.iter().map(|name| draw.binding(name, hosts)).collect();
+        let bindings: Vec<_> = names.iter().map(|name| draw.binding(name, hosts)).collect();
         let topics = draw.between(1, 6);
         let span = Duration::from_secs(10) + draw.duration(Duration::from_secs(900));
         let messages = draw.messages(topics, span);
         let faults = draw.between(0, 6);
         let faults = (0..faults).flat_map(|_| draw.faults(hosts, topics, messages.len(), span));
         let mut faults: Vec<_> = faults.collect();
+        // Random faults seldom let a refusal meet both a queue and the live path.
+        if seed % 8 == 3 {
+            faults = draw.refused_backlog(bindings[0].host, span);
+        }
         // Numbers of their own, so that all other choices are the same with both stores.
         let mut draw_store = Draw(Chance::new(!seed));
         let shared = draw_store.one_in(3);
@@ -218,6 +300,7 @@ impl Plan {
         faults.sort_by_key(|fault| fault.at);
         Self {
             seed,
+            bottleneck: None,
             mode,
             source_protocol: protocol(&mut draw),
             receive_maximum: draw.pick(&[1, 10, 100, 1000]),
@@ -231,6 +314,9 @@ impl Plan {
             segment_bytes: draw.pick(&[16 << 10, 64 << 10]),
             source_limit: draw.pick(&[10, 100_000, 100_000, 100_000]),
             protocols: [protocol(&mut draw), protocol(&mut draw)],
+            max_packet_size: draw.one_in(10).then_some(10_000),
+            links: BTreeMap::new(),
+            longest_sync: Duration::from_millis(if shared { 10 } else { 20 }),
             bindings,
             messages,
             faults,
@@ -251,11 +337,34 @@ impl Plan {
         self
     }
 
-    /// When the message with this number is published.
-    pub fn published(&self, number: u64) -> Option<Duration> {
-        let mut messages = self.messages.iter();
-        let message = messages.find(|(_, publish)| number_of(&publish.payload) == Some(number));
-        message.map(|(at, _)| *at)
+    /// The numbers of the messages that are published after all faults have ended.
+    pub const fn witnesses(&self) -> Range<u64> {
+        let count = if self.bottleneck.is_some() {
+            WITNESSES / 20
+        } else {
+            WITNESSES
+        };
+        FIRST_WITNESS..FIRST_WITNESS + count
+    }
+
+    /// How many messages are published, including the witnesses.
+    pub fn count(&self) -> u64 {
+        (self.messages.len() + self.witnesses().count()) as u64
+    }
+
+    /// Whether the plan has such a fault.
+    pub fn has(&self, such: impl Fn(&Trouble) -> bool) -> bool {
+        self.faults.iter().any(|fault| such(&fault.trouble))
+    }
+
+    /// Whether the delivery mode is `direct_hold`.
+    pub const fn holds(&self) -> bool {
+        matches!(self.mode, DeliveryMode::DirectHold { .. })
+    }
+
+    /// The link to a host.
+    pub fn link(&self, host: &str) -> Link {
+        self.links.get(host).copied().unwrap_or_default()
     }
 
     /// Whether a connection to this host may stay open for a while although the bridge sends
@@ -263,23 +372,17 @@ impl Plan {
     pub fn silences(&self, host: &str) -> bool {
         let mut faults = self.faults.iter();
         faults.any(|fault| match fault.trouble {
-            Trouble::Held(of, _) => of == host,
+            Trouble::Held(of, _) | Trouble::BrokerHalted(of) => of == host,
             Trouble::Halt => true,
             _ => false,
         })
-    }
-
-    /// When the last message has been published and all faults have ended.
-    pub fn end(&self) -> Duration {
-        let faults = self.faults.iter().map(|fault| fault.at + fault.lasts);
-        let messages = self.messages.iter().map(|(at, _)| *at);
-        faults.chain(messages).max().unwrap_or_default()
     }
 }
 
 impl Draw {
     fn binding(&mut self, name: &'static str, hosts: &[&'static str]) -> Binding {
         Binding {
+            route: ROUTES[0],
             name,
             host: self.pick(hosts),
             own_session: self.one_in(2),
@@ -365,6 +468,25 @@ impl Draw {
         };
         let lasts = self.duration(Duration::from_secs(1800));
         vec![Fault { at, lasts, trouble }]
+    }
+
+    /// A broker refuses one topic. It is away at first, so it refuses messages from the queue, and
+    /// later live ones. One more thing happens within the window of the deferred messages.
+    fn refused_backlog(&mut self, host: &'static str, span: Duration) -> Vec<Fault> {
+        let mut rule = self.topic_rule(1);
+        rule.refusal = self.pick(&[rule.refusal, Refusal::Code(0x87), Refusal::Code(0x99)]);
+        let denied = self.pick(&[
+            Trouble::Denied(host, rule.clone()),
+            Trouble::DeniedForGood(host, rule),
+        ]);
+        let later = self.pick(&[Trouble::Redrive, Trouble::Stop, Trouble::Cut(host)]);
+        let fault = |at, lasts, trouble| Fault { at, lasts, trouble };
+        let minute = Duration::from_secs(60);
+        vec![
+            fault(Duration::ZERO, span / 3, Trouble::Refused(host)),
+            fault(Duration::ZERO, span + 10 * minute, denied),
+            fault(span + 5 * minute, minute, later),
+        ]
     }
 
     /// Faults of the machine on which the bridge runs, one soon after the other. Data that a
@@ -474,6 +596,16 @@ impl fmt::Display for Plan {
             self.protocols,
             self.messages.len()
         )?;
+        if let (Some(bottleneck), Some((span, last))) = (self.bottleneck, self.messages.last()) {
+            let (qos, sync) = (last.qos, self.longest_sync);
+            writeln!(
+                f,
+                "  under load for {span:?}: {bottleneck:?}, QoS {qos}, syncs of up to {sync:?}"
+            )?;
+        }
+        if let Some(size) = self.max_packet_size {
+            writeln!(f, "  the destinations take packets of up to {size} bytes")?;
+        }
         for binding in &self.bindings {
             writeln!(f, "  {binding:?}")?;
         }

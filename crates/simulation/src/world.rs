@@ -10,18 +10,20 @@ use futures_util::future::select_all;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::bridge::{Bridge, OTHER_FILTER};
-use crate::broker::{Broker, Policy};
+use crate::broker::{Broker, Policy, Quota};
 use crate::clock::SimClock;
 use crate::database::SimDatabase;
 use crate::judge::{self, Finding, Times};
 use crate::lease::SimLeases;
 use crate::machine;
-use crate::network::{Network, Reach};
-use crate::plan::{DESTINATIONS, FIRST_WITNESS, Fault, Plan, SOURCE, Trouble, WITNESSES};
+use crate::network::{Direction, Network, Reach};
+use crate::plan::{DESTINATIONS, Fault, Plan, SOURCE, Trouble};
 use crate::trace::Trace;
 
 /// How long a world stays quiet before it is judged.
 const QUIET: Duration = Duration::from_secs(1800);
+/// The same for a world under load, in which no window of a deferred message has to end.
+const QUIET_AFTER_LOAD: Duration = Duration::from_secs(60);
 /// The time between two messages that are sent after the faults.
 const PACE: Duration = Duration::from_secs(30);
 /// How long the bridge gets to subscribe before the first message.
@@ -77,6 +79,7 @@ async fn live(plan: &Plan, shown: bool) -> Outcome {
     }
     attend(&mut bridges, Instant::now() + BEFORE).await;
     let start = Instant::now();
+    bridges.iter_mut().for_each(Bridge::count_writes_from_now);
     tokio::join!(
         around.publish(plan, start),
         around.disturb(plan, start, &mut bridges)
@@ -86,11 +89,12 @@ async fn live(plan: &Plan, shown: bool) -> Outcome {
         begun: start,
         mended: Instant::now(),
     };
-    for number in FIRST_WITNESS..FIRST_WITNESS + WITNESSES {
+    for number in plan.witnesses() {
         around.publish_one(&Publish::new("t/witness", number.to_string()));
         attend(&mut bridges, Instant::now() + PACE).await;
     }
-    attend(&mut bridges, Instant::now() + QUIET).await;
+    let quiet = plan.bottleneck.map_or(QUIET, |_| QUIET_AFTER_LOAD);
+    attend(&mut bridges, Instant::now() + quiet).await;
     let findings = match &bridges[..] {
         [bridge] => judge::judge(plan, bridge, &around, times).await,
         pair => judge::judge_pair(plan, pair, &around, times).await,
@@ -135,16 +139,22 @@ impl Surroundings {
             let mut policy = Policy::default();
             if host == SOURCE {
                 policy.queue_limit = plan.source_limit;
+            } else {
+                policy.max_packet_size = plan.max_packet_size;
             }
             let broker = Broker::new(host, Arc::clone(&trace), policy);
-            network.add(host, broker.clone(), Duration::from_millis(5));
+            network.add(host, broker.clone(), plan.link(host));
             (host, broker)
         });
         Self {
             brokers: brokers.collect(),
             clock: Arc::default(),
             leases: Arc::default(),
-            database: Arc::new(SimDatabase::new(Arc::clone(&trace), plan.seed)),
+            database: Arc::new(SimDatabase::new(
+                Arc::clone(&trace),
+                plan.seed,
+                plan.longest_sync,
+            )),
             network,
             trace,
         }
@@ -169,26 +179,34 @@ impl Surroundings {
         }
     }
 
-    /// Starts and ends every fault when it is due.
+    /// Starts and ends every fault when it is due. Samples the metrics at the last message, and
+    /// before a fault ends.
     async fn disturb(&self, plan: &Plan, start: Instant, bridges: &mut [Bridge]) {
         let turns = plan.faults.iter().flat_map(|fault| {
             let Fault { at, lasts, trouble } = fault;
             // A fault ends at the same instance at which it began.
             let instance = usize::try_from(at.subsec_millis()).unwrap_or(0) % bridges.len();
             [
-                (*at, true, trouble, instance),
-                (*at + *lasts, false, trouble, instance),
+                (*at, Some((true, trouble, instance))),
+                (*at + *lasts, Some((false, trouble, instance))),
             ]
         });
         let mut turns: Vec<_> = turns.collect();
+        turns.extend(plan.messages.last().map(|(at, _)| (*at, None)));
         turns.sort_by_key(|(at, ..)| *at);
-        for (at, begins, trouble, instance) in turns {
+        for (at, turn) in turns {
             attend(bridges, start + at).await;
+            let Some((begins, trouble, instance)) = turn else {
+                bridges.iter_mut().for_each(Bridge::sample);
+                continue;
+            };
+            if !begins {
+                bridges[instance].sample();
+            }
             let what = if begins { "begins" } else { "ends" };
             self.note(format_args!("{trouble:?} {what}"));
             self.turn(trouble, begins, &mut bridges[instance]).await;
         }
-        attend(bridges, start + plan.end()).await;
     }
 
     async fn turn(&self, trouble: &Trouble, begins: bool, bridge: &mut Bridge) {
@@ -229,6 +247,17 @@ impl Surroundings {
             Trouble::Slow(host, delay) => broker(host, &|policy| {
                 policy.answers_after = if begins { *delay } else { Duration::ZERO };
             }),
+            Trouble::Throttled(host, interval) => broker(host, &|policy| {
+                policy.answer_interval = if begins { *interval } else { Duration::ZERO };
+            }),
+            Trouble::RateLimit(host, per_second) => broker(host, &|policy| {
+                policy.quota = begins.then(|| Quota::new(*per_second));
+            }),
+            Trouble::BrokerHalted(host) => {
+                network.set_reach(host, if begins { Reach::Silent } else { Reach::Open });
+                network.hold(host, Direction::ToBroker, begins);
+                network.hold(host, Direction::ToBridge, begins);
+            }
             Trouble::Kill if begins && bridge.runs() => bridge.kill().await,
             Trouble::Stop if begins && bridge.runs() => bridge.stop().await,
             Trouble::Kill | Trouble::Stop | Trouble::PowerCut(_) if !begins && !bridge.runs() => {

@@ -1,11 +1,15 @@
-//! Runs 100 worlds in every test run, each in its own process.
+//! Runs the same worlds in every test run. `cargo xtask simulate` searches with new seeds.
 
 use std::process::Command;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
+use std::time::Duration;
 
-const WORLDS: u64 = 100;
+use bridge_simulation::broker::{Refusal, Rule, Which};
+use bridge_simulation::plan::{Bottleneck, Fault, Plan, Trouble};
+
+/// Enough for one world under load with each bottleneck.
+const WORLDS: u64 = 96;
 
 /// Runs the world of this seed. Returns its output, and whether it kept every promise.
 fn world(seed: u64, show: &str) -> (String, bool) {
@@ -17,15 +21,13 @@ fn world(seed: u64, show: &str) -> (String, bool) {
     (text, output.status.success())
 }
 
-#[test]
-fn every_world_keeps_the_promises() {
-    let (next, failed) = (AtomicU64::new(0), Mutex::new(Vec::new()));
+fn keep_the_promises(seeds: impl Iterator<Item = u64> + Send) {
+    let (seeds, failed) = (Mutex::new(seeds), Mutex::new(Vec::new()));
     let work = || {
         loop {
-            let seed = next.fetch_add(1, Ordering::Relaxed);
-            if seed >= WORLDS {
+            let Some(seed) = seeds.lock().unwrap().next() else {
                 return;
-            }
+            };
             let (text, kept) = world(seed, "findings");
             if !kept {
                 let failure = format!("cargo xtask simulate --seed {seed}\n{text}");
@@ -43,6 +45,23 @@ fn every_world_keeps_the_promises() {
 }
 
 #[test]
+fn every_world_keeps_the_promises() {
+    keep_the_promises((0..WORLDS).filter(|seed| Bottleneck::of(*seed).is_none()));
+}
+
+#[test]
+fn i31_no_bottleneck_costs_a_message() {
+    let under_load = |seed: &u64| Bottleneck::of(*seed).is_some();
+    let first = |such: fn(&Plan) -> bool| {
+        let mut seeds = (WORLDS..10 * WORLDS).filter(under_load);
+        seeds.find(|seed| such(&Plan::of(*seed))).unwrap()
+    };
+    let qos_0 = first(|plan| plan.messages[0].1.qos == 0 && !plan.faults.is_empty());
+    let crash = first(|plan| plan.has(Trouble::ends_the_process));
+    keep_the_promises((0..WORLDS).filter(under_load).chain([qos_0, crash]));
+}
+
+#[test]
 fn a_seed_replays_to_the_last_event() {
     for seed in 0..8 {
         assert_eq!(world(seed, "events"), world(seed, "events"), "seed {seed}");
@@ -51,14 +70,23 @@ fn a_seed_replays_to_the_last_event() {
 }
 
 #[test]
-#[ignore = "runs for a while, with seeds that are new each time"]
-fn new_worlds_keep_the_promises() {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_simulate"));
-    assert!(
-        command
-            .args(["--seconds", "45"])
-            .status()
-            .unwrap()
-            .success()
-    );
+fn i13_the_dead_letters_of_a_killed_replica_are_kept_beyond_the_limit() {
+    let mut plan = Plan::of(1189);
+    assert!(plan.shared && plan.bindings[1].max_dead_letters == 3);
+    let rule = Rule {
+        which: Which::Topic("0".to_owned()),
+        refusal: Refusal::Code(0x99),
+    };
+    let fault = |at, trouble| Fault {
+        at: Duration::from_secs(at),
+        lasts: Duration::from_secs(1),
+        trouble,
+    };
+    // Both processes fill their dead letters before the second one adopts those of the first.
+    plan.faults = vec![
+        fault(0, Trouble::DeniedForGood("east", rule)),
+        fault(3, Trouble::Kill),
+    ];
+    let outcome = thread::spawn(move || bridge_simulation::world::run(&plan, false));
+    assert_eq!(outcome.join().unwrap().unwrap().findings, []);
 }

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::session::Session;
-use super::{Arrival, Broker, Refusal, number_of};
+use super::{Arrival, Broker, DEFAULT_WINDOW, Refusal, expiry_of, number_of};
 use crate::network::End;
 
 /// How long a client may take to send its CONNECT.
@@ -155,7 +155,7 @@ impl Client {
         });
         session.receive_maximum = receive_maximum
             .and_then(|most| u16::try_from(most).ok())
-            .unwrap_or(20);
+            .unwrap_or(DEFAULT_WINDOW);
         session.alone_since = None;
         session.connection = Some((number, Arc::clone(&wake)));
         session.resume();
@@ -163,6 +163,10 @@ impl Client {
         let mut ack = ConnAck::with_session(session_present);
         ack.properties
             .push(Property::ReceiveMaximum(state.policy.receive_maximum));
+        let limit = state.policy.max_packet_size;
+        ack.properties
+            .extend(limit.map(Property::MaximumPacketSize));
+        state.record.opened.insert(number, Instant::now());
         drop(state);
         let what = if session_present { "resumed" } else { "new" };
         broker.trace.note(
@@ -234,6 +238,13 @@ impl Client {
                     if *dup { " again" } else { "" },
                 );
                 self.note(format_args!("sends {number:?} {topic} (QoS {qos}){again}"));
+                state.record.publishes += 1;
+                if let Some(number) = number {
+                    state.record.sent.entry(number).or_default().push(now);
+                    if *qos == 0 {
+                        state.record.acknowledged.insert(number, now);
+                    }
+                }
             }
             self.put(&packet);
         }
@@ -283,6 +294,8 @@ impl Client {
             return;
         };
         let due = Instant::now() + state.policy.answers_after;
+        let previous = self.answers.back().map_or(due, |(previous, _)| *previous);
+        let due = due.max(previous) + state.policy.answer_interval;
         if publish.qos == 2 && session.unreleased.contains_key(&publish.id) {
             // The message has arrived before (MQTT 5 §4.3.3).
             let again = Ack::new(AckKind::PubRec, publish.id, 0);
@@ -301,6 +314,10 @@ impl Client {
         ));
         state.record.arrivals.push(Arrival {
             at: Instant::now(),
+            answered: due,
+            connection: self.number,
+            connected: state.record.opened[&self.number],
+            expiry: expiry_of(publish),
             topic: publish.topic.clone(),
             number,
             refusal,
@@ -355,7 +372,11 @@ impl Client {
         }
         if let Some(number) = session.answered(ack) {
             self.note(format_args!("hears that {} has {number}", self.id));
-            state.record.acknowledged.insert(number);
+            state
+                .record
+                .acknowledged
+                .entry(number)
+                .or_insert_with(Instant::now);
         }
     }
 
@@ -416,6 +437,7 @@ impl Client {
     fn leave(self, outcome: &Result<(), String>) {
         let mut state = self.broker.state();
         let state = &mut *state;
+        state.record.ended.insert(self.number, Instant::now());
         if outcome.as_ref().is_err_and(|why| why == SILENT) {
             state.record.silent.push((Instant::now(), self.id.clone()));
         }

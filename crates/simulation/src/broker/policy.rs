@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use bridge_testkit::Protocol;
 use bridge_testkit::codec::Publish;
+use tokio::time::Instant;
 
-use super::number_of;
+use super::{DEFAULT_WINDOW, QUOTA_EXCEEDED, number_of};
 
 /// How a broker treats its clients.
 #[derive(Debug, Clone)]
@@ -14,6 +15,12 @@ pub struct Policy {
     pub rules: Vec<Rule>,
     /// How long the broker takes to answer a PUBLISH.
     pub answers_after: Duration,
+    /// The shortest time between two answers on a connection.
+    pub answer_interval: Duration,
+    /// Its rate limit.
+    pub quota: Option<Quota>,
+    /// The Maximum Packet Size that it announces.
+    pub max_packet_size: Option<u32>,
     /// How many messages it keeps for a client that is disconnected or slow.
     pub queue_limit: usize,
     /// How many unanswered messages it accepts from a client.
@@ -30,11 +37,43 @@ impl Default for Policy {
         Self {
             rules: Vec::new(),
             answers_after: Duration::ZERO,
+            answer_interval: Duration::ZERO,
+            quota: None,
+            max_packet_size: None,
             queue_limit: 100_000,
-            receive_maximum: 20,
+            receive_maximum: DEFAULT_WINDOW,
             retains_at_release: true,
             ungranted: Vec::new(),
         }
+    }
+}
+
+/// A rate limit: a token bucket that holds the tokens of one second.
+#[derive(Debug, Clone, Copy)]
+pub struct Quota {
+    /// The time between two tokens.
+    interval: Duration,
+    /// When the bucket is full again.
+    full_at: Instant,
+}
+
+impl Quota {
+    /// A quota of this many messages.
+    pub fn new(per_second: u32) -> Self {
+        Self {
+            interval: Duration::from_secs(1) / per_second,
+            full_at: Instant::now(),
+        }
+    }
+
+    /// Counts a message. Returns whether it is above the quota.
+    fn exceeds(&mut self) -> bool {
+        let now = Instant::now();
+        let empty = self.full_at >= now + Duration::from_secs(1);
+        if !empty {
+            self.full_at = self.full_at.max(now) + self.interval;
+        }
+        empty
     }
 }
 
@@ -84,7 +123,10 @@ impl Refusal {
 impl Policy {
     /// How a message is refused, if a rule matches. MQTT 3.1.1 has no reason codes for this, so the
     /// broker acknowledges the message and drops it.
-    pub(super) fn refusal(&self, publish: &Publish, protocol: Protocol) -> Option<Refusal> {
+    pub(super) fn refusal(&mut self, publish: &Publish, protocol: Protocol) -> Option<Refusal> {
+        if self.quota.as_mut().is_some_and(Quota::exceeds) {
+            return Some(Refusal::Code(QUOTA_EXCEEDED));
+        }
         let rule = self.rules.iter().find(|rule| match &rule.which {
             Which::All => true,
             Which::Topic(level) => publish.topic.rsplit('/').next() == Some(level),

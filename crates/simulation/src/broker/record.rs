@@ -1,6 +1,7 @@
 //! The events that a broker records for the judge of a world.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tokio::time::Instant;
 
@@ -12,8 +13,19 @@ pub struct Record {
     /// The messages that clients have published here, in order. A repeated QoS 2 message is listed
     /// only once.
     pub arrivals: Vec<Arrival>,
-    /// The messages that a client has acknowledged. The broker does not send them again.
-    pub acknowledged: BTreeSet<u64>,
+    /// How many PUBLISH packets the broker has sent.
+    pub publishes: usize,
+    /// Each time that the broker has sent a message.
+    pub sent: BTreeMap<u64, Vec<Instant>>,
+    /// When a client first acknowledged a message, or when it was sent with QoS 0. The broker does
+    /// not send these messages again.
+    pub acknowledged: BTreeMap<u64, Instant>,
+    /// The lost messages that did not fit into the queue of a connected client.
+    pub overflowed: Vec<u64>,
+    /// When each connection began, by its number.
+    pub opened: BTreeMap<u64, Instant>,
+    /// When each connection ended, by its number.
+    pub ended: BTreeMap<u64, Instant>,
     /// The messages that the broker has lost before a client acknowledged them, and the reason.
     pub lost: BTreeMap<u64, &'static str>,
     /// When a client connected while another one with the same client id was connected.
@@ -29,10 +41,29 @@ pub struct Record {
 pub struct Arrival {
     /// When it arrived.
     pub at: Instant,
+    /// When its answer was due.
+    pub answered: Instant,
+    /// The number of its connection.
+    pub connection: u64,
+    /// When its connection began.
+    pub connected: Instant,
+    /// Its Message Expiry Interval.
+    pub expiry: Option<Duration>,
     /// Its topic.
     pub topic: String,
     /// The number of the message. A message that clears a retained value has none.
     pub number: Option<u64>,
     /// How it was refused, if it was.
     pub refusal: Option<Refusal>,
+}
+
+impl Arrival {
+    /// The reason code of the answer, if the broker answers.
+    pub const fn code(&self) -> Option<u8> {
+        match self.refusal {
+            None | Some(Refusal::Silently) => Some(0),
+            Some(Refusal::Code(code) | Refusal::CodeThenClose(code)) => Some(code),
+            Some(Refusal::Close | Refusal::NoAnswer) => None,
+        }
+    }
 }

@@ -109,6 +109,9 @@ impl Session {
         if self.waiting.len() >= limit {
             if let Some(number) = number {
                 record.lost.insert(number, "the broker's queue was full");
+                if self.connection.is_some() {
+                    record.overflowed.push(number);
+                }
             }
             return true;
         }

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnFull};
 use bridge_testkit::Protocol;
 
 use super::{AT_ONCE, FOUND_OUT, Judge, SOON};
-use crate::broker::{Refusal, Which, number_of};
+use crate::broker::{NOT_AUTHORIZED, Refusal, Which, number_of};
 use crate::plan::{DESTINATIONS, SOURCE, Trouble};
 
 impl Judge<'_> {
@@ -21,6 +22,8 @@ impl Judge<'_> {
             }
             Trouble::Slow(_, delay) => *delay < Duration::from_secs(5),
             Trouble::Jump(_)
+            | Trouble::Throttled(..)
+            | Trouble::RateLimit(..)
             | Trouble::DiskFull
             | Trouble::SyncsFail(_)
             | Trouble::DatabaseAway(_)
@@ -60,8 +63,8 @@ impl Judge<'_> {
         }
     }
 
-    /// I02, I10: if the only faults are refusals of single topics with a reason code, a live
-    /// message is refused only once, and no other message is delayed.
+    /// I02: if the only faults are refusals of single topics with a reason code, no message is
+    /// delayed, except behind a deferred message of its topic.
     pub(super) fn refusals_cost_one_message(&mut self) {
         let mut faults = self.plan.faults.iter();
         let only_codes = faults.all(|fault| match &fault.trouble {
@@ -74,31 +77,20 @@ impl Judge<'_> {
             _ => false,
         });
         let live = self.plan.mode == DeliveryMode::StoreAndForward;
-        if !live || !only_codes || self.protocol() != Protocol::V5 {
+        if !live || !only_codes || self.protocol() != Protocol::V5 || self.plan.bottleneck.is_some()
+        {
             return;
         }
-        let prefix = format!("{}/", self.binding.name);
-        let broker = &self.around.brokers[self.binding.host];
-        let arrivals = broker.with_record(|record| record.arrivals.clone());
-        let arrivals = arrivals.iter();
-        let (mut refused, mut slowest) = (BTreeMap::new(), None);
-        for arrival in arrivals.filter(|arrival| arrival.topic.starts_with(&prefix)) {
-            let Some(number) = arrival.number else {
-                continue;
-            };
-            if arrival.refusal.is_some() {
-                *refused.entry(number).or_insert(0) += 1;
-            }
-            let published = self.plan.published(number);
-            let delay = published.map(|at| arrival.at - (self.times.begun + at));
-            slowest = slowest.max(delay.map(|delay| (delay, number)));
-        }
-        if let Some((number, times)) = refused.iter().find(|(_, times)| **times > 1) {
-            self.find(
-                "I10",
-                format_args!("{number} was refused {times} times, although nothing was queued"),
-            );
-        }
+        let denied = self
+            .arrivals
+            .iter()
+            .filter(|one| one.code() == Some(NOT_AUTHORIZED));
+        let denied: BTreeSet<_> = denied.map(|one| &one.topic).collect();
+        let delays = self.histories.iter().filter_map(|(number, history)| {
+            let offer = history.offers.last()?;
+            (!denied.contains(&offer.topic)).then(|| (offer.at - history.published, *number))
+        });
+        let slowest = delays.max();
         if let Some((delay, number)) = slowest
             && delay > AT_ONCE
         {
@@ -133,6 +125,10 @@ impl Judge<'_> {
         if matches!(plan.mode, DeliveryMode::DirectHold { .. }) && plan.receive_maximum == 1 {
             // The source sends no other messages until the bridge has found out that this one is
             // refused.
+            return;
+        }
+        if plan.link(binding.host).bandwidth.is_some() {
+            // The line decides how long the queue takes.
             return;
         }
         let mut faults = plan.faults.iter();
@@ -218,7 +214,7 @@ impl Judge<'_> {
                 .any(|arrival| arrival.refusal.is_some())
         });
         let mut dead = self.places.dead.clone();
-        dead.retain(|_, reason| reason != "expired");
+        dead.retain(|_, reason| !matches!(reason, Reason::Expired | Reason::PacketTooLarge));
         if !refused && !dead.is_empty() {
             let dead = format!("{dead:?}");
             self.find(

@@ -96,7 +96,8 @@ impl Judge<'_> {
     }
 
     /// I08: messages of a topic arrive in order, if the destination refuses none of them. If a
-    /// message is sent again after a lost connection, only its first arrival counts.
+    /// message is sent again after a lost connection, only its first arrival counts. Messages of
+    /// different topics arrive in order too, unless a topic had a reason to wait.
     ///
     /// If the queue is in a database, this also holds for an exclusive pair: the standby continues
     /// where the active replica has stopped.
@@ -131,6 +132,9 @@ impl Judge<'_> {
         let mut refused = BTreeSet::new();
         let mut turned = Vec::new();
         broker.with_record(|record| {
+            let topics_wait = !record.ended.is_empty()
+                || record.arrivals.iter().any(|one| one.refusal.is_some())
+                || self.plan.messages.iter().any(|(_, one)| one.retain);
             let arrivals = record.arrivals.iter();
             for arrival in arrivals.filter(|arrival| arrival.topic.starts_with(&prefix)) {
                 if arrival.refusal.is_some() {
@@ -142,7 +146,8 @@ impl Judge<'_> {
                 if let Some(number) = arrival.number
                     && seen.insert(number)
                 {
-                    let newest = newest.entry(arrival.topic.clone()).or_insert(number);
+                    let key = topics_wait.then(|| arrival.topic.clone());
+                    let newest = newest.entry(key).or_insert(number);
                     // A message that expired in the queue is sent again if its source did not
                     // receive the acknowledgement.
                     let expired = self.expires(number).is_some_and(|end| end <= arrival.at);
@@ -170,7 +175,12 @@ impl Judge<'_> {
     /// sends new messages at once, and adopts the queue when the lease of the dead process has ended.
     /// So new messages can arrive before those that were in the queue.
     fn was_adopted(&self, number: u64, arrived: Instant) -> bool {
-        let received = self.plan.published(number).unwrap_or(Duration::MAX);
+        let received = self
+            .histories
+            .get(&number)
+            .map_or(Duration::MAX, |history| {
+                history.published - self.times.begun
+            });
         let mut faults = self.plan.faults.iter();
         self.plan.shared
             && !self.plan.pair

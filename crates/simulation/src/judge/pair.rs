@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Finding, Judge, Places, Times, few, places};
 use crate::bridge::Bridge;
-use crate::plan::{FIRST_WITNESS, Plan, SOURCE, Trouble, WITNESSES};
+use crate::plan::{Plan, SOURCE, Trouble};
 use crate::world::Surroundings;
 
 /// Checks an exclusive pair: only one replica is active at a time, no message is lost, and one of
@@ -40,7 +40,7 @@ pub async fn judge_pair(
         }
     }
     let source = &around.brokers[SOURCE];
-    let given = source.with_record(|record| record.acknowledged.clone());
+    let given: Vec<_> = source.with_record(|record| record.acknowledged.keys().copied().collect());
     for binding in &plan.bindings {
         let mut nowhere = given.clone();
         let (mut dropped, mut arrived) = (0, BTreeSet::new());
@@ -53,14 +53,7 @@ pub async fn judge_pair(
             both.add(places);
         }
         if plan.shared {
-            let mut judge = Judge {
-                plan,
-                around,
-                binding,
-                places: both,
-                times,
-                findings: &mut findings,
-            };
+            let mut judge = Judge::new(plan, around, binding, both, times, &mut findings);
             judge.nothing_waits();
             judge.retained_values_are_the_newest(dropped);
             judge.order_holds(dropped);
@@ -77,7 +70,7 @@ pub async fn judge_pair(
                 seen,
             });
         }
-        let last = FIRST_WITNESS + WITNESSES - 1;
+        let last = plan.witnesses().end - 1;
         let mut faults = plan.faults.iter();
         let refuses = faults.any(|fault| {
             matches!(

@@ -1,16 +1,14 @@
 //! Checks where every message is at the end.
 
-use std::time::Duration;
-
+use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnFull};
 use bridge_testkit::Ledger;
-use bridge_testkit::codec::Property;
 use tokio::time::Instant;
 
 use super::{Judge, few, key};
-use crate::bridge::{Bridge, ROUTE, WINDOW};
+use crate::bridge::{Bridge, WINDOW};
 use crate::broker::{Refusal, Which, number_of};
-use crate::plan::{FIRST_WITNESS, SOURCE, Trouble, WITNESSES};
+use crate::plan::{ROUTES, SOURCE, Trouble};
 
 impl Judge<'_> {
     /// I07, I09: every acknowledged message is at the destination, in the store, or was dropped by
@@ -19,11 +17,13 @@ impl Judge<'_> {
         let source = &self.around.brokers[SOURCE];
         let (lost, acknowledged) =
             source.with_record(|record| (record.lost.clone(), record.acknowledged.clone()));
-        let numbers = self.plan.messages.iter();
-        let numbers = numbers.filter_map(|(_, publish)| number_of(&publish.payload));
-        let numbers = numbers.chain(FIRST_WITNESS..FIRST_WITNESS + WITNESSES);
+        let witnesses = self
+            .plan
+            .witnesses()
+            .filter(|_| self.binding.route == ROUTES[0]);
+        let numbers = self.histories.keys().copied().chain(witnesses);
         let nowhere = numbers.filter(|number| !self.places.has(*number));
-        let (given, kept): (Vec<_>, Vec<_>) = nowhere.partition(|n| acknowledged.contains(n));
+        let (given, kept): (Vec<_>, Vec<_>) = nowhere.partition(|n| acknowledged.contains_key(n));
         let dropped = bridge.dropped(self.binding.name);
         if given.len() as u64 > dropped {
             let given = few(&given);
@@ -45,15 +45,31 @@ impl Judge<'_> {
         }
     }
 
+    /// I09, I21: a message that the source has sent once has at most one entry in the store.
+    pub(super) fn nothing_is_stored_twice(&mut self) {
+        let once = |number: &&u64| {
+            self.histories
+                .get(number)
+                .is_some_and(|one| one.sent_once.is_some())
+        };
+        let doubled = few(self.places.doubled.iter().filter(once));
+        if !doubled.is_empty() {
+            self.find("I09", format_args!("{doubled} are stored twice"));
+        }
+    }
+
     /// I13: the bridge does not keep more messages than its bounds allow.
-    pub(super) fn bounds_hold(&mut self) {
+    pub(super) fn bounds_hold(&mut self, bridge: &Bridge) {
+        // In a database, the bounds are for each process. A process that adopts the messages of
+        // another one drops none of them.
+        let owners = if self.plan.shared { bridge.lives() } else { 1 };
         let (binding, places) = (self.binding, &self.places);
         let kept = [
             ("deferred", places.deferred.len(), binding.max_deferred),
             ("dead letters", places.dead.len(), binding.max_dead_letters),
         ];
         for (what, kept, most) in kept {
-            if kept as u64 > most {
+            if kept as u64 > most * u64::from(owners) {
                 self.find(
                     "I13",
                     format_args!("{kept} are {what}, but the limit is {most}"),
@@ -88,7 +104,7 @@ impl Judge<'_> {
             );
         }
         self.nothing_waits();
-        let labels = [("route", ROUTE), ("binding", self.binding.name)];
+        let labels = self.binding.labels();
         for gauge in ["bridge_counted_attempts", "bridge_in_progress"] {
             let left = metrics.whole(gauge, &labels).unwrap_or(0);
             if left > 0 {
@@ -100,9 +116,13 @@ impl Judge<'_> {
         {
             self.find("I12", "the queue is blocked although it is empty");
         }
-        let ledger = Ledger::of(&metrics, ROUTE, self.binding.name);
+        let ledger = Ledger::of(&metrics, self.binding.route, self.binding.name);
         if ledger.in_progress == 0 && !ledger.balances() {
             self.find("I24", format_args!("the ledger does not balance: {ledger}"));
+        }
+        self.drops_have_a_cause(&metrics);
+        if bridge.lives() == 1 {
+            self.the_ledger_is_true(&ledger);
         }
     }
 
@@ -130,8 +150,7 @@ impl Judge<'_> {
     /// before it began to refuse them in another way. The bridge tries such messages one by one,
     /// every two minutes.
     pub(super) fn costs_a_connection(&self, number: u64) -> bool {
-        let mut messages = self.plan.messages.iter().map(|(_, publish)| publish);
-        let message = messages.find(|publish| number_of(&publish.payload) == Some(number));
+        let message = self.histories.get(&number).map(|history| history.publish);
         let level = message.and_then(|publish| publish.topic.rsplit('/').next());
         let denied = |closing: bool| {
             self.plan.faults.iter().any(|fault| match &fault.trouble {
@@ -174,7 +193,7 @@ impl Judge<'_> {
             let given_up = places
                 .dead
                 .get(&number)
-                .is_some_and(|reason| reason == "expired");
+                .is_some_and(|reason| *reason == Reason::Expired);
             let in_time = in_time && !self.costs_a_connection(number);
             (in_time && (dropped || given_up)).then_some((number, ends))
         });
@@ -190,29 +209,12 @@ impl Judge<'_> {
     /// Whether a process has ended and somebody has set the clock. After a restart, the age of a
     /// message can only be calculated from the wall clock.
     fn ages_by_the_wall_clock(&self) -> bool {
-        let has = |what: fn(&Trouble) -> bool| {
-            let mut faults = self.plan.faults.iter();
-            faults.any(|fault| what(&fault.trouble))
-        };
-        let ends = |trouble: &Trouble| {
-            matches!(
-                trouble,
-                Trouble::Stop | Trouble::Kill | Trouble::PowerCut(_)
-            )
-        };
-        has(|trouble| matches!(trouble, Trouble::Jump(_))) && has(ends)
+        self.plan.has(|trouble| matches!(trouble, Trouble::Jump(_)))
+            && self.plan.has(Trouble::ends_the_process)
     }
 
     /// When the expiry interval of a message ends.
     pub(super) fn expires(&self, number: u64) -> Option<Instant> {
-        let mut messages = self.plan.messages.iter();
-        let (at, publish) =
-            messages.find(|(_, publish)| number_of(&publish.payload) == Some(number))?;
-        let mut properties = publish.properties.iter();
-        let seconds = properties.find_map(|property| match property {
-            Property::MessageExpiry(seconds) => Some(*seconds),
-            _ => None,
-        })?;
-        Some(self.times.begun + *at + Duration::from_secs(seconds.into()))
+        self.histories.get(&number)?.expires()
     }
 }

@@ -17,9 +17,9 @@ pub(super) fn reduce(seed: u64, broken: &str) -> io::Result<()> {
     shrink(seed, broken, &mut without, plan.bindings.len(), |w| {
         &mut w.bindings
     })?;
-    shrink(seed, broken, &mut without, plan.messages.len(), |w| {
-        &mut w.messages
-    })?;
+    // A world under load needs its thousands of messages.
+    let messages = plan.bottleneck.map_or(plan.messages.len(), |_| 0);
+    shrink(seed, broken, &mut without, messages, |w| &mut w.messages)?;
     shrink(seed, broken, &mut without, plan.faults.len(), |w| {
         &mut w.faults
     })?;

@@ -13,11 +13,13 @@ use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
 
-use super::Direction;
+use super::{Direction, Link};
 use crate::lease::SimLeases;
 
 /// How many bytes can be on their way or unread before the writer has to wait.
 const ROOM: usize = 64 * 1024;
+/// How many bytes arrive together if the bandwidth is limited.
+const SEGMENT: usize = 1460;
 
 /// The network's reference to a connection.
 #[derive(Debug)]
@@ -37,7 +39,7 @@ pub struct End {
 
 #[derive(Debug)]
 struct State {
-    delay: Duration,
+    link: Link,
     to_broker: Stream,
     to_bridge: Stream,
     /// The connection was cut. A reader gets an error after the remaining data.
@@ -48,6 +50,8 @@ struct State {
 struct Stream {
     bytes: VecDeque<(Instant, Bytes)>,
     length: usize,
+    /// When the last byte that was written has left the sender.
+    busy_until: Option<Instant>,
     held: bool,
     /// The writer has closed this direction.
     closed: bool,
@@ -58,9 +62,9 @@ struct Stream {
 impl Line {
     /// Creates a connection. Returns the end of the bridge, the end of the broker, and the
     /// network's reference.
-    pub(super) fn new(delay: Duration) -> (End, End, Self) {
+    pub(super) fn new(link: Link) -> (End, End, Self) {
         let state = Arc::new(Mutex::new(State {
-            delay,
+            link,
             to_broker: Stream::default(),
             to_bridge: Stream::default(),
             cut: false,
@@ -198,7 +202,7 @@ impl AsyncWrite for End {
         }
         let mut state = lock(&self.state);
         let back = state.stream(self.way.back()).closed;
-        let (cut, delay) = (state.cut, state.delay);
+        let (cut, link) = (state.cut, state.link);
         let stream = state.stream(self.way);
         if cut || back || stream.closed {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
@@ -208,8 +212,16 @@ impl AsyncWrite for End {
             stream.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
-        let bytes = Bytes::copy_from_slice(&buf[..room]);
-        stream.bytes.push_back((Instant::now() + delay, bytes));
+        let now = Instant::now();
+        let mut sent = stream.busy_until.map_or(now, |until| until.max(now));
+        for segment in buf[..room].chunks(link.bandwidth.map_or(ROOM, |_| SEGMENT)) {
+            if let Some(bandwidth) = link.bandwidth {
+                sent += Duration::from_secs(8 * segment.len() as u64) / bandwidth;
+            }
+            let segment = Bytes::copy_from_slice(segment);
+            stream.bytes.push_back((sent + link.latency, segment));
+        }
+        stream.busy_until = Some(sent);
         stream.length += room;
         if let Some(reader) = stream.reader.take() {
             reader.wake();

@@ -1,0 +1,154 @@
+//! Counts and times the messages from the publisher to the receiver.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bridge_runtime::{DeliveryMode, OnFull};
+use bridge_testkit::Ledger;
+use tokio::time::Instant;
+
+use super::{AT_ONCE, Finding, Judge, few};
+use crate::bridge::Bridge;
+use crate::broker::{DEFAULT_WINDOW, Record, number_of};
+use crate::plan::{Bottleneck, CONGESTED, Plan, SOURCE, Trouble};
+
+/// How long the source may have to wait for an acknowledgement.
+const ACKNOWLEDGED: Duration = Duration::from_secs(5);
+/// The highest p99 of the latency at a healthy destination.
+const HEALTHY: Duration = Duration::from_millis(250);
+/// The highest p99 of the latency of permitted messages at a broker that refuses others by closing.
+const BESIDE_CLOSES: Duration = Duration::from_secs(15);
+
+/// I31: while the bridge is connected and has room, the source neither waits nor drops a message.
+pub(super) fn the_source_never_waits(
+    plan: &Plan,
+    source: &Record,
+    begun: Instant,
+) -> Option<Finding> {
+    let fills_up = plan.bindings.iter().any(|binding| {
+        binding.on_full == OnFull::Backpressure && binding.max_entries < plan.count()
+    });
+    if fills_up || plan.holds() || plan.has(Trouble::affects_the_store) {
+        return None;
+    }
+    let finding = |seen| {
+        let promise = "I31";
+        Some(Finding { promise, seen })
+    };
+    let disturbed = plan.has(|trouble| {
+        trouble.ends_the_process() || *trouble == Trouble::Halt || trouble.host() == Some(SOURCE)
+    });
+    // With a window of one message, a burst can be faster than the disk.
+    let keeps_up = plan.bottleneck.is_some() || !disturbed && plan.receive_maximum > 1;
+    if keeps_up && !source.overflowed.is_empty() {
+        return finding(format!(
+            "the source dropped {} of {} messages while the bridge was connected and had room: {}",
+            source.overflowed.len(),
+            plan.count(),
+            few(&source.overflowed)
+        ));
+    }
+    if disturbed {
+        return None;
+    }
+    plan.messages.iter().find_map(|(at, publish)| {
+        let number = number_of(&publish.payload)?;
+        let sent = *source.sent.get(&number)?.first()?;
+        let queued = sent - (begun + *at);
+        let in_flight = *source.acknowledged.get(&number)? - sent;
+        if keeps_up && queued > AT_ONCE {
+            finding(format!("{number} waited at the source for {queued:?}"))
+        } else if in_flight > ACKNOWLEDGED {
+            finding(format!("{number} was acknowledged after {in_flight:?}"))
+        } else {
+            None
+        }
+    })
+}
+
+impl Judge<'_> {
+    /// Checks what is particular to the bottleneck of a world under load.
+    pub(super) fn the_bottleneck_costs_no_more_than_it_must(&mut self, bridge: &Bridge) {
+        let Some(bottleneck) = self.plan.bottleneck.filter(|_| bridge.lives() == 1) else {
+            return;
+        };
+        self.the_surplus_is_stored(bridge);
+        let outbox = self.plan.mode == DeliveryMode::Outbox;
+        // With `outbox`, a message is written and read before it is sent.
+        let healthy = HEALTHY + self.plan.longest_sync * 4 * u32::from(outbox);
+        match bottleneck {
+            Bottleneck::HalfOpenSource => {}
+            Bottleneck::None => {
+                self.p99_is_below("I31", healthy);
+                let stored = bridge.writes();
+                if (stored > 0) != outbox {
+                    self.find(
+                        "I31",
+                        format_args!("{stored} writes with a healthy destination"),
+                    );
+                }
+            }
+            _ if self.binding.host != CONGESTED => self.p99_is_below("I31", healthy),
+            Bottleneck::ClosesAtSize | Bottleneck::ClosesAtTopics => {
+                self.p99_is_below("I06", BESIDE_CLOSES);
+            }
+            Bottleneck::RateLimit => self.the_window_shrinks(),
+            _ => {}
+        }
+    }
+
+    /// I31: only the newest messages are just in memory. With QoS 0, the source would not notice
+    /// more of them until the memory is used up.
+    fn the_surplus_is_stored(&mut self, bridge: &Bridge) {
+        let soon = HEALTHY + self.plan.longest_sync * 3;
+        for (at, metrics) in bridge.samples() {
+            let ledger = Ledger::of(metrics, self.binding.route, self.binding.name);
+            let safe = ledger.delivered + ledger.queued + ledger.deferred + ledger.dead_letters;
+            let sent = self.histories.values().filter_map(|one| one.sent_once);
+            let due = sent.filter(|sent| *sent + soon < *at).count() as u64;
+            if safe < due {
+                self.find(
+                    "I31",
+                    format_args!("{} messages wait in memory", due - safe),
+                );
+            }
+        }
+    }
+
+    fn p99_is_below(&mut self, promise: &'static str, limit: Duration) {
+        let latencies = self
+            .histories
+            .values()
+            .filter_map(|history| Some(history.accepted()?.at - history.published));
+        let mut latencies: Vec<_> = latencies.collect();
+        latencies.sort_unstable();
+        if let Some(p99) = latencies.get(latencies.len() * 99 / 100)
+            && *p99 > limit
+        {
+            self.find(promise, format_args!("the p99 of the latency is {p99:?}"));
+        }
+    }
+
+    /// I03, I08: a rate limit causes few repeats, and at most one window arrives out of order.
+    fn the_window_shrinks(&mut self) {
+        let (publishes, messages) = (self.arrivals.len(), self.histories.len());
+        if publishes > 2 * messages {
+            self.find(
+                "I03",
+                format_args!("{publishes} publishes for {messages} messages"),
+            );
+        }
+        let (mut newest, mut late) = (BTreeMap::new(), 0);
+        for arrival in self.arrivals.iter().filter(|one| one.refusal.is_none()) {
+            let newest = newest.entry(&arrival.topic).or_insert(arrival.number);
+            late += u16::from(arrival.number < *newest);
+            *newest = arrival.number.max(*newest);
+        }
+        if late > DEFAULT_WINDOW {
+            self.find(
+                "I08",
+                format_args!("{late} messages arrived after newer ones"),
+            );
+        }
+    }
+}

@@ -1,0 +1,377 @@
+//! Checks each message in both directions: every dead letter has a cause at the destination, and
+//! every answer of the destination has its consequence.
+
+use std::time::Duration;
+
+use bridge_core::Reason;
+use bridge_runtime::{DeliveryMode, OnExpired};
+use bridge_testkit::Protocol;
+
+use super::{AT_ONCE, History, Judge};
+use crate::bridge::{Bridge, RETRY_INTERVAL, WINDOW};
+use crate::broker::{Arrival, NOT_AUTHORIZED, QUOTA_EXCEEDED, Refusal};
+use crate::plan::{SOURCE, Trouble};
+
+/// How much the times at the bridge and at a broker may differ: a slow broker answers this late.
+const SLACK: Duration = Duration::from_secs(20);
+
+/// A binding is idle this long after its latest answer: the store has had time for several syncs.
+const IDLE: Duration = Duration::from_millis(200);
+
+/// The broken promise, and what happened to the message.
+type Check = Result<(), (&'static str, &'static str)>;
+
+const fn ensure(holds: bool, promise: &'static str, otherwise: &'static str) -> Check {
+    if holds {
+        Ok(())
+    } else {
+        Err((promise, otherwise))
+    }
+}
+
+/// Whether a reason code refuses a message for good.
+const fn is_final(code: u8) -> bool {
+    code >= 0x80 && !matches!(code, NOT_AUTHORIZED | QUOTA_EXCEEDED)
+}
+
+impl Judge<'_> {
+    /// Reports the first message that fails each check.
+    pub(super) fn every_verdict_is_followed(&mut self, bridge: &Bridge) {
+        let plan = self.plan;
+        let dies = plan.has(|trouble| matches!(trouble, Trouble::Kill | Trouble::PowerCut(_)));
+        let forgets = bridge.lives() > 1 && (dies || plan.has(Trouble::affects_the_store));
+        let mut found = Vec::new();
+        for (number, history) in &self.histories {
+            let dead = self.places.dead.get(number).copied();
+            let mut checks = vec![
+                dead.map_or(Ok(()), |reason| self.has_a_cause(history, reason)),
+                self.fits_the_wire(history),
+            ];
+            if history.sent_once.is_some() {
+                checks.extend(dead.map(|reason| self.had_its_second_chance(history, reason)));
+                checks.push(self.expiry_counts_down(history));
+                checks.push(self.is_held_until_answered(history, dead));
+                if !forgets && !plan.silences(self.binding.host) {
+                    checks.push(self.ends_at_a_verdict(history, dead));
+                    checks.push(self.is_deferred_by_the_rules(history));
+                }
+            }
+            for failure in checks.into_iter().filter_map(Result::err) {
+                if found.iter().all(|(_, known)| *known != failure) {
+                    found.push((*number, failure));
+                }
+            }
+        }
+        for (number, (promise, what)) in found {
+            self.find(promise, format_args!("{number} {what}"));
+        }
+    }
+
+    // === from the dead letter to its cause ===
+
+    /// I01, I02, I03, I05, I08: the reason of a dead letter is true.
+    fn has_a_cause(&self, history: &History<'_>, reason: Reason) -> Check {
+        let refused =
+            |offer: &Arrival| offer.code() == reason.code().map(bridge_core::ReasonCode::get);
+        match reason {
+            Reason::Broker(code) if code.get() == QUOTA_EXCEEDED => {
+                Err(("I03", "is a dead letter, but was only refused for now"))
+            }
+            Reason::Broker(_) => {
+                // These messages share the verdict of their topic.
+                let shares = self.may_close() || self.deferred_may_overflow();
+                ensure(
+                    history.offers.iter().any(refused)
+                        || shares && self.of_topic(history).any(refused),
+                    "I02",
+                    "is a dead letter with a reason code that it never got",
+                )
+            }
+            Reason::SuspectedRefusal => ensure(
+                self.of_topic(history).any(|offer| offer.refusal.is_some()),
+                "I01",
+                "is a suspected refusal, but its topic was never refused",
+            ),
+            Reason::PacketTooLarge => ensure(
+                self.is_too_large(history),
+                "I05",
+                "was given up as too large, but fits",
+            ),
+            Reason::Expired => ensure(
+                history.expires().is_some() && self.binding.on_expired == OnExpired::DeadLetter,
+                "I08",
+                "is a dead letter against its expiry or `on_expired`",
+            ),
+            _ => Err(("I03", "is a dead letter for a reason that no broker gave")),
+        }
+    }
+
+    /// I10: after a suspected refusal, or 0x87 on the replay path, only a refusal after the window
+    /// makes a dead letter.
+    fn had_its_second_chance(&self, history: &History<'_>, reason: Reason) -> Check {
+        let entitled = match reason {
+            Reason::SuspectedRefusal => !history.is_large(),
+            Reason::Broker(code) if code.get() == NOT_AUTHORIZED => {
+                let last = history.offers.last();
+                last.is_none_or(|offer| self.is_replayed(history, offer))
+            }
+            _ => false,
+        };
+        if !entitled || self.plan.holds() || self.deferred_may_overflow() || self.clock_jumps() {
+            return Ok(());
+        }
+        // The window of a message may begin when it lines up behind others of its topic.
+        let refusals = || self.of_topic(history).filter(|one| one.refusal.is_some());
+        let first = refusals().next().map(|one| one.at.max(history.published));
+        let last = if self.may_close() {
+            refusals().last()
+        } else {
+            history.offers.last()
+        };
+        // On a line that is held up, the refusal reaches the bridge later.
+        let late = self.plan.silences(self.binding.host);
+        let mut span = first.zip(last).into_iter();
+        ensure(
+            late || span.all(|(first, last)| last.at + SLACK >= first + WINDOW),
+            "I10",
+            "is a dead letter without a refusal after its window",
+        )
+    }
+
+    // === from the answer to its consequence ===
+
+    /// I03, I09, I20, I21: an accepted message is not sent again. A message that is refused for good
+    /// is a dead letter, also if the store failed at first. Each redrive sends it exactly once.
+    fn ends_at_a_verdict(&self, history: &History<'_>, dead: Option<Reason>) -> Check {
+        let Some((last, earlier)) = history.offers.split_last() else {
+            return Ok(());
+        };
+        let answers = || earlier.iter().filter_map(|offer| self.heard(offer));
+        let stops = self.plan.has(Trouble::ends_the_process);
+        // After a stop, a retained message is repeated behind an older one that had not settled.
+        ensure(
+            answers().all(|code| code != 0) || stops && history.publish.retain,
+            "I09",
+            "was sent again after it was accepted",
+        )?;
+        let faults = self.plan.faults.iter();
+        let redrives = faults.filter(|fault| fault.trouble == Trouble::Redrive);
+        let mut redrives = redrives.map(|fault| self.times.begun + fault.at);
+        let allowed = redrives.clone().count();
+        ensure(
+            answers().filter(|code| is_final(*code)).count() <= allowed,
+            if allowed == 0 { "I03" } else { "I21" },
+            "was sent again after it was refused for good",
+        )?;
+        let may_vanish = self.binding.max_dead_letters < self.plan.count()
+            || self.binding.max_entries < self.plan.count()
+            || self.plan.has(|trouble| *trouble == Trouble::Delete)
+            || allowed > 0
+                && (history.expires().is_some()
+                    || self.may_close()
+                    || self.deferred_may_overflow());
+        if may_vanish || !self.heard(last).is_some_and(is_final) {
+            return Ok(());
+        }
+        let store_fails = self.plan.has(Trouble::affects_the_store);
+        let code = dead.and_then(|reason| Some(reason.code()?.get()));
+        ensure(
+            code == last.code(),
+            if store_fails { "I20" } else { "I03" },
+            "was refused for good, but is no dead letter with that code",
+        )?;
+        ensure(
+            stops || store_fails || redrives.all(|at| at < last.answered + AT_ONCE),
+            "I21",
+            "was not sent again after a redrive",
+        )
+    }
+
+    /// I04, I08, I10: after 0x87, only a message from the queue is retried: neither too often, nor
+    /// too seldom, nor after its window. Later messages from the queue wait behind it.
+    fn is_deferred_by_the_rules(&self, history: &History<'_>) -> Check {
+        let Some((last, earlier)) = history.offers.split_last() else {
+            return Ok(());
+        };
+        let denied = |offer: &&Arrival| self.heard(offer) == Some(NOT_AUTHORIZED);
+        let retried: Vec<_> = earlier.iter().filter(denied).collect();
+        let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
+        let Some(first) = retried.first().filter(|_| !redrives) else {
+            return Ok(());
+        };
+        ensure(
+            !self.is_live(history, first),
+            "I04",
+            "was sent again after 0x87 on the live path",
+        )?;
+        ensure(
+            self.clock_jumps() || retried.iter().all(|one| one.at < first.at + WINDOW + SLACK),
+            "I10",
+            "was sent again after a refusal after its window",
+        )?;
+        let overtakes = |later: &History<'_>| {
+            later.publish.topic == history.publish.topic
+                && later.published > first.answered + AT_ONCE
+                && later.sent_once.is_some()
+                && later.accepted().is_some_and(|offer| {
+                    offer.at < history.accepted().unwrap_or(last).at
+                        && self.is_replayed(later, offer)
+                })
+        };
+        let adopts = self.plan.shared && self.plan.has(Trouble::ends_the_process);
+        ensure(
+            adopts || self.deferred_may_overflow() || !self.histories.values().any(overtakes),
+            "I08",
+            "was deferred, and a later message of its topic from the queue overtook it",
+        )?;
+        let operated = self
+            .plan
+            .has(|trouble| matches!(trouble, Trouble::Paused(_) | Trouble::BindingChanges(_)));
+        if operated || self.may_close() || self.plan.has(Trouble::affects_the_store) {
+            return Ok(());
+        }
+        // The first retry comes with the next sweep, which may be due at once.
+        let paced = |three: &[&Arrival]| {
+            three[0].connection != three[2].connection
+                || three[2].at + SLACK >= three[0].at + RETRY_INTERVAL
+        };
+        ensure(
+            retried.windows(3).all(paced),
+            "I10",
+            "was retried too often",
+        )?;
+        let swept = |offer: &&Arrival| {
+            let next = self.of_topic(history).find(|next| next.at > offer.at);
+            next.is_none_or(|next| {
+                next.connection != offer.connection || next.at < offer.at + 2 * RETRY_INTERVAL
+            })
+        };
+        let blocked = self
+            .arrivals
+            .iter()
+            .any(|one| one.code() == Some(QUOTA_EXCEEDED));
+        ensure(
+            blocked || retried.iter().all(swept),
+            "I10",
+            "was retried too seldom",
+        )
+    }
+
+    /// I05: a message above the announced limit is never sent.
+    fn fits_the_wire(&self, history: &History<'_>) -> Check {
+        ensure(
+            history.offers.is_empty() || !self.is_too_large(history),
+            "I05",
+            "was sent, although it is larger than the broker allows",
+        )
+    }
+
+    /// I07: with `direct_hold`, a single binding acknowledges a message only after its answer.
+    fn is_held_until_answered(&self, history: &History<'_>, dead: Option<Reason>) -> Check {
+        let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
+        // At a stop, the bridge queues the messages that an ephemeral session would lose.
+        let may_queue = self.plan.bindings.len() > 1 || self.plan.ephemeral || redrives;
+        if !self.plan.holds() || may_queue || dead.is_some() {
+            return Ok(());
+        }
+        let mut both = history.acknowledged.zip(history.accepted()).into_iter();
+        ensure(
+            both.all(|(acknowledged, offer)| offer.at <= acknowledged),
+            "I07",
+            "was acknowledged before the destination had it",
+        )
+    }
+
+    /// I08: a message is sent with the rest of its expiry interval, and not after its end.
+    fn expiry_counts_down(&self, history: &History<'_>) -> Check {
+        let Some((ends, offer)) = history.expires().zip(history.offers.first()) else {
+            return Ok(());
+        };
+        let delayed = self.may_delay_offers() || self.plan.silences(SOURCE);
+        if self.plan.source_protocol == Protocol::V311 || delayed || self.clock_jumps() {
+            return Ok(());
+        }
+        ensure(
+            offer.at < ends + SLACK,
+            "I08",
+            "was sent after it had expired",
+        )?;
+        let exact = |left: Duration| left.abs_diff(ends - offer.at) < SLACK;
+        ensure(
+            self.protocol() == Protocol::V311 || offer.expiry.is_some_and(exact),
+            "I08",
+            "was sent with a wrong expiry interval",
+        )
+    }
+
+    // === what is certain from outside ===
+
+    /// The reason code for an offer, if its connection lasted long enough to carry the answer.
+    pub(super) fn heard(&self, offer: &Arrival) -> Option<u8> {
+        let broker = &self.around.brokers[self.binding.host];
+        let ended = broker.with_record(|record| record.ended.get(&offer.connection).copied());
+        let lasted = ended.is_none_or(|ended| ended > offer.answered + AT_ONCE);
+        offer.code().filter(|_| lasted)
+    }
+
+    /// Whether an offer was certainly on the replay path: the message was stored before.
+    fn is_replayed(&self, history: &History<'_>, offer: &Arrival) -> bool {
+        let made_after = if self.may_delay_offers() {
+            offer.connected
+        } else {
+            offer.connected.max(offer.at - AT_ONCE)
+        };
+        self.plan.mode == DeliveryMode::Outbox
+            || history.acknowledged.is_some_and(|at| at < made_after)
+    }
+
+    /// Whether an offer was certainly live: an idle binding made it as soon as the message came.
+    fn is_live(&self, history: &History<'_>, offer: &Arrival) -> bool {
+        let way = self.plan.link(SOURCE).latency + self.plan.link(self.binding.host).latency;
+        let recent = |other: &&Arrival| other.at <= offer.at && offer.at < other.answered + IDLE;
+        self.plan.mode != DeliveryMode::Outbox
+            && !self.may_close()
+            && history.sent_once.is_some_and(|sent| offer.at <= sent + way)
+            && self.arrivals.iter().filter(recent).count() == 1
+    }
+
+    /// The offers of all messages with the topic of this one.
+    fn of_topic(&self, history: &History<'_>) -> impl Iterator<Item = &Arrival> {
+        let topic = format!("{}/{}", self.binding.name, history.publish.topic);
+        self.arrivals.iter().filter(move |one| one.topic == topic)
+    }
+
+    fn is_too_large(&self, history: &History<'_>) -> bool {
+        let size = history.publish.payload.len() as u64;
+        let limit = self.plan.max_packet_size;
+        self.protocol() == Protocol::V5 && limit.is_some_and(|limit| size > limit.into())
+    }
+
+    /// Whether a refusal of the destination can cost a connection.
+    fn may_close(&self) -> bool {
+        self.plan.has(|trouble| match trouble {
+            Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
+                *host == self.binding.host
+                    && !matches!(rule.refusal, Refusal::Code(_) | Refusal::Silently)
+            }
+            _ => false,
+        })
+    }
+
+    /// Whether an offer can wait in the session or on the line.
+    fn may_delay_offers(&self) -> bool {
+        self.plan.silences(self.binding.host)
+            || self.may_close()
+            || self
+                .plan
+                .has(|trouble| matches!(trouble, Trouble::Slow(..)))
+    }
+
+    fn deferred_may_overflow(&self) -> bool {
+        self.binding.max_deferred < self.plan.count()
+    }
+
+    fn clock_jumps(&self) -> bool {
+        self.plan.has(|trouble| matches!(trouble, Trouble::Jump(_)))
+    }
+}
