@@ -18,6 +18,10 @@ use crate::port::{self, PortLease};
 /// proxy has to hold everything that arrives during the delay. Otherwise it would slow down the
 /// sender.
 const PIECES: usize = 1 << 16;
+/// With a limited bandwidth, data passes in pieces of at most this size, like TCP on Ethernet.
+const SEGMENT: usize = 1_460;
+/// A timer may be this late without costing bandwidth.
+const TIMER_SLACK: Duration = Duration::from_millis(5);
 
 /// How a connection ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,6 +30,8 @@ pub enum Cut {
     Finish,
     /// With a RST to both sides: connection reset.
     Reset,
+    /// Neither side is told, and no data passes any more: a router has forgotten the connection.
+    HalfOpen,
 }
 
 /// What the proxy does with bytes.
@@ -34,12 +40,39 @@ struct Line {
     to_server_stalled: bool,
     to_client_stalled: bool,
     delay: Duration,
+    bits_per_second: Option<u32>,
+}
+
+/// One direction of the line. All connections share its bandwidth.
+#[derive(Debug)]
+struct Direction {
+    stalled: fn(&Line) -> bool,
+    busy_until: Mutex<Instant>,
+}
+
+impl Direction {
+    fn new(stalled: fn(&Line) -> bool) -> Self {
+        Self {
+            stalled,
+            busy_until: Mutex::new(Instant::now()),
+        }
+    }
+
+    /// Reserves the line for `bytes`, and returns when they will have passed.
+    fn reserve(&self, bytes: usize, bits_per_second: u32) -> Instant {
+        let mut busy_until = self.busy_until.lock().unwrap();
+        *busy_until = (*busy_until).max(Instant::now() - TIMER_SLACK)
+            + Duration::from_secs(8 * bytes as u64) / bits_per_second;
+        *busy_until
+    }
 }
 
 #[derive(Debug)]
 struct Shared {
     upstream: u16,
     line: watch::Sender<Line>,
+    to_server: Direction,
+    to_client: Direction,
     cut: broadcast::Sender<Cut>,
     /// The number of bytes until a cut.
     until_cut: Mutex<Option<usize>>,
@@ -66,6 +99,8 @@ impl Proxy {
             shared: Arc::new(Shared {
                 upstream,
                 line: watch::Sender::default(),
+                to_server: Direction::new(|line| line.to_server_stalled),
+                to_client: Direction::new(|line| line.to_client_stalled),
                 cut: broadcast::Sender::new(16),
                 until_cut: Mutex::default(),
                 accepted: AtomicUsize::new(0),
@@ -137,6 +172,14 @@ impl Proxy {
         self.shared.line.send_modify(|line| line.delay = delay);
     }
 
+    /// Limits the bandwidth in each direction, for all connections together. `None` lifts the
+    /// limit. The surplus waits in the buffers of the sockets, and then blocks the sender.
+    pub fn bandwidth(&self, bits_per_second: Option<u32>) {
+        self.shared
+            .line
+            .send_modify(|line| line.bits_per_second = bits_per_second);
+    }
+
     /// Refuses new connections (connection refused). Open connections stay open.
     pub async fn refuse(&mut self) {
         if let Some(acceptor) = self.acceptor.take() {
@@ -201,8 +244,8 @@ async fn carry(mut client: TcpStream, shared: Arc<Shared>, mut cut: broadcast::R
             how = cut.recv() => how.unwrap_or(Cut::Reset),
             ended = async {
                 tokio::try_join!(
-                    pump(client_read, server_write, &shared, |line| line.to_server_stalled),
-                    pump(server_read, client_write, &shared, |line| line.to_client_stalled),
+                    pump(client_read, server_write, &shared, &shared.to_server),
+                    pump(server_read, client_write, &shared, &shared.to_client),
                 )
             } => match ended {
                 Ok(_) => return,
@@ -212,6 +255,8 @@ async fn carry(mut client: TcpStream, shared: Arc<Shared>, mut cut: broadcast::R
     };
     for mut stream in [client, server] {
         match how {
+            // Both sockets stay open until the proxy is dropped.
+            Cut::HalfOpen => std::future::pending().await,
             Cut::Reset => {
                 let _ = stream.set_zero_linger();
             }
@@ -235,8 +280,9 @@ async fn pump(
     mut from: ReadHalf<'_>,
     mut to: WriteHalf<'_>,
     shared: &Shared,
-    stalled: fn(&Line) -> bool,
+    direction: &Direction,
 ) -> io::Result<()> {
+    let stalled = direction.stalled;
     let (sender, mut receiver) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES);
     let mut reading = shared.line.subscribe();
     let mut writing = shared.line.subscribe();
@@ -245,9 +291,19 @@ async fn pump(
         loop {
             flowing(&mut reading, stalled).await;
             let read = from.read(&mut buffer).await?;
-            let due = Instant::now() + reading.borrow().delay;
-            if read == 0 || sender.send((due, buffer[..read].to_vec())).await.is_err() {
+            if read == 0 {
                 return io::Result::Ok(());
+            }
+            let size = reading.borrow().bits_per_second.map_or(read, |_| SEGMENT);
+            for piece in buffer[..read].chunks(size) {
+                let line = *reading.borrow();
+                if let Some(bits_per_second) = line.bits_per_second {
+                    sleep_until(direction.reserve(piece.len(), bits_per_second)).await;
+                }
+                let due = Instant::now() + line.delay;
+                if sender.send((due, piece.to_vec())).await.is_err() {
+                    return Ok(());
+                }
             }
         }
     };

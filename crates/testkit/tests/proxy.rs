@@ -91,6 +91,34 @@ async fn a_delay_makes_bytes_late_and_not_fewer() {
 }
 
 #[tokio::test]
+async fn connections_share_a_limited_bandwidth() {
+    let broker = ScriptedBroker::accepting().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let send = async |id, bytes| {
+        let mut client = RawClient::connect(proxy.port(), id).await.unwrap();
+        let message = Publish::new("t", vec![7; bytes]);
+        client.publish(message).await.unwrap();
+    };
+    proxy.bandwidth(Some(800_000));
+    let began = Instant::now();
+    tokio::join!(send("c", 11_000), send("d", 11_000));
+    assert!(began.elapsed() >= Duration::from_millis(200));
+    proxy.bandwidth(None);
+    timeout(SOON, send("e", 2 << 20)).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_half_open_connection_is_silent_and_a_new_one_works() {
+    let broker = ScriptedBroker::accepting().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();
+    proxy.cut(Cut::HalfOpen);
+    timeout(A_WHILE, client.ping()).await.unwrap_err();
+    assert_eq!(broker.open_connections(), 1);
+    RawClient::connect(proxy.port(), "d").await.unwrap();
+}
+
+#[tokio::test]
 async fn a_long_line_takes_in_what_it_will_deliver_later() {
     let broker = ScriptedBroker::accepting().await;
     let proxy = Proxy::start(broker.port()).await;
