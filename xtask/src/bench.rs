@@ -18,7 +18,7 @@ mod load;
 mod passage;
 mod relay;
 mod report;
-mod stats;
+pub(crate) mod stats;
 mod usage;
 
 use std::path::{Path, PathBuf};

@@ -5,6 +5,7 @@ mod ci;
 mod crossing;
 mod dist;
 mod exclusive;
+mod overload;
 mod record;
 mod refusals;
 mod release;
@@ -49,6 +50,9 @@ enum Task {
     Crossing(crossing::CrossingArgs),
     /// Send many messages through the bridge, and kill it again and again
     Crash(crossing::CrashArgs),
+    /// Publish to a stock Mosquitto while the destination is slow, halted or far away: no message
+    /// may be lost
+    Overload(overload::OverloadArgs),
     /// Cause random faults in a pair of bridges that share a lease: only one may be active at a
     /// time
     Exclusive(exclusive::ExclusiveArgs),
@@ -85,6 +89,7 @@ fn main() -> ExitCode {
         Task::Crossing(args) => crossing::run(&args),
         Task::Crash(args) => crossing::crash(&args),
         Task::Exclusive(args) => exclusive::run(&args),
+        Task::Overload(args) => overload::run(&args),
         Task::Release(args) => release::run(&args),
         Task::Reload(args) => reload::run(&args),
         Task::Soak(args) => soak::run(&args),

@@ -12,7 +12,7 @@
 //!   client library with itself.
 //! - **The bridge:** [`BridgeProcess`] runs the program under test in its own [`Installation`], and
 //!   a [`Browser`](browser::Browser) opens its page. A [`Crossing`] sends numbered messages through
-//!   the bridge.
+//!   the bridge. [`overload`] does so while the destination cannot keep up.
 //! - **Stores and sinks:** [`store_conformance`] has the tests that every implementation of the
 //!   store contract has to pass. [`MemoryStore`] is a simple store; [`FailingStore`] and
 //!   [`SteadySink`] are for tests of the runtime.
@@ -33,6 +33,7 @@
 pub mod browser;
 pub mod codec;
 pub mod http;
+pub mod overload;
 pub mod store_conformance;
 pub mod systems;
 pub mod transport_conformance;

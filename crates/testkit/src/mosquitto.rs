@@ -50,7 +50,8 @@ pub struct MosquittoBuilder {
     acl: Option<String>,
     denied: Option<String>,
     users: Vec<(String, String)>,
-    max_queued_messages: u32,
+    max_queued_messages: Option<u32>,
+    nodelay: bool,
     max_inflight_messages: Option<u16>,
     message_size_limit: Option<u32>,
     terse: bool,
@@ -59,6 +60,14 @@ pub struct MosquittoBuilder {
 }
 
 impl MosquittoBuilder {
+    /// Keeps the defaults of Mosquitto, which other tests change: a queue of 1,000 messages for each
+    /// client, Nagle's algorithm, and a short log.
+    pub fn stock(mut self) -> Self {
+        self.max_queued_messages = None;
+        self.nodelay = false;
+        self.terse()
+    }
+
     /// Does not log each packet. Use this for long runs.
     pub fn terse(mut self) -> Self {
         self.terse = true;
@@ -101,7 +110,7 @@ impl MosquittoBuilder {
     /// 1,000, and it drops the rest silently; the default here is a million. Do not use 0: then
     /// Mosquitto 2.0.11 closes the connection after a denied publish.
     pub fn max_queued_messages(mut self, messages: u32) -> Self {
-        self.max_queued_messages = messages;
+        self.max_queued_messages = Some(messages);
         self
     }
 
@@ -185,11 +194,9 @@ impl MosquittoBuilder {
         let mut config = format!(
             "listener {port} 127.0.0.1\n\
              allow_anonymous {}\n\
-             set_tcp_nodelay true\n\
              log_dest stderr\n\
              {}\n\
              log_timestamp_format %Y-%m-%dT%H:%M:%S\n\
-             max_queued_messages {}\n\
              persistence {}\n\
              persistence_location {folder}/\n",
             self.users.is_empty(),
@@ -198,7 +205,6 @@ impl MosquittoBuilder {
             } else {
                 "log_type all"
             },
-            self.max_queued_messages,
             self.persistence,
         );
         if rustix::process::geteuid().is_root() {
@@ -215,6 +221,12 @@ impl MosquittoBuilder {
         }
         if !self.users.is_empty() {
             let _ = writeln!(config, "password_file {folder}/passwords");
+        }
+        if self.nodelay {
+            config.push_str("set_tcp_nodelay true\n");
+        }
+        if let Some(messages) = self.max_queued_messages {
+            let _ = writeln!(config, "max_queued_messages {messages}");
         }
         if let Some(messages) = self.max_inflight_messages {
             let _ = writeln!(config, "max_inflight_messages {messages}");
@@ -249,7 +261,8 @@ impl Mosquitto {
             acl: None,
             denied: None,
             users: Vec::new(),
-            max_queued_messages: 1_000_000,
+            max_queued_messages: Some(1_000_000),
+            nodelay: true,
             max_inflight_messages: None,
             message_size_limit: None,
             terse: false,

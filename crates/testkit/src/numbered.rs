@@ -1,5 +1,6 @@
 //! Messages that contain their number, and counts of those that arrived.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -10,7 +11,7 @@ use crate::RawClient;
 use crate::codec::Publish;
 
 /// The number of digits at the start of a payload.
-const DIGITS: usize = 12;
+pub(crate) const DIGITS: usize = 12;
 /// The messages use this many topics in turn, so that the order is also checked across topics.
 const TOPICS: u64 = 8;
 
@@ -44,7 +45,8 @@ pub async fn trickle(port: u16, mut stop: oneshot::Receiver<()>) -> u64 {
 fn payload(number: u64, size: usize) -> Bytes {
     let mut payload = format!("{number:0DIGITS$}").into_bytes();
     let filler = number.wrapping_mul(0x9E37_79B9_7F4A_7C15).to_le_bytes();
-    payload.extend(filler.iter().cycle().take(size.saturating_sub(DIGITS)));
+    let length = size.saturating_sub(DIGITS);
+    payload.extend_from_slice(&filler.repeat(length.div_ceil(filler.len()))[..length]);
     payload.into()
 }
 
@@ -57,16 +59,23 @@ pub struct Tally {
     duplicates: u64,
     redelivered: u64,
     out_of_order: u64,
+    /// The highest number of each topic.
+    highest: BTreeMap<u64, u64>,
+    out_of_order_in_topic: u64,
     damaged: u64,
 }
 
 impl Tally {
     /// Counts one arrival.
     pub fn record(&mut self, message: &Publish) {
-        let Some(number) = number_of(&message.payload) else {
-            self.damaged += 1;
-            return;
-        };
+        match number_of(&message.payload) {
+            Some(number) => self.record_number(number, message.dup),
+            None => self.damaged += 1,
+        }
+    }
+
+    /// Counts one arrival of `number`, with this DUP flag.
+    pub(crate) fn record_number(&mut self, number: u64, dup: bool) {
         let index = usize::try_from(number).expect("a number that was given out");
         let last = self.times.len();
         if index >= last {
@@ -75,7 +84,10 @@ impl Tally {
         if self.times[index] == 0 {
             self.distinct += 1;
             self.out_of_order += u64::from(index < last);
-        } else if message.dup {
+            let highest = self.highest.entry(number % TOPICS).or_default();
+            self.out_of_order_in_topic += u64::from(number < *highest);
+            *highest = number.max(*highest);
+        } else if dup {
             // The broker that we read from sets this flag when it repeats a message that we have
             // not acknowledged.
             self.redelivered += 1;
@@ -104,6 +116,11 @@ impl Tally {
     /// How many numbers arrived for the first time after a higher number.
     pub const fn out_of_order(&self) -> u64 {
         self.out_of_order
+    }
+
+    /// How many numbers arrived for the first time after a higher number of the same topic.
+    pub const fn out_of_order_in_topic(&self) -> u64 {
+        self.out_of_order_in_topic
     }
 
     /// How many messages had a payload that was never sent.
@@ -159,6 +176,8 @@ mod tests {
     #[test]
     fn a_first_arrival_after_a_higher_number_is_disorder() {
         assert_eq!(tally(&[0, 2, 1]).out_of_order(), 1);
+        assert_eq!(tally(&[0, 2, 1]).out_of_order_in_topic(), 0);
+        assert_eq!(tally(&[0, 1 + TOPICS, 1]).out_of_order_in_topic(), 1);
     }
 
     #[test]

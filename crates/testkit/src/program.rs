@@ -70,6 +70,11 @@ impl Server {
         server
     }
 
+    /// Sends a signal to the program.
+    pub(crate) fn signal(&self, signal: Signal) {
+        crate::signal::send(&self.child, signal);
+    }
+
     /// Kills the program, and waits for its end.
     pub(crate) async fn kill(&mut self) {
         self.child.kill().await.expect("the child can be killed");

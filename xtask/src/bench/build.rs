@@ -42,9 +42,14 @@ pub(crate) fn dead_letters() -> Result<()> {
 
 /// Builds the bridge as for production, and returns its path.
 pub(crate) fn bridge() -> Result<PathBuf> {
+    bridge_with("")
+}
+
+/// Like [`bridge`], with these features, which are separated by commas.
+pub(crate) fn bridge_with(features: &str) -> Result<PathBuf> {
     let output = cargo()
         .args(["build", "--release", "-p", "bridge", "--bin", "bridge"])
-        .args(["--no-default-features", "--locked"])
+        .args(["--no-default-features", "--features", features, "--locked"])
         .args(["--message-format", "json-render-diagnostics"])
         .current_dir(root())
         .stderr(Stdio::inherit())

@@ -4,15 +4,15 @@ use serde_json::{Value, json};
 
 /// The median, the smallest and the largest of some values.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Spread {
-    pub(super) median: f64,
+pub(crate) struct Spread {
+    pub(crate) median: f64,
     pub(super) min: f64,
     pub(super) max: f64,
 }
 
 impl Spread {
     /// Returns `None` if there are no values.
-    pub(super) fn of(values: impl IntoIterator<Item = f64>) -> Option<Self> {
+    pub(crate) fn of(values: impl IntoIterator<Item = f64>) -> Option<Self> {
         let mut values: Vec<f64> = values.into_iter().collect();
         values.sort_by(f64::total_cmp);
         let middle = values.len() / 2;
@@ -30,7 +30,7 @@ impl Spread {
     }
 
     /// `median (min–max)`.
-    pub(super) fn shown(self, precision: usize) -> String {
+    pub(crate) fn shown(self, precision: usize) -> String {
         let [median, min, max] =
             [self.median, self.min, self.max].map(|value| grouped(value, precision));
         format!("{median} ({min}–{max})")

@@ -27,6 +27,7 @@ mod health;
 mod judged;
 mod mapping;
 mod monitor;
+mod overload;
 mod policy;
 mod reach;
 mod redrive;

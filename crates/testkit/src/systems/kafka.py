@@ -1,4 +1,4 @@
-"""A Kafka client for tests: ADDRESS TOPIC (write | show | time-write N | time-read N)."""
+"""A Kafka client for tests: ADDRESS TOPIC (write | show | prefixes N | time-write N | time-read N)."""
 
 import json
 import sys
@@ -35,7 +35,7 @@ def read():
 
 
 END = f"-{time.time_ns()}".encode()
-if action in ("show", "time-read"):
+if action in ("show", "prefixes", "time-read"):
     producer = Producer(settings)
     for number in producer.list_topics(topic, 60).topics[topic].partitions:
         producer.produce(topic, END, partition=number)
@@ -49,6 +49,9 @@ elif action == "show":
             headers = {name: value.decode() for name, value in record.headers()}
             key, payload = record.key().decode(), record.value().decode()
             print(json.dumps({"partition": record.partition(), "key": key, "payload": payload, "headers": headers}))
+elif action == "prefixes":
+    for record in read():
+        print(record.value()[: int(count[0])].decode())
 elif action == "time-write":
     print(write([b"1" * 256] * int(count[0]), **{"enable.idempotence": True, "delivery.report.only.error": True}))
 elif action == "time-read":

@@ -48,7 +48,7 @@ fn tansu() -> Command {
 /// A running broker. It refuses records of the topic `numbers` that are not a number.
 #[derive(Debug)]
 pub struct Tansu {
-    server: Server,
+    pub(crate) server: Server,
     command: Command,
     port: PortLease,
     proxy: Proxy,
@@ -60,10 +60,19 @@ pub struct Tansu {
 impl Tansu {
     /// A broker that keeps its records in memory, and is reached without the proxy.
     pub async fn in_memory() -> Self {
-        Self::launch(TempDir::new().unwrap(), None).await
+        Self::launch(TempDir::new().unwrap(), None, false).await
     }
 
-    async fn launch(folder: TempDir, storage: Option<(Server, PortLease, Proxy)>) -> Self {
+    /// A broker that keeps its records in memory, and is reached through the proxy.
+    pub async fn in_memory_behind_proxy() -> Self {
+        Self::launch(TempDir::new().unwrap(), None, true).await
+    }
+
+    async fn launch(
+        folder: TempDir,
+        storage: Option<(Server, PortLease, Proxy)>,
+        proxied: bool,
+    ) -> Self {
         let port = PortLease::take();
         let proxy = Proxy::start(port.port()).await;
         let url = |port| format!("tcp://127.0.0.1:{port}");
@@ -80,13 +89,12 @@ impl Tansu {
                 "--listener-url",
                 &url(port.port()),
                 "--advertised-listener-url",
+                &url(if proxied { proxy.port() } else { port.port() }),
             ])
             .current_dir(&folder);
-        match &storage {
-            None => command.arg(url(port.port())),
-            Some((.., s3)) => command
+        if let Some((.., s3)) = &storage {
+            command
                 .args([
-                    &url(proxy.port()),
                     "--storage-engine",
                     "s3://tansu/",
                     "--schema-registry",
@@ -97,8 +105,8 @@ impl Tansu {
                     ("AWS_ALLOW_HTTP", "true"),
                     ("AWS_ACCESS_KEY_ID", "test"),
                     ("AWS_SECRET_ACCESS_KEY", "test"),
-                ]),
-        };
+                ]);
+        }
         let server = Server::listening(&mut command, &folder.path().join("log"), port.port()).await;
         Self {
             server,
@@ -167,7 +175,7 @@ impl System for Tansu {
         .await;
         assert_eq!(bucket.unwrap().status, 200);
         let proxy = Proxy::start(port.port()).await;
-        let broker = Self::launch(folder, Some((s3, port, proxy))).await;
+        let broker = Self::launch(folder, Some((s3, port, proxy)), true).await;
         broker.create("numbers", 1).await;
         broker
     }

@@ -15,7 +15,7 @@ use crate::{PortLease, Proxy, Publish, wait_for};
 /// A running Redis with an append-only file. It is killed on drop.
 #[derive(Debug)]
 pub struct RedisServer {
-    server: Server,
+    pub(crate) server: Server,
     command: Command,
     port: PortLease,
     proxy: Proxy,

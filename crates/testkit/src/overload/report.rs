@@ -1,0 +1,81 @@
+//! The result of a run, and the checks that it has to pass.
+
+use std::time::Duration;
+
+use super::{Fault, Overload, Transport};
+use crate::{Ledger, Tally};
+
+/// The result of [`Overload::run`].
+#[derive(Debug)]
+pub struct OverloadReport {
+    pub(super) settings: Overload,
+    /// How many messages were published for the destination with the fault.
+    pub published: u64,
+    /// The messages that arrived there.
+    pub tally: Tally,
+    /// How many messages were published for the healthy route.
+    pub healthy_published: u64,
+    /// The messages that arrived there.
+    pub healthy: Tally,
+    /// The 99th percentile of their latency, from the publisher to the subscriber.
+    pub healthy_p99: Option<Duration>,
+    /// How many messages were in the queue when the fault ended.
+    pub backlog: u64,
+    /// The longest lag of the publisher behind its schedule. It shows a machine that is too busy.
+    pub publisher_lag: Duration,
+    /// How many records the bridge wrote to the journal.
+    pub journal_records: u64,
+    /// The ledger of the binding with the fault, at the end.
+    pub ledger: Ledger,
+    /// The log of the bridge.
+    pub log: String,
+    /// The metrics of the bridge at the end, as text.
+    pub metrics: String,
+}
+
+impl OverloadReport {
+    /// How many messages did not arrive at the destination with the fault.
+    pub fn lost(&self) -> u64 {
+        self.published - self.tally.distinct()
+    }
+
+    /// The checks that have failed. The p99 of the healthy route has to be below `max_p99`.
+    pub fn failures(&self, max_p99: Duration) -> Vec<String> {
+        let Overload {
+            qos,
+            destination,
+            fault,
+            ..
+        } = self.settings;
+        // MQTT does not repeat QoS 0 that was written to a dead connection. The bridge still has to
+        // take every message from the source.
+        let at_most_once = qos == 0
+            && destination == Transport::Mqtt
+            && matches!(fault, Fault::HalfOpen | Fault::Halted);
+        let not_received = self.published.saturating_sub(self.ledger.received);
+        let lost_later = self.lost().saturating_sub(not_received);
+        let both = |count: fn(&Tally) -> u64| count(&self.tally) + count(&self.healthy);
+        let mut failures: Vec<_> = [
+            (not_received, "lost at the source"),
+            (
+                if at_most_once { 0 } else { lost_later },
+                "received but missing",
+            ),
+            (self.ledger.queued, "still queued"),
+            (
+                self.healthy_published - self.healthy.distinct(),
+                "lost on the healthy route",
+            ),
+            (both(Tally::out_of_order_in_topic), "out of order"),
+            (both(Tally::damaged), "damaged"),
+        ]
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, what)| format!("{count} {what}"))
+        .collect();
+        if let Some(p99) = self.healthy_p99.filter(|p99| *p99 >= max_p99) {
+            failures.push(format!("the healthy route has a p99 of {p99:.1?}"));
+        }
+        failures
+    }
+}
