@@ -235,7 +235,7 @@ fn run(path: &Path, log: Log) -> anyhow::Result<ExitCode> {
                 return Ok(ExitCode::FAILURE);
             }
             // The filter of the command line could hide the errors.
-            let _set_log = logging::start(log.log_format, "error".parse()?)?;
+            let (_, _flush) = logging::start(log.log_format, "error".parse()?)?;
             for (error, remedy) in errors.0.errors_with_remedies() {
                 tracing::error!(
                     event = "config_error",
@@ -251,7 +251,7 @@ fn run(path: &Path, log: Log) -> anyhow::Result<ExitCode> {
         Some(filter) => filter,
         None => config.log_level.as_str().parse()?,
     };
-    let set_log = logging::start(log.log_format, filter)?;
+    let (set_log, _flush) = logging::start(log.log_format, filter)?;
     reload::log_warnings(&warnings);
     let file = ConfigFileInUse {
         path: path.to_owned(),

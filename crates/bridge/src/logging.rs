@@ -1,6 +1,8 @@
 //! The log: text for people, or JSON for programs. The latest events are also kept in memory for
 //! the operator's page.
 
+mod buffer;
+
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _};
@@ -11,11 +13,14 @@ use bridge_dlq_admin::LogEvent;
 use clap::ValueEnum;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
+use tracing_appender::non_blocking::WorkerGuard;
 use tracing_subscriber::filter::ParseError;
-use tracing_subscriber::fmt::{self, format::Writer, time::FormatTime};
+use tracing_subscriber::fmt::{self, format::Writer, time::FormatTime, writer::BoxMakeWriter};
 use tracing_subscriber::layer::{Context, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer};
+
+use self::buffer::{Buffer, Counters};
 
 /// The format of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -124,13 +129,42 @@ impl Visit for Fields {
     }
 }
 
-/// Starts the log on standard error, because standard output is for answers. Returns the function
-/// that changes the filter later.
-pub(crate) fn start(format: LogFormat, filter: LogFilter) -> anyhow::Result<SetFilter> {
+static COUNTERS: Counters = Counters::new();
+
+/// How many lines of the service's log found no room in its buffer, or could not be written.
+pub(crate) fn lost_lines() -> u64 {
+    COUNTERS.lost_lines()
+}
+
+/// Starts the log of the service on standard error. Logging never waits for the output.
+///
+/// Returns the function that changes the filter later, and a guard. Dropping the guard ends the
+/// log, and waits at most a second for its last lines.
+pub(crate) fn start(
+    format: LogFormat,
+    filter: LogFilter,
+) -> anyhow::Result<(SetFilter, WorkerGuard)> {
+    let (buffer, guard) = Buffer::start(io::stderr(), &COUNTERS);
+    Ok((install(format, filter, BoxMakeWriter::new(buffer))?, guard))
+}
+
+/// Starts the log of a command on standard error, because standard output is for answers. It has
+/// no buffer, so its lines keep their place among the questions and errors of the command.
+pub(crate) fn start_unbuffered(filter: LogFilter) -> anyhow::Result<()> {
+    install(LogFormat::Text, filter, BoxMakeWriter::new(io::stderr)).map(drop)
+}
+
+fn install(
+    format: LogFormat,
+    filter: LogFilter,
+    writer: BoxMakeWriter,
+) -> anyhow::Result<SetFilter> {
     let builder = fmt::fmt()
         .with_env_filter(filter.with_audit()?)
         .with_timer(Milliseconds)
-        .with_writer(io::stderr);
+        // Otherwise a failed write is reported with `eprintln!`, which then panics.
+        .log_internal_errors(false)
+        .with_writer(writer);
     let (started, set): (_, SetFilter) = match format {
         LogFormat::Text => {
             let builder = builder

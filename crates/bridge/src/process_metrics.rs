@@ -188,6 +188,7 @@ pub(crate) struct ProcessMetrics {
     journal_counters: Vec<IntCounter>,
     journal_gauges: Vec<IntGauge>,
     database_failed: IntGauge,
+    lost_log_lines: IntCounter,
     disk: Arc<Disk>,
     config_runs: IntGauge,
     config_since: IntGauge,
@@ -287,7 +288,13 @@ impl ProcessMetrics {
             registry.register(Box::new(gauge.clone()))?;
             Ok(gauge)
         };
+        let lost_log_lines = IntCounter::new(
+            "bridge_log_lines_lost_total",
+            "Lines of the log that are lost, because the output was too slow or failed.",
+        )?;
+        registry.register(Box::new(lost_log_lines.clone()))?;
         let metrics = Self {
+            lost_log_lines,
             config_runs: plain(
                 "bridge_config_last_reload_successful",
                 "1 while the current configuration file is in use; 0 when it has an error or needs a restart.",
@@ -347,6 +354,12 @@ impl ProcessMetrics {
         for (gauge, (_, _, value)) in self.journal_gauges.iter().zip(JOURNAL_GAUGES) {
             gauge.set(i64::try_from(value(stats)).unwrap_or(i64::MAX));
         }
+    }
+
+    /// Updates the metric of the log. Do not call this twice at the same time.
+    pub(crate) fn log(&self, lost_lines: u64) {
+        let counter = &self.lost_log_lines;
+        counter.inc_by(lost_lines.saturating_sub(counter.get()));
     }
 
     /// Updates the metric of the database with the queue.

@@ -528,6 +528,7 @@ impl Observed for Observation {
             Storage::Journal(journal) => self.process.journal(&journal.stats()),
             Storage::Shared(replica) => self.process.database(replica.problem().is_some()),
         }
+        self.process.log(logging::lost_lines());
         self.resources.refresh();
         self.registry.gather()
     }

@@ -205,6 +205,7 @@ impl BridgeProcess {
 
     /// Kills the process (SIGKILL) and waits until it is gone.
     pub async fn kill(&mut self) -> ExitStatus {
+        self.wait_for_log();
         signal::send(self.running(), Signal::KILL);
         self.wait().await
     }
@@ -247,7 +248,25 @@ impl BridgeProcess {
 
     /// The standard error of all launches.
     pub fn stderr(&self) -> String {
+        self.wait_for_log();
         self.read("stderr")
+    }
+
+    /// Waits until the thread that writes the log of the bridge is idle. Then a test that has seen
+    /// an effect also finds the lines that were logged before it.
+    fn wait_for_log(&self) {
+        let tasks = self
+            .pid()
+            .and_then(|pid| fs::read_dir(format!("/proc/{pid}/task")).ok());
+        let began = std::time::Instant::now();
+        let busy = |stat: String| stat.contains("(log) R") || stat.contains("(log) D");
+        for task in tasks.into_iter().flatten().flatten() {
+            while fs::read_to_string(task.path().join("stat")).is_ok_and(busy)
+                && began.elapsed() < Duration::from_secs(1)
+            {
+                std::thread::yield_now();
+            }
+        }
     }
 
     /// Both outputs, for an error message.

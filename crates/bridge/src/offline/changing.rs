@@ -16,7 +16,7 @@ use bridge_runtime::{AtRest, Status, Trail};
 use prometheus::proto::MetricFamily;
 
 use super::needs_journal;
-use crate::logging::{self, LogFormat};
+use crate::logging;
 use crate::running::{self, Client, Failure, Running};
 use crate::service::{self, TRAIL};
 
@@ -33,7 +33,7 @@ pub(crate) fn changing(
     let changed = || {
         let path = running.config_file()?;
         let config = needs_journal(Config::load(&path)?.0)?;
-        drop(logging::start(LogFormat::Text, LOG.parse()?)?);
+        logging::start_unbuffered(LOG.parse()?)?;
         let journal = Arc::new(open(&config)?);
         let runtime = tokio::runtime::Builder::new_current_thread()
             .enable_all()

@@ -40,7 +40,7 @@ use self::database::{Database, Hidden};
 use self::folder::{Begun, Folder};
 use self::progress::Progress;
 use crate::cli;
-use crate::logging::{self, LogFormat};
+use crate::logging;
 use crate::running::{self, HEADING};
 use crate::service;
 use crate::show::{self, Column};
@@ -96,7 +96,7 @@ pub(crate) fn move_messages(args: &MoveArgs) -> anyhow::Result<ExitCode> {
                 path.display()
             );
         };
-        drop(logging::start(LogFormat::Text, LOG.parse()?)?);
+        logging::start_unbuffered(LOG.parse()?)?;
         // This locks the folder. It can take a while, because it reads the whole journal.
         let journal = open(&config, args.to)?;
         // The leases are renewed on threads of their own.

@@ -25,6 +25,7 @@ mod field;
 mod full;
 mod health;
 mod judged;
+mod log;
 mod mapping;
 mod monitor;
 mod overload;
