@@ -8,6 +8,7 @@
 
 mod bindings;
 mod cli;
+mod clock;
 mod connect;
 mod dead_letters;
 #[cfg(feature = "demo")]

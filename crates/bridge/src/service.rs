@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow};
 use bridge_config::Config;
-use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Replicas, Store, SystemClock};
+use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Replicas, Store};
 use bridge_dlq_admin::{
     Admin, ConfigurationFacts, Described, LeaseFacts, LogEvent, Monitor, NotReloaded, Observed,
     Planned, SessionFacts,
@@ -27,6 +27,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
+use crate::clock::ClockRecorder;
 use crate::difference::{Difference, SessionChange};
 use crate::lease::Lease;
 use crate::logging;
@@ -64,6 +65,7 @@ pub(crate) enum End {
 /// A running bridge.
 pub(crate) struct Service {
     clock: Arc<dyn Clock>,
+    clock_recorder: ClockRecorder,
     sessions: Sessions,
     runtime: Runtime,
     observed: Arc<Observation>,
@@ -112,7 +114,9 @@ impl Service {
             Some(address) => Some(listeners.spawn(Monitor::bind(address)).await??),
             None => None,
         };
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
+        let data_dir = config.data_dir.clone();
+        let (clock, clock_recorder) =
+            tokio::task::spawn_blocking(move || ClockRecorder::start(&data_dir)).await??;
         let admin = match config.admin.clone() {
             Some(options) => {
                 let clock = clock.clone();
@@ -238,6 +242,7 @@ impl Service {
         );
         Ok(Self {
             clock,
+            clock_recorder,
             sessions,
             runtime,
             observed,
@@ -384,7 +389,8 @@ impl Service {
                 }
             }
         }
-        let closed = self.storage.close((self.trail, self.folder)).await;
+        let last = (self.clock_recorder, self.trail, self.folder);
+        let closed = self.storage.close(last).await;
         let stopped = stopped.context("the waiting messages could not be written")?;
         closed?;
         info!(

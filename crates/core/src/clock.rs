@@ -1,5 +1,7 @@
 //! Clocks that are passed in, so that tests of code that depends on time do not have to wait.
 
+mod jumps;
+
 use std::fmt;
 use std::future::poll_fn;
 use std::sync::{Arc, Mutex};
@@ -7,6 +9,8 @@ use std::task::{Context, Poll, ready};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
+
+pub use self::jumps::ClockJumps;
 
 /// A wall-clock instant: milliseconds since 1970-01-01T00:00:00Z.
 ///
@@ -65,6 +69,12 @@ pub trait Clock: Send + Sync + fmt::Debug + 'static {
     /// The time since an arbitrary start. It never goes backwards; use it for pacing and deadlines.
     fn monotonic(&self) -> Duration;
 
+    /// The jumps of the wall clock until now, also those before this process. Empty if this clock
+    /// does not remember them.
+    fn jumps(&self) -> ClockJumps {
+        ClockJumps::default()
+    }
+
     /// Pending while a simulation halts the process that uses this clock; the task is woken when
     /// the process continues. A real clock is always ready.
     fn poll_running(&self, _: &mut Context<'_>) -> Poll<()> {
@@ -101,6 +111,11 @@ impl SystemClock {
         Self {
             start: since_boot(),
         }
+    }
+
+    /// The time since the machine was started.
+    pub fn uptime() -> Duration {
+        since_boot()
     }
 }
 

@@ -34,7 +34,7 @@ mod topic;
 mod verdict;
 
 pub use backoff::{Backoff, InvalidBackoff};
-pub use clock::{Clock, ManualClock, SystemClock, Timestamp, process_task};
+pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
 pub use given_up::GivenUp;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};

@@ -3,11 +3,13 @@
 //! Stored timestamps are wall-clock times, because time has to count while the bridge is down. But
 //! a machine without a battery starts with an old date, which is corrected later. With the wall
 //! clock alone, every message that arrived before the correction would look hours old.
+//!
+//! [`Ages`] notices the jumps during its own life. [`Ages::inherit`] tells it the earlier ones.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use bridge_core::Timestamp;
+use bridge_core::{ClockJumps, Timestamp};
 
 /// If both clocks differ by no more than this, the wall clock has not jumped: the two clocks are
 /// not read at exactly the same time.
@@ -33,18 +35,40 @@ struct Stretch {
 
 /// The periods between the jumps of the wall clock, since this value was created.
 #[derive(Debug)]
-pub(crate) struct Ages(VecDeque<Stretch>);
+pub(crate) struct Ages {
+    stretches: VecDeque<Stretch>,
+    /// The jumps before the first stretch.
+    earlier: ClockJumps,
+}
 
 impl Ages {
     pub(crate) fn new(now: Now) -> Self {
         let (began, ended) = (now, now);
-        Self(VecDeque::from([Stretch { began, ended }]))
+        Self {
+            stretches: VecDeque::from([Stretch { began, ended }]),
+            earlier: ClockJumps::default(),
+        }
+    }
+
+    /// Sets the jumps that happened before this value was created, for example before a restart.
+    pub(crate) fn inherit(&mut self, earlier: ClockJumps) {
+        self.earlier = earlier;
+    }
+
+    /// Applies the earlier jumps to `then`, unless the clock has shown this time after them.
+    fn corrected(&self, then: Timestamp) -> Timestamp {
+        let has_it = |s: &Stretch| (s.began.wall..=s.ended.wall).contains(&then);
+        if self.stretches.iter().any(has_it) {
+            then
+        } else {
+            self.earlier.correct(then)
+        }
     }
 
     /// Stores the current readings of both clocks. Begins a new stretch if the wall clock has
     /// jumped since the last call.
     pub(crate) fn pass(&mut self, now: Now) {
-        let Some(last) = self.0.back_mut() else {
+        let Some(last) = self.stretches.back_mut() else {
             return;
         };
         let passed = now.monotonic.saturating_sub(last.ended.monotonic);
@@ -53,19 +77,23 @@ impl Ages {
             last.ended = now;
             return;
         }
-        if self.0.len() >= MAX_STRETCHES {
-            self.0.pop_front();
+        if self.stretches.len() >= MAX_STRETCHES {
+            self.stretches.pop_front();
         }
         let (began, ended) = (now, now);
-        self.0.push_back(Stretch { began, ended });
+        self.stretches.push_back(Stretch { began, ended });
     }
 
     /// How long ago the wall clock showed `then`. In doubt it returns the shorter time, because a
     /// message that expires too late does less harm than one that expires too early.
     pub(crate) fn age(&self, then: Timestamp) -> Duration {
-        let now = self.0.back().map_or(Duration::ZERO, |s| s.ended.monotonic);
+        let then = self.corrected(then);
+        let now = self
+            .stretches
+            .back()
+            .map_or(Duration::ZERO, |s| s.ended.monotonic);
         let since = |at: Now| now.saturating_sub(at.monotonic) + at.wall.since(then);
-        for (n, stretch) in self.0.iter().enumerate().rev() {
+        for (n, stretch) in self.stretches.iter().enumerate().rev() {
             if then >= stretch.began.wall {
                 if then <= stretch.ended.wall {
                     return since(stretch.ended);
@@ -74,7 +102,9 @@ impl Ages {
             }
             // `then` is not in the stretch before either. It was stored after a jump that had not
             // been noticed yet, or by an earlier run.
-            let before = n.checked_sub(1).and_then(|before| self.0.get(before));
+            let before = n
+                .checked_sub(1)
+                .and_then(|before| self.stretches.get(before));
             if before.is_none_or(|before| then > before.ended.wall) {
                 return since(stretch.began);
             }
@@ -87,8 +117,12 @@ impl Ages {
     /// is at least as old as this run. This does not hold for messages, which may come from another
     /// machine.
     pub(crate) fn age_of_refusal(&self, then: Timestamp) -> Duration {
-        let ahead = self.0.iter().all(|s| then.since(s.ended.wall) > TOLERANCE);
-        match (self.0.front(), self.0.back()) {
+        let corrected = self.corrected(then);
+        let ahead = self
+            .stretches
+            .iter()
+            .all(|s| corrected.since(s.ended.wall) > TOLERANCE);
+        match (self.stretches.front(), self.stretches.back()) {
             (Some(first), Some(last)) if ahead => {
                 last.ended.monotonic.saturating_sub(first.began.monotonic)
             }
@@ -127,6 +161,22 @@ mod tests {
     }
 
     #[test]
+    fn case_80_an_earlier_jump_corrects_only_the_timestamps_of_earlier_runs() {
+        let hour = |n: u32| Timestamp::default().after(n * HOUR);
+        let mut jumps = ClockJumps::default();
+        jumps.record(hour(5), hour(100));
+        // The machine boots with an old date again.
+        let mut ages = Ages::new(at(HOUR, HOUR));
+        ages.inherit(jumps);
+        ages.pass(at(2 * HOUR, 2 * HOUR));
+        assert_eq!(ages.age(hour(1)), HOUR);
+        ages.pass(at(102 * HOUR, 2 * HOUR));
+        assert_eq!(ages.age(hour(1)), HOUR);
+        assert_eq!(ages.age(hour(4)), 3 * HOUR);
+        assert_eq!(ages.age_of_refusal(hour(4)), 3 * HOUR);
+    }
+
+    #[test]
     fn a_clock_that_is_set_back_makes_nothing_older_than_it_is() {
         let minute = Duration::from_secs(60);
         let mut ages = Ages::new(at(100 * HOUR, minute));
@@ -141,7 +191,7 @@ mod tests {
         for n in 0..40 {
             ages.pass(at((n % 2) * 500 * HOUR, 5 * minute));
         }
-        assert_eq!(ages.0.len(), MAX_STRETCHES);
+        assert_eq!(ages.stretches.len(), MAX_STRETCHES);
     }
 
     #[test]

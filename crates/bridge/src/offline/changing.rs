@@ -9,13 +9,14 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use bridge_config::Config;
-use bridge_core::{Clock, SystemClock};
+use bridge_core::Clock;
 use bridge_dlq_admin::{Described, LeaseFacts, Observed, Offline};
 use bridge_queue::{Journal, OpenError};
 use bridge_runtime::{AtRest, Status, Trail};
 use prometheus::proto::MetricFamily;
 
 use super::needs_journal;
+use crate::clock::TrackedClock;
 use crate::logging;
 use crate::running::{self, Client, Failure, Running};
 use crate::service::{self, TRAIL};
@@ -67,7 +68,7 @@ async fn answered(
     journal: Arc<Journal>,
     ask: impl AsyncFnOnce(Client) -> anyhow::Result<ExitCode>,
 ) -> anyhow::Result<ExitCode> {
-    let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
+    let clock: Arc<dyn Clock> = Arc::new(TrackedClock::open(&config.data_dir));
     let trail = Trail::reading(&config.data_dir.join(TRAIL), false);
     let at_rest = AtRest::over(&config.routes, journal, clock.clone(), trail)?;
     let user = rustix::process::getuid().as_raw();
