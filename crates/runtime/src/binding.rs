@@ -70,7 +70,7 @@ impl Binding {
         let now = now(&*clock);
         Self {
             key: terms.key.clone(),
-            lane: Mutex::new(Lane::new(terms, share, now, &usage)),
+            lane: Mutex::new(Lane::new(terms, share, now, &usage).after_jumps(clock.jumps())),
             outlets: Mutex::new(Outlets {
                 now: Some(outlet),
                 next: None,

@@ -239,6 +239,12 @@ impl Lane {
         }
     }
 
+    /// Sets the jumps of the wall clock that happened before this lane was created.
+    pub(crate) fn after_jumps(mut self, jumps: bridge_core::ClockJumps) -> Self {
+        self.ages.inherit(jumps);
+        self
+    }
+
     /// Updates the time.
     pub(crate) fn pass(&mut self, now: Now) {
         self.now = now;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{ManualClock, Timestamp};
+use bridge_core::{Clock, ClockJumps, ManualClock, Timestamp};
 use bridge_runtime::{
     DeadLetterFilter, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, Outcome, RedriveOptions,
     RedriveVerdict, Selection,
@@ -222,6 +222,51 @@ async fn case_68_a_clock_that_is_corrected_by_hours_expires_nothing() {
     assert_eq!(fixture.sink().accepted().len(), 100);
     let left = fixture.sink().messages()[0].properties.message_expiry;
     assert_eq!(left, Some(3_595));
+}
+
+/// A clock that stands still, and knows these earlier jumps.
+#[derive(Debug)]
+struct Restarted(Timestamp, ClockJumps);
+
+impl Clock for Restarted {
+    fn wall(&self) -> Timestamp {
+        self.0
+    }
+
+    fn monotonic(&self) -> Duration {
+        Duration::ZERO
+    }
+
+    fn jumps(&self) -> ClockJumps {
+        self.1.clone()
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_80_a_restart_after_a_correction_of_the_clock_expires_nothing() {
+    let after = |seconds| START.after(Duration::from_secs(seconds));
+    let setup = || {
+        Setup::new(DeliveryMode::StoreAndForward)
+            .adjust(|spec| spec.queue.max_age = Some(Duration::from_secs(3_600)))
+    };
+    let fixture = setup().clock(&Arc::new(ManualClock::new(START))).start();
+    for _ in 0..100 {
+        fixture.source.arrive_with("t", |message| {
+            message.properties.message_expiry = Some(3_600);
+        });
+    }
+    fixture.acknowledges(100).await;
+    let (_, data, _) = fixture.stop().await;
+
+    let mut jumps = ClockJumps::default();
+    jumps.record(after(5), after(6 * 3_600 + 5));
+    let clock = Arc::new(Restarted(after(6 * 3_600 + 60), jumps));
+    let fixture = setup().clock(&clock).data(data).start();
+    fixture.sink().connect();
+    fixture.waits(0, (0, 0, 0)).await;
+    assert_eq!(fixture.sink().accepted().len(), 100);
+    let left = fixture.sink().messages()[0].properties.message_expiry;
+    assert_eq!(left, Some(3_540), "the time without a bridge counts");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
