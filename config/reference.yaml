@@ -177,10 +177,10 @@ sessions:
     # How long connecting may take, from TCP to the answer of the broker.
     connect_timeout: 10s
 
-    # How long the broker may leave a published message unanswered. Then the bridge reconnects.
+    # How long the broker may take to answer a message, once it has read it and has answered the older ones.
     answer_timeout: 20s
 
-    # How long a write may wait for a broker that does not read.
+    # How long the line may take for 16 KiB of a message; raise it for lines below 32 kbit/s.
     write_timeout: 10s
 
     # The back-off between attempts to connect. It doubles from min to max, with some randomness.

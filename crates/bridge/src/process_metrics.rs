@@ -17,7 +17,7 @@ use prometheus::{
 type Metric<Stats> = (&'static str, &'static str, fn(&Stats) -> u64);
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 21] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 22] = [
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),
@@ -50,6 +50,11 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 21] = [
         "answer_timeouts_total",
         "Connections given up because the broker did not answer a published message.",
         |stats| stats.answer_timeouts,
+    ),
+    (
+        "unconfirmed_qos0_total",
+        "QoS 0 messages that the broker had not confirmed when their connection ended.",
+        |stats| stats.unconfirmed_qos0,
     ),
     (
         "invalid_topics_total",

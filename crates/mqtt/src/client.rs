@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
 
-use crate::keep_alive::{KeepAlive, Pulse};
+use crate::keep_alive::{KeepAlive, Probe, Pulse};
 use crate::output::Output;
 use crate::packet::{Ack, Codes, ConnAck, Disconnect, Packet, Publish};
+use crate::progress::{Progress, Timeouts};
 use crate::receiving::{Arrival, Concern, Given, Incoming, Receiving, Ticket};
 use crate::sending::{Exchange, Left, Sending, Stage};
 use crate::{AckKind, Connect, Protocol, encode};
@@ -52,6 +53,8 @@ pub struct Client<C> {
     /// construct collisions.
     digests: RandomState,
     keep_alive: KeepAlive,
+    progress: Progress,
+    timeouts: Timeouts,
 }
 
 /// The state of the connection.
@@ -62,6 +65,7 @@ enum Phase {
     /// the last connection.
     Connecting {
         follows: bool,
+        since: Duration,
     },
     Up,
     /// The client has disconnected; nothing more may be sent.
@@ -146,7 +150,16 @@ impl<C> Client<C> {
             releasing: HashSet::new(),
             digests: RandomState::new(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
+            progress: Progress::default(),
+            timeouts: Timeouts::default(),
         }
+    }
+
+    /// Replaces the default timeouts.
+    #[must_use]
+    pub const fn with_timeouts(mut self, timeouts: Timeouts) -> Self {
+        self.timeouts = timeouts;
+        self
     }
 
     /// Begins a connection with its CONNECT. `follows` says that the broker is the same as on the
@@ -160,7 +173,11 @@ impl<C> Client<C> {
         }
         self.output.clear();
         self.encoded = 0;
-        self.phase = Phase::Connecting { follows };
+        self.phase = Phase::Connecting {
+            follows,
+            since: now,
+        };
+        self.progress = Progress::default();
         self.keep_alive = KeepAlive::new(connect.keep_alive, now);
         self.say(now, |out, protocol| encode::connect(out, protocol, connect));
     }
@@ -179,7 +196,8 @@ impl<C> Client<C> {
 
     /// Reports that `bytes` bytes of this connection have been written in total. Returns the claims
     /// of the QoS 0 messages that are now completely written.
-    pub fn written(&mut self, bytes: u64) -> impl Iterator<Item = C> {
+    pub fn written(&mut self, bytes: u64, now: Duration) -> impl Iterator<Item = C> {
+        self.progress.written(bytes, now);
         let gone = self
             .unwritten
             .partition_point(|(_, place, _)| place.end <= bytes);
@@ -217,6 +235,9 @@ impl<C> Client<C> {
             });
             let place = begins..self.encoded;
             self.unwritten.push_back((number, place, claim));
+            if self.progress.sent_qos0(self.encoded - begins, now) {
+                self.ping(now);
+            }
             return Published::Sent;
         }
         let content = (qos == QoS::ExactlyOnce).then(|| self.digests.hash_one(Content(message)));
@@ -241,7 +262,9 @@ impl<C> Client<C> {
         let exchange = Exchange {
             claim: Some(claim),
             stage,
-            since: now,
+            request: self
+                .progress
+                .sent_request(self.encoded - begins, self.encoded, now),
             number,
             // The broker may have received a repeated message before this connection began.
             begins: if dup { 0 } else { begins },
@@ -256,6 +279,19 @@ impl<C> Client<C> {
         self.sending.open()
     }
 
+    /// How many QoS 0 messages are written, but not confirmed by the answer to a later packet.
+    pub fn unconfirmed(&self) -> u64 {
+        self.progress
+            .unconfirmed_qos0()
+            .saturating_sub(self.unwritten.len() as u64)
+    }
+
+    /// Whether further QoS 0 messages would only wait in the buffers of the line. The caller should
+    /// keep them until the broker has confirmed earlier ones.
+    pub const fn is_congested(&self) -> bool {
+        self.progress.is_congested()
+    }
+
     /// How many requests for subscriptions are not answered.
     pub fn requests(&self) -> usize {
         self.asked.len()
@@ -263,7 +299,7 @@ impl<C> Client<C> {
 
     /// When the message that has waited longest for an answer was sent.
     pub fn oldest(&self) -> Option<Duration> {
-        self.sending.oldest()
+        self.progress.oldest()
     }
 
     /// Whether the next connection should resume the session: some QoS 2 messages were released
@@ -277,13 +313,18 @@ impl<C> Client<C> {
         let Some(open) = self.sending.get(ack.packet_id) else {
             return Event::Unasked(packet);
         };
+        let request = open.request;
         match (open.stage, ack.kind) {
             // An earlier connection has published the message, but this one has not.
             (Stage::Published(_), _) if open.claim.is_none() => return Event::Unasked(packet),
             (Stage::Published(QoS::ExactlyOnce), AckKind::PubRec) if !ack.code.is_refusal() => {
                 self.turns += 1;
-                (open.stage, open.since) = (Stage::Released(self.turns), now);
+                open.stage = Stage::Released(self.turns);
+                self.progress.answered(request, now);
                 self.release(ack.packet_id, now);
+                if let Some(open) = self.sending.get(ack.packet_id) {
+                    open.request = self.progress.sent_request(0, self.encoded, now);
+                }
                 return Event::Nothing;
             }
             (Stage::Published(QoS::AtLeastOnce), AckKind::PubAck)
@@ -295,7 +336,10 @@ impl<C> Client<C> {
             _ => return Event::Unasked(packet),
         }
         match self.sending.end(ack) {
-            Some((claim, ack)) => Event::Answered(claim, ack),
+            Some((claim, ack)) => {
+                self.progress.answered(request, now);
+                Event::Answered(claim, ack)
+            }
             None => Event::Nothing,
         }
     }
@@ -358,7 +402,8 @@ impl<C> Client<C> {
                 Event::Refused(Box::new(connack))
             }
             Packet::ConnAck(connack) => match self.phase {
-                Phase::Connecting { follows } => {
+                Phase::Connecting { follows, since } => {
+                    self.progress.connected(now.saturating_sub(since));
                     let welcome = self.welcomed(connack, follows, now);
                     Event::Connected(Box::new(welcome))
                 }
@@ -380,7 +425,10 @@ impl<C> Client<C> {
             Packet::Ack(ack) => self.answered(ack, now),
             Packet::SubAck(codes) => self.granted(codes, "SUBACK"),
             Packet::UnsubAck(codes) => self.granted(codes, "UNSUBACK"),
-            Packet::PingResp => Event::Nothing,
+            Packet::PingResp => {
+                self.progress.ping_answered(now);
+                Event::Nothing
+            }
             Packet::Disconnect(disconnect) => Event::Disconnected(disconnect),
         }
     }
@@ -424,6 +472,7 @@ impl<C> Client<C> {
             dup,
             ..
         } = publish;
+        self.progress.carried_a_message(now);
         if qos == QoS::AtMostOnce {
             return Event::Message(publish, None);
         }
@@ -512,17 +561,40 @@ impl<C> Client<C> {
         self.keep_alive.heard(now);
     }
 
-    /// Checks the keep-alive, and sends a PINGREQ if one is due. Pass `listen` as false while
+    /// Checks the deadlines, and sends a PINGREQ if one is due. Pass `listen` as false while
     /// nothing is read from the socket: then silence does not mean that the broker is gone.
     pub fn pulse(&mut self, now: Duration, listen: bool) -> Pulse {
         if !matches!(self.phase, Phase::Up | Phase::Leaving) {
             return Pulse::Quiet(Duration::MAX);
         }
-        let (ping, pulse) = self.keep_alive.pulse(now, listen);
+        let heard = self.keep_alive.last_heard();
+        let probe = if listen {
+            self.progress.probe(heard, self.timeouts)
+        } else {
+            self.progress.excuse(now);
+            Probe::IDLE
+        };
+        // Only a sign of life after the deadline tells an ignored message from an outage.
+        if self
+            .progress
+            .answer_due(self.timeouts)
+            .is_some_and(|due| heard >= due)
+        {
+            return Pulse::Overdue;
+        }
+        let (ping, pulse) = self.keep_alive.pulse(now, listen, probe);
         if ping {
-            self.say(now, |out, _| encode::ping(out));
+            self.ping(now);
         }
         pulse
+    }
+
+    /// Sends a PINGREQ, whose answer confirms all earlier messages.
+    pub fn ping(&mut self, now: Duration) {
+        if self.phase == Phase::Up {
+            self.say(now, |out, _| encode::ping(out));
+            self.progress.sent_ping(self.encoded, now);
+        }
     }
 
     /// Disconnects; nothing can be sent afterwards. On MQTT 3.1.1, a DISCONNECT cannot carry a
@@ -546,6 +618,7 @@ impl<C> Client<C> {
         self.phase = Phase::Down;
         self.output.clear();
         self.asked.clear();
+        self.progress = Progress::default();
         self.receiving.end();
         let mut all = self.sending.interrupt();
         let unwritten = self.unwritten.drain(..);

@@ -191,7 +191,7 @@ impl Listener {
         let mut output = Output::default();
         self.client.output(&mut output);
         self.written += output.len() as u64;
-        let written: Vec<_> = self.client.written(self.written).collect();
+        let written: Vec<_> = self.client.written(self.written, self.now).collect();
         for claim in written {
             self.is_answered(claim);
         }

@@ -23,6 +23,31 @@ pub enum Pulse {
     Quiet(Duration),
     /// The broker has been silent for this long and has not answered the PINGREQ.
     Dead(Duration),
+    /// The broker is alive and has read the oldest message, but has not answered it in time.
+    Overdue,
+}
+
+/// How the traffic on a connection changes the times of the keep-alive.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Probe {
+    /// When to send a PINGREQ at the latest.
+    pub(crate) at: Duration,
+    /// How long the broker may take for its answer at most.
+    pub(crate) timeout: Duration,
+    /// Additional time for the bytes that have to cross the line before the broker can answer.
+    pub(crate) transfer: Duration,
+    /// When the socket last took some of these bytes.
+    pub(crate) advanced: Duration,
+}
+
+impl Probe {
+    /// Only the keep-alive applies.
+    pub(crate) const IDLE: Self = Self {
+        at: Duration::MAX,
+        timeout: Duration::MAX,
+        transfer: Duration::ZERO,
+        advanced: Duration::ZERO,
+    };
 }
 
 impl KeepAlive {
@@ -51,26 +76,37 @@ impl KeepAlive {
         self.asked = None;
     }
 
+    pub(crate) const fn last_heard(&self) -> Duration {
+        self.heard
+    }
+
     /// Whether a PINGREQ is due, and when to check again. Without `listen` nothing is read from the
     /// socket: then the broker only seems silent, but we still have to send in time.
-    pub(crate) fn pulse(&mut self, now: Duration, listen: bool) -> (bool, Pulse) {
+    pub(crate) fn pulse(&mut self, now: Duration, listen: bool, probe: Probe) -> (bool, Pulse) {
         if !listen {
             self.heard(now);
         }
-        if let Some(asked) = self.asked
-            && now >= asked.saturating_add(self.interval)
-        {
+        if self.asked.is_some() && now >= self.due(probe) {
             return (false, Pulse::Dead(now.saturating_sub(self.heard)));
         }
-        let silent = now >= self.sent.saturating_add(self.interval);
-        let unheard = self.asked.is_none() && now >= self.heard.saturating_add(self.interval);
-        let ping = silent || unheard;
+        let ping = now >= self.sent.saturating_add(self.interval).min(self.due(probe));
         if ping {
             self.sent = now;
             self.asked.get_or_insert(now);
         }
-        let first = self.asked.unwrap_or(self.heard).min(self.sent);
-        (ping, Pulse::Quiet(first.saturating_add(self.interval)))
+        let next = self.sent.saturating_add(self.interval).min(self.due(probe));
+        (ping, Pulse::Quiet(next))
+    }
+
+    /// When a silent broker gets a PINGREQ, or is dead if it has got one.
+    fn due(&self, probe: Probe) -> Duration {
+        match self.asked {
+            None => self.heard.saturating_add(self.interval).min(probe.at),
+            Some(asked) => asked
+                .max(probe.advanced)
+                .saturating_add(probe.transfer)
+                .saturating_add(probe.timeout.min(self.interval)),
+        }
     }
 }
 
@@ -91,20 +127,20 @@ mod tests {
     fn a_silent_broker_gets_one_ping_and_is_dead_after_one_interval_without_an_answer() {
         let mut keep_alive = KeepAlive::new(30, Duration::ZERO);
         assert_eq!(
-            keep_alive.pulse(SECOND * 29, true),
+            keep_alive.pulse(SECOND * 29, true, Probe::IDLE),
             (false, Pulse::Quiet(SECOND * 30))
         );
         assert_eq!(
-            keep_alive.pulse(SECOND * 30, true),
+            keep_alive.pulse(SECOND * 30, true, Probe::IDLE),
             (true, Pulse::Quiet(SECOND * 60))
         );
         assert_eq!(
-            keep_alive.pulse(SECOND * 60, true),
+            keep_alive.pulse(SECOND * 60, true, Probe::IDLE),
             (false, Pulse::Dead(SECOND * 60))
         );
         keep_alive.heard(SECOND * 60);
         assert_eq!(
-            keep_alive.pulse(SECOND * 60, true),
+            keep_alive.pulse(SECOND * 60, true, Probe::IDLE),
             (true, Pulse::Quiet(SECOND * 90))
         );
     }
@@ -115,11 +151,11 @@ mod tests {
         let mut asked = 0;
         for second in 0..59 {
             keep_alive.sent(SECOND * second);
-            asked += u32::from(keep_alive.pulse(SECOND * second, true).0);
+            asked += u32::from(keep_alive.pulse(SECOND * second, true, Probe::IDLE).0);
         }
         assert_eq!(asked, 1);
         assert!(matches!(
-            keep_alive.pulse(SECOND * 60, true),
+            keep_alive.pulse(SECOND * 60, true, Probe::IDLE),
             (_, Pulse::Dead(_))
         ));
     }
@@ -130,11 +166,11 @@ mod tests {
         keep_alive.at_most(0);
         let year = SECOND * 31_536_000;
         assert_eq!(
-            keep_alive.pulse(year, true),
+            keep_alive.pulse(year, true, Probe::IDLE),
             (false, Pulse::Quiet(Duration::MAX))
         );
         keep_alive.at_most(30);
-        let (ping, _) = keep_alive.pulse(year, true);
+        let (ping, _) = keep_alive.pulse(year, true, Probe::IDLE);
         assert!(ping);
     }
 
@@ -143,7 +179,7 @@ mod tests {
         let mut keep_alive = KeepAlive::new(10, Duration::ZERO);
         let mut asked = 0;
         for second in 0..=100 {
-            let (ping, pulse) = keep_alive.pulse(SECOND * second, false);
+            let (ping, pulse) = keep_alive.pulse(SECOND * second, false, Probe::IDLE);
             asked += u32::from(ping);
             assert!(matches!(pulse, Pulse::Quiet(_)));
         }

@@ -5,7 +5,6 @@
 //! message is published again and continues the exchange.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use bridge_core::QoS;
 
@@ -37,8 +36,8 @@ pub(crate) struct Exchange<C> {
     /// The claim on the answer; `None` after the connection has ended.
     pub(crate) claim: Option<C>,
     pub(crate) stage: Stage,
-    /// When the broker was last sent something that it has to answer.
-    pub(crate) since: Duration,
+    /// The number of the request that the broker has to answer next, within its connection.
+    pub(crate) request: u64,
     /// The position in the order of publishing and releasing, over all connections.
     pub(crate) number: u64,
     /// The number of bytes that were sent on the connection before this message.
@@ -140,14 +139,6 @@ impl<C> Sending<C> {
         };
         self.open -= 1;
         Some((claim, ack))
-    }
-
-    /// When the message that has waited longest for an answer was sent.
-    pub(crate) fn oldest(&self) -> Option<Duration> {
-        let open = self.slots.iter().flatten();
-        open.filter(|open| open.claim.is_some())
-            .map(|open| open.since)
-            .min()
     }
 
     // === from one connection to the next ===
@@ -252,7 +243,7 @@ mod tests {
         let exchange = Exchange {
             claim: Some(number),
             stage,
-            since: Duration::ZERO,
+            request: 0,
             number,
             begins: number,
             content: number,

@@ -49,7 +49,7 @@ impl Address {
         tls: Option<&Tls>,
     ) -> Result<Either<TcpStream, TlsStream<TcpStream>>, LinkFault> {
         let stream = TcpStream::connect((self.host.as_str(), self.port)).await?;
-        stream.set_nodelay(true)?;
+        configure_socket(&stream)?;
         let Some(tls) = tls else {
             return Ok(Either::Left(stream));
         };
@@ -63,4 +63,14 @@ impl Address {
             .map(Either::Right)
             .map_err(|error| LinkFault::Away(format!("TLS failed: {error}")))
     }
+}
+
+/// Sets the options that every outgoing TCP connection needs.
+pub fn configure_socket(stream: &TcpStream) -> std::io::Result<()> {
+    // Without this limit the kernel takes megabytes at once, and writes show no progress. Some
+    // sandboxes do not have the option; the connection works there too.
+    #[cfg(target_os = "linux")]
+    let _ = socket2::SockRef::from(stream).set_tcp_notsent_lowat(64 << 10);
+    // Without this option, an acknowledgement could wait for the next packet.
+    stream.set_nodelay(true)
 }

@@ -178,6 +178,13 @@ impl SessionSettings {
             .map_err(|_| LinkFault::Away(format!("no answer within {limit:?} (answer_timeout)")))
     }
 
+    /// How long the answer to a request of this size may take. Buffers on the way hide how far the
+    /// request has come, so each 32 KiB add one `answer_timeout`, up to eight (decision 24).
+    pub fn answer_timeout_for(&self, bytes: u64) -> Duration {
+        let kib = u32::try_from(bytes >> 10).unwrap_or(u32::MAX).min(256);
+        self.answer_timeout.saturating_mul(32 + kib) / 32
+    }
+
     /// Waits for `connecting`, at most for `connect_timeout`.
     pub async fn connect_in_time<T>(
         &self,

@@ -40,9 +40,10 @@ pub struct SessionConfig {
     pub keep_alive: Duration,
     /// How long it may take to connect, from the TCP handshake to the CONNACK.
     pub connect_timeout: Duration,
-    /// How long a PUBLISH may stay unanswered before the connection counts as dead.
+    /// How long the broker may take to answer a message, once it has read it and has answered
+    /// the older ones.
     pub answer_timeout: Duration,
-    /// How long a write may wait for a broker that does not read.
+    /// How long the line may take for 16 KiB of a message.
     pub write_timeout: Duration,
     /// Delays between attempts to connect.
     pub backoff: Backoff,

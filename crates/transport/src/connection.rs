@@ -30,6 +30,7 @@ use bytes::BytesMut;
 use tokio::io::AsyncWrite;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, Sleep, sleep, timeout};
+use tracing::warn;
 
 use crate::dial::{SocketHandle, Stream};
 use crate::session::approach::Approach;
@@ -67,8 +68,10 @@ const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
 const AFTER_A_MESSAGE: Duration = Duration::from_millis(500);
 /// If the broker closes the connection within this time after an answer, both have the same cause.
 pub(crate) const AT_ONCE: Duration = Duration::from_millis(10);
-/// The longest time between two checks for overdue answers.
+/// The longest time between two checks of the deadlines.
 const BEAT: Duration = Duration::from_secs(5);
+/// Traffic can bring a deadline forward, so they are checked within this time after it.
+const BEAT_AFTER_TRAFFIC: Duration = Duration::from_millis(250);
 
 /// Receives the messages of a connection. It is dropped when no more messages can arrive, before
 /// the publishers learn that their answers will not arrive.
@@ -138,10 +141,8 @@ pub(crate) struct Connection<R: Receive> {
     violation: Option<Violation>,
     beat: Pin<Box<Sleep>>,
     listening: bool,
-    /// When the connection was last found not to be reading, because there was no room.
-    deaf_until: Duration,
-    /// The connection is ended because a message was not answered in time.
-    timed_out: bool,
+    /// What the end of the connection means for the oldest message that was sent.
+    cause: Unanswered,
     standing: ConnectedGuard,
     /// The status whose birth message is sent as soon as the session is connected.
     status: Option<Status>,
@@ -223,8 +224,7 @@ impl<R: Receive> Connection<R> {
             violation: None,
             beat: Box::pin(sleep(BEAT)),
             listening: true,
-            deaf_until: Duration::ZERO,
-            timed_out: false,
+            cause: Unanswered::MayHaveBeenSent,
             standing: approach.standing(),
             status: opening
                 .status
@@ -303,7 +303,12 @@ impl<R: Receive> Connection<R> {
             let (written, read) = (self.write(cx), self.read(cx));
             let result = match (written, read) {
                 (_, Err(ending)) => Err(ending),
-                (written, Ok(read)) => self.time(cx).map(|beat| written || read || beat),
+                (written, Ok(read)) => {
+                    if written || read {
+                        self.check_soon();
+                    }
+                    self.time(cx).map(|beat| written || read || beat)
+                }
             };
             match result {
                 Ok(true) => {}
@@ -319,7 +324,10 @@ impl<R: Receive> Connection<R> {
     fn write(&mut self, cx: &mut Context<'_>) -> bool {
         let before = self.written;
         while self.broken.is_none() {
-            if self.output.is_empty() && !self.next_output() {
+            if self.output.is_empty() {
+                self.line.lock().output(&mut self.output);
+            }
+            if self.output.is_empty() {
                 break;
             }
             let mut slices = [IoSlice::new(&[]); PIECES];
@@ -343,15 +351,16 @@ impl<R: Receive> Connection<R> {
                 Poll::Pending => {}
             }
         }
+        if self.written > before {
+            self.report_written();
+        }
         self.written > before
     }
 
-    /// Gets the next output from the client, and reports the written QoS 0 messages as answered.
-    fn next_output(&mut self) -> bool {
-        let mut client = self.line.lock();
-        client.output(&mut self.output);
-        let written: Vec<_> = client.written(self.written).collect();
-        drop(client);
+    /// Reports the progress to the client, and the written QoS 0 messages as answered.
+    fn report_written(&mut self) {
+        let now = self.line.now();
+        let written: Vec<_> = self.line.lock().written(self.written, now).collect();
         if !written.is_empty() {
             let now = Instant::now();
             let (first, _) = self.written_off.unwrap_or((now, now));
@@ -360,7 +369,6 @@ impl<R: Receive> Connection<R> {
         for claim in written {
             claim.told(line::WRITTEN, &self.counters);
         }
-        !self.output.is_empty()
     }
 
     fn broke(&mut self, error: io::Error) {
@@ -371,6 +379,13 @@ impl<R: Receive> Connection<R> {
     }
 
     // === time ===
+
+    fn check_soon(&mut self) {
+        let soon = Instant::now() + BEAT_AFTER_TRAFFIC;
+        if self.beat.deadline() > soon {
+            self.beat.as_mut().reset(soon);
+        }
+    }
 
     /// Checks all deadlines. Returns whether there may be something to write now.
     fn time(&mut self, cx: &mut Context<'_>) -> Result<bool, Ending> {
@@ -393,24 +408,17 @@ impl<R: Receive> Connection<R> {
             return Ok(true);
         }
         let now = self.line.now();
-        let mut client = self.line.lock();
-        let oldest = client.oldest();
-        let pulse = client.pulse(now, self.listening);
-        drop(client);
+        let pulse = self.line.lock().pulse(now, self.listening);
         let after = self.config.answer_timeout;
-        if !self.listening {
-            self.deaf_until = now;
-        }
-        let oldest = oldest.map(|since| since.max(self.deaf_until));
-        if oldest.is_some_and(|since| now.saturating_sub(since) > after) {
-            self.counters.answer_timeouts.add(1);
-            self.timed_out = true;
-            return Err(Ending::Unanswered {
-                what: "PUBLISH",
-                after,
-            });
-        }
         let due = match pulse {
+            Pulse::Overdue => {
+                self.counters.answer_timeouts.add(1);
+                self.cause = Unanswered::TimedOut;
+                return Err(Ending::Unanswered {
+                    what: "PUBLISH",
+                    after,
+                });
+            }
             Pulse::Dead(silence) => return Err(Ending::Silent(silence)),
             Pulse::Quiet(until) => until.saturating_sub(now),
         };
@@ -426,6 +434,9 @@ impl<R: Receive> Connection<R> {
 
     /// Records what explains the end.
     fn ended(&mut self, ending: Ending) -> Ending {
+        if ending.is_outage() {
+            self.cause = Unanswered::Interrupted;
+        }
         let refused = self.course.refused.take();
         let refused = refused.is_some_and(|at| at.elapsed() < AFTER_A_REFUSAL);
         let client = self.line.lock();
@@ -464,6 +475,18 @@ impl<R: Receive> Connection<R> {
 
 impl<R: Receive> Drop for Connection<R> {
     fn drop(&mut self) {
+        let unconfirmed = self.line.lock().unconfirmed();
+        if unconfirmed > 0 {
+            self.counters.unconfirmed_qos0.add(unconfirmed);
+            warn!(
+                event = "qos0_unconfirmed",
+                session = %self.config.name,
+                broker = %self.config.brokers,
+                messages = unconfirmed,
+                "the connection ended before the broker had confirmed these QoS 0 messages; they \
+                 count as delivered, but may be lost; use QoS 1 for messages that must arrive"
+            );
+        }
         // The link must be down before a publisher learns that its answer will not arrive.
         self.receive = None;
         self.places.close();
@@ -476,10 +499,10 @@ impl<R: Receive> Drop for Connection<R> {
         } else if self.course.clue == Clue::Refusal && self.course.refused.is_some() {
             Unanswered::AfterAnother
         } else {
-            Unanswered::MayHaveBeenSent
+            self.cause
         };
         // The first unanswered message is the oldest, and only this one has timed out.
-        let mut late = std::mem::take(&mut self.timed_out);
+        let mut late = self.cause == Unanswered::TimedOut;
         let begun = if late {
             Unanswered::AfterAnother
         } else {
@@ -496,5 +519,6 @@ impl<R: Receive> Drop for Connection<R> {
             message.claim.told(Answer::Unanswered(how), &self.counters);
         }
         self.line.progress.notify_waiters();
+        self.line.heard.notify_waiters();
     }
 }

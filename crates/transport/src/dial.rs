@@ -33,8 +33,6 @@ pub(crate) use tls::closed;
 pub(crate) struct DialOptions {
     /// The time limit for all steps together.
     pub(crate) within: Duration,
-    /// How long a write may wait for a broker that does not read.
-    pub(crate) write_timeout: Duration,
     /// The largest MQTT packet that is accepted.
     pub(crate) max_packet_size: u32,
     /// Must permit each write.
@@ -94,23 +92,19 @@ async fn reach(
     if let Network::Embedded(dialer) = &terms.network {
         let dialing = async { dialer.dial(&endpoint.place).await.map_err(Fault::Socket) };
         let line = deadline.run("connecting", dialing).await?;
-        return Ok(Socket::embedded(
-            line,
-            terms.write_timeout,
-            terms.pass.clone(),
-        ));
+        return Ok(Socket::embedded(line, terms.pass.clone()));
     }
     let resolve = async |host: &str, port| resolver.resolve(host, port).await;
     match (&endpoint.place, &endpoint.proxy) {
         (Place::Tcp(address), None) => {
             let stream = tcp::connect(address, deadline, resolve).await?;
-            Ok(Socket::tcp(stream, terms.write_timeout, terms.pass.clone()))
+            Ok(Socket::tcp(stream, terms.pass.clone()))
         }
         (Place::Tcp(address), Some(proxy)) => {
             let stream = tcp::connect(&proxy.address, deadline, resolve)
                 .await
                 .map_err(|fault| Fault::ProxyUnreachable(Box::new(fault)))?;
-            let mut socket = Socket::tcp(stream, terms.write_timeout, terms.pass.clone());
+            let mut socket = Socket::tcp(stream, terms.pass.clone());
             let credentials = proxy.credentials.as_ref().map(|(name, _)| {
                 let password = keys.proxy_password.as_ref();
                 (
@@ -123,7 +117,7 @@ async fn reach(
             Ok(socket)
         }
         (Place::Unix(path), _) => {
-            let connecting = Socket::unix(path, terms.write_timeout, terms.pass.clone());
+            let connecting = Socket::unix(path, terms.pass.clone());
             deadline.run("connecting", connecting).await
         }
     }

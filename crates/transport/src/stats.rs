@@ -52,6 +52,8 @@ pub struct SessionStats {
     pub redeliveries_recognised: u64,
     /// QoS 0 messages dropped because the earlier ones were not taken in time.
     pub dropped_qos0: u64,
+    /// Written QoS 0 messages that no later answer had confirmed when their connection ended.
+    pub unconfirmed_qos0: u64,
     /// Acknowledgements that were given after their connection had ended, and were not sent there.
     /// If the broker repeats the message, they are sent on the new connection.
     pub late_acknowledgements: u64,
@@ -191,6 +193,7 @@ counters!(
     redelivered,
     redeliveries_recognised,
     dropped_qos0,
+    unconfirmed_qos0,
     late_acknowledgements,
     left,
     admitted,

@@ -218,7 +218,7 @@ impl Side for Writing {
 
     async fn settled(&self) {
         if let Some(door) = self.0.door() {
-            door.answered().await;
+            door.answered(&self.0.line).await;
         }
     }
 }

@@ -138,7 +138,7 @@ pub(crate) static ANSWER_TIMEOUT: Field = field(
         max: "1h",
     },
     Default("20s"),
-    "how long the broker may leave a published message unanswered; then the bridge reconnects",
+    "how long the broker may take to answer a message, once it has read it and has answered the older ones",
 );
 pub(crate) static WRITE_TIMEOUT: Field = field(
     "write_timeout",
@@ -147,7 +147,7 @@ pub(crate) static WRITE_TIMEOUT: Field = field(
         max: "1h",
     },
     Default("10s"),
-    "how long a write may wait for a broker that does not read",
+    "how long the line may take for 16 KiB of a message; raise it for lines below 32 kbit/s",
 );
 pub(crate) static RECONNECT: Field = field(
     "reconnect",
@@ -278,7 +278,7 @@ pub(crate) static OTHER_URL: Field = field(
     "the URL of the server",
 );
 pub(crate) static OTHER_ANSWER_TIMEOUT: Field = Field {
-    doc: "how long the other side may take for an answer",
+    doc: "how long the other side may take for an answer while no bytes move; large messages get more time",
     ..ANSWER_TIMEOUT
 };
 pub(crate) static OTHER_RECEIVE_MAXIMUM: Field = Field {

@@ -13,6 +13,7 @@ use crate::{Decoder, SetAside, Violation};
 
 mod answers;
 mod connecting;
+mod deadlines;
 mod ending;
 mod receiving;
 mod resuming;

@@ -116,6 +116,19 @@ impl Ending {
         }
     }
 
+    /// Whether the broker or the network has stopped working, which no message is to blame for.
+    pub(super) fn is_outage(&self) -> bool {
+        use io::ErrorKind::{HostUnreachable, NetworkDown, NetworkUnreachable, TimedOut};
+        match self {
+            Self::Silent(_) => true,
+            Self::Failed(error) => matches!(
+                error.kind(),
+                TimedOut | HostUnreachable | NetworkUnreachable | NetworkDown
+            ),
+            _ => false,
+        }
+    }
+
     /// Whether the broker said that another client has taken over the session.
     pub(crate) fn is_takeover(&self) -> bool {
         matches!(self, Self::Disconnected((code, _)) if code.rule().closing == Closing::TakenOver)

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Acknowledgement, Answer, Clock, Message, ReasonCode, Subscription};
-use bridge_mqtt::{Ack, AckKind, Client, Codes, Published};
+use bridge_mqtt::{Ack, AckKind, Client, Codes, Published, Timeouts};
 use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
@@ -30,6 +30,10 @@ pub(crate) struct Line {
     pub(crate) hurry: Notify,
     /// How many messages have arrived.
     pub(super) came: AtomicU64,
+    /// How many reads have brought only a part of a packet.
+    pub(super) fragments: AtomicU64,
+    /// Notified when the broker has sent something, and when the connection has ended.
+    pub(super) heard: Notify,
     /// Whether the connection is being read at the moment.
     pub(super) listening: AtomicBool,
 }
@@ -74,7 +78,11 @@ impl Line {
     }
 
     fn new(config: &SessionConfig, clock: Arc<dyn Clock>, window: u16) -> Self {
-        let client = Client::new(config.protocol, window, config.receive_maximum.get());
+        let client = Client::new(config.protocol, window, config.receive_maximum.get())
+            .with_timeouts(Timeouts {
+                answer: config.answer_timeout,
+                write: config.write_timeout,
+            });
         Self {
             client: Mutex::new(client),
             clock,
@@ -82,6 +90,8 @@ impl Line {
             progress: Notify::new(),
             hurry: Notify::new(),
             came: AtomicU64::new(0),
+            fragments: AtomicU64::new(0),
+            heard: Notify::new(),
             listening: AtomicBool::new(true),
         }
     }
@@ -138,6 +148,17 @@ impl Line {
         asked.is_ok().then_some(answer)
     }
 
+    /// Waits for a `condition` that a packet of the broker or the end of the connection makes true.
+    pub(crate) async fn until(&self, condition: impl Fn(&Client<Claim>) -> bool) {
+        loop {
+            let heard = self.heard.notified();
+            if condition(&self.lock()) {
+                return;
+            }
+            heard.await;
+        }
+    }
+
     /// Reports that an acknowledgement was given.
     pub(crate) fn gave(&self) {
         self.progress.notify_waiters();
@@ -155,13 +176,14 @@ impl Line {
         mut answer: oneshot::Receiver<Granted>,
         within: Duration,
     ) -> Result<Granted, NotGranted> {
+        let arrived = || (self.came(), self.fragments.load(Ordering::Relaxed));
         loop {
-            let came = self.came();
+            let before = arrived();
             match timeout(within, &mut answer).await {
                 Ok(Ok(granted)) => return Ok(granted),
                 Ok(Err(_)) => return Err(NotGranted::Ended),
                 // Messages arrive before the answer, or there is no room to read it. Keep waiting.
-                Err(_) if self.came() != came || !self.listening.load(Ordering::Relaxed) => {}
+                Err(_) if arrived() != before || !self.listening.load(Ordering::Relaxed) => {}
                 Err(_) => return Err(NotGranted::Unanswered),
             }
         }

@@ -32,13 +32,20 @@ impl<R: Receive> Connection<R> {
             return Ok(false);
         }
         self.make_room();
-        match poll_read_buf(Pin::new(&mut self.stream), cx, &mut self.input) {
+        let read = poll_read_buf(Pin::new(&mut self.stream), cx, &mut self.input);
+        let received = self.stream.take_received();
+        match read {
+            // A part of a TLS record or of a WebSocket frame is a sign of life too.
+            Poll::Pending if received => {}
             Poll::Pending => return Ok(false),
             Poll::Ready(Ok(0)) => return Err(self.closed(Ending::ClosedByPeer)),
             Poll::Ready(Ok(bytes)) => self.room = (bytes * 2).clamp(*READ.start(), *READ.end()),
             Poll::Ready(Err(error)) => return Err(self.closed(error.into())),
         }
-        self.take_in()?;
+        if !self.take_in()? {
+            self.line.fragments.fetch_add(1, Ordering::Relaxed);
+        }
+        self.line.heard.notify_waiters();
         Ok(true)
     }
 
@@ -69,15 +76,18 @@ impl<R: Receive> Connection<R> {
         }
     }
 
-    /// Processes the bytes that were read.
-    fn take_in(&mut self) -> Result<(), Ending> {
+    /// Processes the bytes that were read. Returns whether they completed a packet.
+    fn take_in(&mut self) -> Result<bool, Ending> {
+        let mut completed = false;
         loop {
             let mut violation = None;
             let now = self.line.now();
             let mut client = self.line.lock();
             client.heard(now);
             while self.events.len() < BATCH {
-                match self.decoder.decode(&mut self.input) {
+                let decoded = self.decoder.decode(&mut self.input);
+                completed |= matches!(decoded, Ok(Some(_)));
+                match decoded {
                     Ok(Some(packet)) => match client.received(packet, now) {
                         Event::Nothing => {}
                         event => {
@@ -113,10 +123,10 @@ impl<R: Receive> Connection<R> {
             }
             if let Some(violation) = violation {
                 self.violated(violation);
-                return Ok(());
+                return Ok(completed);
             }
             if count == 0 {
-                return Ok(());
+                return Ok(completed);
             }
         }
     }

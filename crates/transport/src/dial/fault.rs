@@ -60,8 +60,6 @@ pub(crate) enum Fault {
         doing: &'static str,
         within: Duration,
     },
-    #[error("the broker has read nothing for {after:?}")]
-    Stalled { after: Duration },
     #[error("the lease has ended: the session must not send anything")]
     Fenced,
     #[error("{0}")]

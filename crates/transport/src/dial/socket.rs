@@ -1,7 +1,6 @@
 //! The socket below every connection: TCP, Unix, or a stream that an embedding program opened.
 
 use std::fmt;
-use std::future::Future;
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::path::Path;
@@ -12,14 +11,14 @@ use std::time::Duration;
 use rustix::net::sockopt::set_socket_linger;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
-use tokio::time::{Sleep, sleep, timeout};
+use tokio::time::timeout;
 
 use super::Fault;
 use crate::Duplex;
 use crate::session::gate::Pass;
 
-/// A connected socket whose writes have a deadline. TLS and WebSocket buffer data, so the code that
-/// writes to them does not notice that the broker has stopped reading.
+/// A connected socket that counts the bytes that arrive. TLS and WebSocket show nothing of a record
+/// or frame until it is complete.
 ///
 /// The socket also enforces the fence of an exclusive session (I18). It is below all buffers, so
 /// nothing leaves the process that is not permitted at the moment of the system call.
@@ -27,8 +26,7 @@ use crate::session::gate::Pass;
 pub(crate) struct Socket {
     io: Io,
     pass: Pass,
-    patience: Duration,
-    stalled: Option<Pin<Box<Sleep>>>,
+    received: u64,
 }
 
 enum Io {
@@ -48,25 +46,23 @@ impl fmt::Debug for Io {
 }
 
 impl Socket {
-    pub(super) const fn tcp(stream: TcpStream, patience: Duration, pass: Pass) -> Self {
+    pub(super) const fn tcp(stream: TcpStream, pass: Pass) -> Self {
         Self {
             io: Io::Tcp(stream),
             pass,
-            patience,
-            stalled: None,
+            received: 0,
         }
     }
 
-    pub(super) const fn embedded(line: Box<dyn Duplex>, patience: Duration, pass: Pass) -> Self {
+    pub(super) const fn embedded(line: Box<dyn Duplex>, pass: Pass) -> Self {
         Self {
             io: Io::Embedded(line),
             pass,
-            patience,
-            stalled: None,
+            received: 0,
         }
     }
 
-    pub(super) async fn unix(path: &Path, patience: Duration, pass: Pass) -> Result<Self, Fault> {
+    pub(super) async fn unix(path: &Path, pass: Pass) -> Result<Self, Fault> {
         let stream = UnixStream::connect(path).await;
         let stream = stream.map_err(|source| Fault::Unix {
             path: path.to_owned(),
@@ -75,8 +71,7 @@ impl Socket {
         Ok(Self {
             io: Io::Unix(stream),
             pass,
-            patience,
-            stalled: None,
+            received: 0,
         })
     }
 
@@ -108,23 +103,9 @@ impl Socket {
         ))
     }
 
-    /// Fails a pending write when it has waited for longer than `patience`.
-    fn in_time<T>(
-        &mut self,
-        cx: &mut Context<'_>,
-        progress: Poll<io::Result<T>>,
-    ) -> Poll<io::Result<T>> {
-        if progress.is_ready() {
-            self.stalled = None;
-            return progress;
-        }
-        let after = self.patience;
-        let stalled = self.stalled.get_or_insert_with(|| Box::pin(sleep(after)));
-        ready!(stalled.as_mut().poll(cx));
-        Poll::Ready(Err(io::Error::new(
-            io::ErrorKind::TimedOut,
-            Fault::Stalled { after },
-        )))
+    /// How many bytes have been read.
+    pub(super) const fn received(&self) -> u64 {
+        self.received
     }
 }
 
@@ -134,7 +115,10 @@ impl AsyncRead for Socket {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        self.get_mut().io().poll_read(cx, buf)
+        let (this, before) = (self.get_mut(), buf.filled().len());
+        ready!(this.io().poll_read(cx, buf))?;
+        this.received += (buf.filled().len() - before) as u64;
+        Poll::Ready(Ok(()))
     }
 }
 
@@ -146,8 +130,7 @@ impl AsyncWrite for Socket {
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         this.fence()?;
-        let written = this.io().poll_write(cx, buf);
-        this.in_time(cx, written)
+        this.io().poll_write(cx, buf)
     }
 
     fn poll_write_vectored(
@@ -157,8 +140,7 @@ impl AsyncWrite for Socket {
     ) -> Poll<io::Result<usize>> {
         let this = self.get_mut();
         this.fence()?;
-        let written = this.io().poll_write_vectored(cx, bufs);
-        this.in_time(cx, written)
+        this.io().poll_write_vectored(cx, bufs)
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -238,23 +220,4 @@ async fn read_to_end(mut socket: impl AsyncRead + Unpin) -> io::Result<()> {
     let mut unread = vec![0; 64 * 1024];
     while socket.read(&mut unread).await? > 0 {}
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::io::AsyncWriteExt;
-    use tokio::net::TcpListener;
-
-    use super::*;
-
-    #[tokio::test]
-    async fn a_write_fails_when_the_peer_does_not_read_in_time() {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let stream = TcpStream::connect(listener.local_addr().unwrap()).await;
-        let _peer = listener.accept().await.unwrap();
-        let mut socket = Socket::tcp(stream.unwrap(), Duration::from_millis(50), Pass::default());
-        let much = vec![0; 64 << 20];
-        let error = socket.write_all(&much).await.unwrap_err();
-        assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-    }
 }

@@ -22,6 +22,8 @@ pub(crate) struct Stream {
     layers: Layers,
     /// Nothing has arrived yet.
     silent: bool,
+    /// The count of the socket at the last [`Stream::take_received`].
+    received: u64,
 }
 
 #[derive(Debug)]
@@ -47,6 +49,7 @@ impl Stream {
     const fn over(layers: Layers) -> Self {
         Self {
             layers,
+            received: 0,
             silent: true,
         }
     }
@@ -71,6 +74,17 @@ impl Stream {
             Layers::Framed(framed) => framed.get_ref().socket().hold(),
             Layers::None => Err(io::ErrorKind::NotConnected.into()),
         }
+    }
+
+    /// Whether bytes of the broker have arrived since the last call, even if they cannot be read
+    /// yet. WebSocket pings do not count: a gateway sends them also when its broker hangs.
+    pub(crate) fn take_received(&mut self) -> bool {
+        let (total, pinged) = match &mut self.layers {
+            Layers::Bare(channel) => (channel.socket().received(), false),
+            Layers::Framed(framed) => (framed.get_ref().socket().received(), framed.take_pinged()),
+            Layers::None => return false,
+        };
+        std::mem::replace(&mut self.received, total) < total && !pinged
     }
 
     fn top(&mut self) -> io::Result<Pin<&mut dyn Duplex>> {

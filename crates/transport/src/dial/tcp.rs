@@ -3,6 +3,7 @@
 use std::io;
 use std::net::SocketAddr;
 
+use bridge_transport_kit::configure_socket;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
@@ -33,8 +34,7 @@ pub(super) async fn connect(
         let others = u32::try_from(found.len() - tried).unwrap_or(1);
         last = match timeout(deadline.left() / others, TcpStream::connect(at)).await {
             Ok(Ok(stream)) => {
-                // Without this option, an acknowledgement could wait for the next packet.
-                stream.set_nodelay(true).map_err(Fault::Socket)?;
+                configure_socket(&stream).map_err(Fault::Socket)?;
                 deadline.took("connecting", began);
                 return Ok(stream);
             }

@@ -74,7 +74,6 @@ async fn dial_with(pass: Pass, endpoint: &Endpoint) -> Result<Stream, DialError>
         .unwrap();
     let terms = DialOptions {
         within: Duration::from_secs(10),
-        write_timeout: Duration::from_secs(10),
         max_packet_size: 1 << 20,
         pass,
         network: Network::System,
@@ -495,7 +494,6 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             .unwrap();
         let terms = DialOptions {
             within: Duration::from_millis(100),
-            write_timeout: Duration::from_secs(10),
             max_packet_size: 1 << 20,
             pass: Pass::default(),
             network: Network::System,

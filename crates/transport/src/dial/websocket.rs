@@ -19,8 +19,11 @@ use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 use super::{Fault, tls};
 use crate::{Address, Endpoint, Place, WebSocket};
 
-/// The longest frame that the session sends.
-const OUR_FRAME: usize = 64 * 1024;
+/// The longest frame that the session sends. A broker may answer nothing until a frame is complete,
+/// so a frame has to cross a narrow line soon.
+const OUR_FRAME: usize = 16 * 1024;
+/// The size of the buffers for reading and writing.
+const BUFFER: usize = 64 * 1024;
 /// The smallest limit for a received WebSocket message, even if MQTT packets must be smaller: a
 /// broker may put several packets into one message.
 const THEIR_FRAME: usize = 8 << 20;
@@ -84,6 +87,8 @@ pub(super) struct Framed<S> {
     unread: Bytes,
     /// The broker has sent a close frame.
     closed: bool,
+    /// A ping or pong has arrived since [`Framed::take_pinged`].
+    pinged: bool,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Framed<S> {
@@ -94,10 +99,10 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Framed<S> {
         max_packet_size: u32,
     ) -> Result<Self, Fault> {
         let largest = usize::try_from(max_packet_size).unwrap_or(usize::MAX);
-        let largest = largest.saturating_add(OUR_FRAME).max(THEIR_FRAME);
+        let largest = largest.saturating_add(BUFFER).max(THEIR_FRAME);
         let config = WebSocketConfig::default()
-            .read_buffer_size(OUR_FRAME)
-            .write_buffer_size(OUR_FRAME)
+            .read_buffer_size(BUFFER)
+            .write_buffer_size(BUFFER)
             .max_message_size(Some(largest))
             .max_frame_size(Some(largest));
         match client_async_with_config(request, stream, Some(config)).await {
@@ -105,9 +110,14 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Framed<S> {
                 socket,
                 unread: Bytes::new(),
                 closed: false,
+                pinged: false,
             }),
             Err(error) => Err(refusal(error)),
         }
+    }
+
+    pub(super) fn take_pinged(&mut self) -> bool {
+        std::mem::take(&mut self.pinged)
     }
 
     pub(super) fn get_mut(&mut self) -> &mut S {
@@ -206,7 +216,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Framed<S> {
                     }
                 }
                 // The library answers pings with the next read or write.
-                Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => {}
+                Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => {
+                    this.pinged = true
+                }
                 // Without a close frame, the stream ends like any other stream of bytes.
                 Some(Err(Error::Protocol(ProtocolError::ResetWithoutClosingHandshake))) => {
                     return Poll::Ready(Ok(()));

@@ -235,7 +235,6 @@ impl Context {
         let keys = ring.take(|error| self.complain(endpoint, error)).await?;
         let terms = DialOptions {
             within: self.config.connect_timeout,
-            write_timeout: self.config.write_timeout,
             max_packet_size: self.config.largest_frame(),
             pass: self.pass.clone(),
             network: self.config.network.clone(),

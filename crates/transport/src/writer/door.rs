@@ -4,7 +4,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bridge_core::{Admitted, Answer, Limits, Message, NotAdmitted, Properties, Unanswered};
+use bridge_core::{Admitted, Answer, Limits, Message, NotAdmitted, Properties, QoS, Unanswered};
 use bridge_mqtt::Published;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
@@ -12,7 +12,7 @@ use tracing::warn;
 use super::Shared;
 use super::packet::{self, Adapted, Policies};
 use crate::Protocol;
-use crate::connection::{Claim, answer_of};
+use crate::connection::{Claim, Line, answer_of};
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
@@ -21,6 +21,8 @@ pub(super) struct Door {
     /// The free places in the window, given out in the order of the calls. Closed when the
     /// connection has ended.
     places: Arc<Semaphore>,
+    /// One permit, so that no call overtakes a QoS 0 message that waits for a congested line.
+    turn: Semaphore,
     /// No more messages are accepted.
     closed: AtomicBool,
     /// The kinds of adaptation that were logged on this connection.
@@ -32,6 +34,7 @@ impl Door {
         Self {
             limits,
             places,
+            turn: Semaphore::new(1),
             closed: AtomicBool::new(false),
             announced: Mutex::default(),
         }
@@ -55,6 +58,13 @@ impl Door {
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
         packet::check(config.protocol, &message, &self.limits).map_err(NotAdmitted::Refused)?;
+        let turn = self.turn.acquire().await;
+        if message.qos == QoS::AtMostOnce {
+            shared
+                .line
+                .until(|client| !client.is_congested() || self.places.is_closed())
+                .await;
+        }
         let place = Arc::clone(&self.places).acquire_owned().await;
         let place = place.map_err(|_| NotAdmitted::LinkDown)?;
         if self.closed.load(Ordering::Acquire) {
@@ -69,6 +79,7 @@ impl Door {
             }
             client.publish(&message, claim, now)
         });
+        drop(turn);
         match published {
             Published::Sent => {}
             Published::Finished(claim, ack) => claim.told(answer_of(ack), &shared.counters),
@@ -120,11 +131,18 @@ impl Door {
         self.closed.store(true, Ordering::Release);
     }
 
-    /// Completes when all accepted messages are answered, or when the connection has ended.
-    pub(super) async fn answered(&self) {
+    /// Completes when all accepted messages are answered or confirmed, or when the connection has
+    /// ended.
+    pub(super) async fn answered(&self, line: &Line) {
         let _ = self
             .places
             .acquire_many(u32::from(self.limits.window))
             .await;
+        line.with_client(|client, now| {
+            if client.unconfirmed() > 0 {
+                client.ping(now);
+            }
+        });
+        line.until(|client| client.unconfirmed() == 0).await;
     }
 }

@@ -330,6 +330,7 @@ fn reckon(
                 Unanswered::MayHaveBeenSent,
                 Unanswered::AfterAnother,
                 Unanswered::TimedOut,
+                Unanswered::Interrupted,
             ];
             assert!(
                 unknown.map(Answer::Unanswered).contains(answer),

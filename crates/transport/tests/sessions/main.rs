@@ -16,6 +16,7 @@ mod half_open;
 mod hostile;
 mod leftovers;
 mod logs;
+mod progress;
 mod recovery;
 mod redeliveries;
 mod resuming;

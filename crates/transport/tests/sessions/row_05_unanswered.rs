@@ -115,7 +115,7 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     let sent = if cut {
         [Unanswered::MayHaveBeenSent; 2]
     } else {
-        [Unanswered::TimedOut, Unanswered::AfterAnother]
+        [Unanswered::Interrupted; 2]
     };
     assert_eq!(answers[..2], sent.map(Answer::Unanswered));
     let never = vec![Answer::Unanswered(Unanswered::NeverSent); 50];

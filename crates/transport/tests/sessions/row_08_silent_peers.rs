@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_core::{Answer, QoS, ReasonCode, Sink, Unanswered};
 use bridge_testkit::{
-    Behaviour, Mosquitto, Proxy, Publish, RawClient, Reply, ScriptedBroker, wait_until,
+    AckKind, Behaviour, Mosquitto, Proxy, Publish, RawClient, Reply, ScriptedBroker, wait_until,
 };
 use bridge_transport::Reader;
 use futures_util::future::join_all;
@@ -47,12 +47,27 @@ async fn a_broker_that_answers_pings_and_not_one_publish_is_given_up() {
 }
 
 #[tokio::test]
+async fn only_the_oldest_of_the_ignored_messages_has_timed_out() {
+    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Silence)).await;
+    let mut settings = config(broker.port(), "w");
+    settings.answer_timeout = Duration::from_secs(1);
+    let writer = writer(settings);
+    let first = admit(&writer, message("t", "1", QoS::AtLeastOnce)).await;
+    let second = admit(&writer, message("t", "2", QoS::AtLeastOnce)).await;
+    assert_eq!(
+        within("both end", join_all([first, second])).await,
+        [Unanswered::TimedOut, Unanswered::AfterAnother].map(Answer::Unanswered)
+    );
+}
+
+#[tokio::test]
 async fn half_an_exchange_of_qos_2_is_noticed_as_well() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.accept(&[]).await;
         let publish = connection.expect_publish().await;
         connection.pubrec(publish.id, 0).await;
-        connection.until_closed().await;
+        connection.expect_ack(AckKind::PubRel).await;
+        connection.behave(&Behaviour::new()).await;
     })
     .await;
     let mut settings = config(broker.port(), "w");
@@ -68,7 +83,7 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline() {
     let broker = Mosquitto::start().await;
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
-    settings.write_timeout = Duration::from_secs(1);
+    settings.write_timeout = Duration::from_millis(100);
     settings.answer_timeout = Duration::from_secs(60);
     settings.keep_alive = Duration::from_secs(60);
     let writer = writer(settings);

@@ -14,7 +14,8 @@ use crate::common::{DEADLINE, reader, session, take, tcp, up, within, writer};
 use crate::ways::{deliver, message, proving, tls, trusting, within_websocket};
 
 #[derive(Debug, Clone, Copy)]
-enum Way {
+pub(crate) enum Way {
+    Plain,
     Tls,
     TlsWithClientCertificate,
     WebSocket,
@@ -29,17 +30,17 @@ const WAYS: [Way; 4] = [
 ];
 
 /// One kind of connection to a broker, with its servers.
-struct Path {
+pub(crate) struct Path {
     endpoint: Endpoint,
     /// The proxy in front of the other servers.
-    proxy: Proxy,
+    pub(crate) proxy: Proxy,
     _authority: Authority,
     _websocket: Option<WebSocketFront>,
     _tls: Option<TlsFront>,
 }
 
 impl Path {
-    async fn to(broker: u16, way: Way) -> Self {
+    pub(crate) async fn to(broker: u16, way: Way) -> Self {
         let authority = Authority::new();
         let websocket = match way {
             Way::WebSocket | Way::SecureWebSocket => {
@@ -47,12 +48,12 @@ impl Path {
                 let front = WebSocketFront::builder().fragments_of(7);
                 Some(front.start(broker).await)
             }
-            Way::Tls | Way::TlsWithClientCertificate => None,
+            Way::Plain | Way::Tls | Way::TlsWithClientCertificate => None,
         };
         let inner = websocket.as_ref().map_or(broker, WebSocketFront::port);
         let front = TlsFront::builder(authority.server());
         let tls_front = match way {
-            Way::WebSocket => None,
+            Way::Plain | Way::WebSocket => None,
             Way::Tls | Way::SecureWebSocket => Some(front.start(inner).await),
             Way::TlsWithClientCertificate => {
                 let front = front.clients_of(authority.certificate());
@@ -62,6 +63,7 @@ impl Path {
         let proxy = Proxy::start(tls_front.as_ref().map_or(inner, TlsFront::port)).await;
         let port = proxy.port();
         let endpoint = match way {
+            Way::Plain => tcp(port),
             Way::Tls => tls(port, trusting(&authority)),
             Way::TlsWithClientCertificate => {
                 tls(port, proving(&authority, &authority.client("plant-7")))
@@ -78,7 +80,7 @@ impl Path {
         }
     }
 
-    fn session(&self, client_id: &str) -> SessionConfig {
+    pub(crate) fn session(&self, client_id: &str) -> SessionConfig {
         session(Brokers::one(self.endpoint.clone()), client_id)
     }
 }
@@ -171,7 +173,7 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_by_every_way() {
     for way in WAYS {
         let path = Path::to(broker.port(), way).await;
         let mut settings = path.session("w");
-        settings.write_timeout = Duration::from_millis(500);
+        settings.write_timeout = Duration::from_millis(100);
         settings.answer_timeout = Duration::from_secs(60);
         settings.keep_alive = Duration::from_secs(60);
         let writer = writer(settings);

@@ -355,7 +355,7 @@ async fn a_peer_that_reads_nothing_more_is_left_at_the_deadline() {
     })
     .await;
     let mut settings = config_311(broker.port(), "w");
-    settings.write_timeout = Duration::from_millis(300);
+    settings.write_timeout = Duration::from_millis(100);
     let writer = writer(settings);
     up(&writer, 0).await;
     let mut answers = Vec::new();

@@ -168,11 +168,16 @@ fn a_message_of_qos_0_is_done_when_its_last_byte_is_written() {
         talk.publish_all(QoS::AtMostOnce, [number]);
         ends.push(talk.written);
     }
-    assert_eq!(talk.client.written(begins).count(), 0);
-    assert_eq!(talk.client.written(ends[0] - 1).count(), 0);
-    assert_eq!(talk.client.written(ends[0]).collect::<Vec<_>>(), [0]);
+    assert_eq!(talk.client.written(begins, talk.now).count(), 0);
+    assert_eq!(talk.client.written(ends[0] - 1, talk.now).count(), 0);
     assert_eq!(
-        talk.client.written(ends[3] + 1).collect::<Vec<_>>(),
+        talk.client.written(ends[0], talk.now).collect::<Vec<_>>(),
+        [0]
+    );
+    assert_eq!(
+        talk.client
+            .written(ends[3] + 1, talk.now)
+            .collect::<Vec<_>>(),
         [1, 2, 3]
     );
     assert_eq!(

@@ -32,7 +32,7 @@ fn a_message_is_begun_when_its_first_byte_is_written_and_all_come_back_in_order(
             talk.publish(qos, number);
         }
         let begins = [first, ends[0], ends[1], ends[2]];
-        let done: Vec<_> = talk.client.written(written).collect();
+        let done: Vec<_> = talk.client.written(written, talk.now).collect();
         let expected: Vec<_> = (0..4)
             .zip(begins)
             .filter(|(number, _)| !done.contains(number))

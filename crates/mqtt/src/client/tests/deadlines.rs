@@ -1,0 +1,246 @@
+//! Deadlines with the default timeouts, on lines that are narrow, far, slow or dead.
+
+use codec::Packet::{PingReq, PingResp};
+
+use super::*;
+
+const TICK: Duration = Duration::from_millis(100);
+
+/// A line with an unlimited buffer, and a broker that answers what has crossed it.
+struct Line {
+    talk: Talk,
+    bytes_per_tick: usize,
+    answers_messages: bool,
+    /// Packets with the number of their bytes that have not crossed yet.
+    buffer: VecDeque<(usize, codec::Packet)>,
+    pings: usize,
+    arrived: usize,
+}
+
+impl Line {
+    fn of_kbit(kbit: usize) -> Self {
+        Self {
+            talk: Talk::new(Protocol::V5),
+            bytes_per_tick: kbit * 100 / 8,
+            answers_messages: true,
+            buffer: VecDeque::new(),
+            pings: 0,
+            arrived: 0,
+        }
+    }
+
+    fn publish(&mut self, qos: QoS, bytes: usize) {
+        let message = Message {
+            payload: vec![0; bytes].into(),
+            ..message(qos, 0)
+        };
+        self.talk.client.publish(&message, 0, self.talk.now);
+    }
+
+    fn hears(&mut self, packet: &codec::Packet) {
+        self.talk.client.heard(self.talk.now);
+        self.talk.hears(packet);
+    }
+
+    fn receive(&mut self, messages: usize) {
+        for _ in 0..messages {
+            self.hears(&codec::Packet::Publish(
+                codec::Publish::new("t", "x").qos(0),
+            ));
+        }
+    }
+
+    /// Calls `each` at every tick. Returns how the connection has ended, and in which second.
+    fn run(&mut self, seconds: u32, each: impl Fn(&mut Self)) -> Option<(Pulse, u32)> {
+        for tick in 1..=seconds * 10 {
+            each(self);
+            for packet in self.talk.said() {
+                self.pings += usize::from(packet == PingReq);
+                let bytes = packet.encode_as(testkit_protocol(Protocol::V5)).len();
+                self.buffer.push_back((bytes, packet));
+            }
+            let talk = &mut self.talk;
+            talk.client.written(talk.written, talk.now).for_each(drop);
+            talk.now += TICK;
+            self.carry();
+            match self.talk.client.pulse(self.talk.now, true) {
+                Pulse::Quiet(_) => {}
+                end => return Some((end, tick / 10)),
+            }
+        }
+        None
+    }
+
+    fn carry(&mut self) {
+        let mut budget = self.bytes_per_tick;
+        while let Some((bytes, packet)) = self.buffer.pop_front() {
+            if bytes > budget {
+                return self.buffer.push_front((bytes - budget, packet));
+            }
+            budget -= bytes;
+            if let codec::Packet::Publish(publish) = packet {
+                self.arrived += 1;
+                if publish.qos > 0 && self.answers_messages {
+                    self.hears(&ack(codec::AckKind::PubAck, publish.id));
+                }
+            } else {
+                self.hears(&PingResp);
+            }
+        }
+    }
+
+    fn wait(&mut self, seconds: u32) -> Option<(Pulse, u32)> {
+        self.run(seconds, |_| {})
+    }
+
+    fn flood(&mut self) {
+        while !self.talk.client.is_congested() {
+            self.publish(QoS::AtMostOnce, 1_000);
+        }
+    }
+}
+
+#[test]
+fn case_74_large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_once() {
+    for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
+        for (kbit, bytes) in [(256, 1_000_000), (128, 2_000_000), (16, 100_000)] {
+            let mut line = Line::of_kbit(kbit);
+            line.receive(100);
+            for bytes in [bytes, 1, bytes, 1] {
+                line.publish(qos, bytes);
+            }
+            assert_eq!((line.wait(300), line.arrived), (None, 4), "{kbit} {qos:?}");
+        }
+    }
+}
+
+#[test]
+fn case_74_qos_0_fills_the_line_and_not_its_buffers() {
+    for (kbit, seconds) in [(128, 130), (8_000, 10)] {
+        let mut line = Line::of_kbit(kbit);
+        assert_eq!(line.run(seconds, Line::flood), None);
+        let per_second = kbit / 8;
+        assert!(line.arrived > per_second * seconds as usize * 9 / 10);
+        assert!(line.buffer.len() < per_second * 3, "{}", line.buffer.len());
+    }
+}
+
+#[test]
+fn case_74_each_written_part_of_the_next_message_is_progress_until_the_writes_stall() {
+    let mut line = Line::of_kbit(0);
+    line.publish(QoS::AtLeastOnce, 4 << 20);
+    let client = &mut line.talk.client;
+    for second in 1..1_000 {
+        client
+            .written(u64::from(second) * 4_000, SECOND * second)
+            .for_each(drop);
+        assert!(matches!(
+            client.pulse(SECOND * second, true),
+            Pulse::Quiet(_)
+        ));
+    }
+    assert!(matches!(client.pulse(SECOND * 1_170, true), Pulse::Dead(_)));
+}
+
+#[test]
+fn a_slow_broker_that_answers_older_messages_times_out_only_the_one_that_it_ignores() {
+    let mut line = Line::of_kbit(128);
+    line.answers_messages = false;
+    for _ in 0..4 {
+        line.publish(QoS::AtLeastOnce, 1);
+    }
+    for id in 1..=3 {
+        assert_eq!(line.wait(18), None);
+        line.hears(&ack(codec::AckKind::PubAck, id));
+    }
+    assert_eq!(line.wait(60), Some((Pulse::Overdue, 20)));
+}
+
+#[test]
+fn a_broker_that_halts_before_or_after_reading_a_message_is_an_outage() {
+    for alive in [0, 10] {
+        let mut line = Line::of_kbit(128);
+        line.answers_messages = false;
+        line.publish(QoS::AtLeastOnce, 1);
+        line.wait(alive);
+        line.bytes_per_tick = 0;
+        assert!(matches!(line.wait(40), Some((Pulse::Dead(_), _))));
+    }
+}
+
+#[test]
+fn case_75_a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
+    let mut line = Line::of_kbit(0);
+    assert_eq!(
+        (line.run(5, |line| line.receive(10)), line.pings),
+        (None, 0)
+    );
+    assert!(matches!(line.wait(60), Some((Pulse::Dead(_), 6..=7))));
+}
+
+#[test]
+fn case_75_writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
+    let mut line = Line::of_kbit(128);
+    let publish = |line: &mut Line| line.publish(QoS::AtMostOnce, 10);
+    line.run(5, publish);
+    line.wait(3);
+    assert_eq!(line.talk.client.unconfirmed(), 0);
+    line.bytes_per_tick = 0;
+    assert!(matches!(
+        line.run(60, publish),
+        Some((Pulse::Dead(_), ..=7))
+    ));
+    let lost = line.buffer.iter().filter(|(_, packet)| *packet != PingReq);
+    assert_eq!(line.talk.client.unconfirmed(), lost.count() as u64);
+}
+
+#[test]
+fn an_answer_confirms_only_the_messages_before_its_request() {
+    let mut line = Line::of_kbit(128);
+    for qos in [QoS::AtMostOnce, QoS::AtLeastOnce, QoS::AtMostOnce] {
+        line.publish(qos, 1);
+    }
+    line.wait(1);
+    line.hears(&PingResp);
+    assert_eq!((line.talk.client.unconfirmed(), line.pings), (1, 0));
+}
+
+#[test]
+fn rare_messages_cause_no_pings_also_after_a_burst() {
+    let mut line = Line::of_kbit(128);
+    line.receive(1_000);
+    assert_eq!(line.wait(20), None);
+    line.pings = 0;
+    for qos in [QoS::AtMostOnce, QoS::AtLeastOnce].repeat(20) {
+        line.receive(1);
+        line.publish(qos, 100);
+        assert_eq!(line.wait(3), None);
+    }
+    assert_eq!(line.pings, 0);
+}
+
+#[test]
+fn i28_a_far_broker_gets_more_time_for_its_answer() {
+    let mut line = Line::of_kbit(0);
+    line.talk = Talk::before(Protocol::V5);
+    line.talk
+        .client
+        .connect(&Connect::new("c"), true, line.talk.now);
+    line.talk.now += SECOND * 6;
+    line.hears(&codec::Packet::ConnAck(codec::ConnAck::default()));
+    line.receive(100);
+    assert!(matches!(line.wait(60), Some((Pulse::Dead(_), 19))));
+}
+
+#[test]
+fn i28_a_busy_source_that_is_not_read_only_seems_silent() {
+    let mut line = Line::of_kbit(0);
+    line.receive(100);
+    line.publish(QoS::AtLeastOnce, 1);
+    for second in 1..300 {
+        assert!(matches!(
+            line.talk.client.pulse(SECOND * second, false),
+            Pulse::Quiet(_)
+        ));
+    }
+}

@@ -1,0 +1,108 @@
+//! A timeout that runs only while no bytes move on a connection (decision 24).
+
+use std::io::{self, IoSlice};
+use std::pin::{Pin, pin};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::time::{Instant, timeout};
+
+use crate::LinkFault;
+
+/// When a stream was last read or written.
+#[derive(Debug, Clone)]
+pub struct Activity(Arc<Mutex<Instant>>);
+
+/// A stream that reports to an [`Activity`].
+#[derive(Debug)]
+pub struct Watched<S> {
+    stream: S,
+    activity: Activity,
+}
+
+impl Activity {
+    /// Begins to watch `stream`.
+    pub fn watch<S>(stream: S) -> (Self, Watched<S>) {
+        let activity = Self(Arc::new(Mutex::new(Instant::now())));
+        (activity.clone(), Watched { stream, activity })
+    }
+
+    /// Waits for `answer`, until no byte has moved for the time `limit`.
+    pub async fn in_time<T>(
+        &self,
+        limit: Duration,
+        answer: impl Future<Output = T>,
+    ) -> Result<T, LinkFault> {
+        let (mut answer, mut left) = (pin!(answer), limit);
+        while !left.is_zero() {
+            if let Ok(answer) = timeout(left, &mut answer).await {
+                return Ok(answer);
+            }
+            left = limit.saturating_sub(self.idle());
+        }
+        Err(LinkFault::Away(format!(
+            "no answer within {limit:?} (answer_timeout)"
+        )))
+    }
+
+    /// For how long no byte has moved.
+    pub fn idle(&self) -> Duration {
+        self.latest().elapsed()
+    }
+
+    fn latest(&self) -> MutexGuard<'_, Instant> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl<S: Unpin> Watched<S> {
+    fn record<T>(&mut self, poll: impl FnOnce(Pin<&mut S>) -> Poll<T>) -> Poll<T> {
+        let result = poll(Pin::new(&mut self.stream));
+        if result.is_ready() {
+            *self.activity.latest() = Instant::now();
+        }
+        result
+    }
+}
+
+impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        self.record(|stream| stream.poll_read(cx, buf))
+    }
+}
+
+impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        buf: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.record(|stream| stream.poll_write(cx, buf))
+    }
+
+    fn poll_write_vectored(
+        mut self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.record(|stream| stream.poll_write_vectored(cx, bufs))
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        self.stream.is_write_vectored()
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Pin::new(&mut self.stream).poll_shutdown(cx)
+    }
+}

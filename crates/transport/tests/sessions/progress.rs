@@ -1,0 +1,134 @@
+//! Deadlines measure progress: a narrow line is kept, and a silent one is replaced soon.
+
+use std::time::{Duration, Instant};
+
+use bridge_core::{Answer, QoS, Sink, Unanswered};
+use bridge_testkit::{Behaviour, Cut, Proxy, Publish, ScriptedBroker, wait_until};
+use futures_util::future::join_all;
+use tokio::time::interval;
+
+use crate::common::{
+    DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, within, writer,
+};
+use crate::row_11_through_the_guard::{Path, Way};
+
+const SECOND: Duration = Duration::from_secs(1);
+const WAYS: [Way; 4] = [Way::Plain, Way::Tls, Way::WebSocket, Way::SecureWebSocket];
+
+#[tokio::test]
+async fn case_74_a_message_may_take_longer_than_all_timeouts_to_reach_the_broker() {
+    join_all(WAYS.map(async |way| {
+        let broker = ScriptedBroker::accepting().await;
+        let path = Path::to(broker.port(), way).await;
+        let mut settings = path.session("w");
+        [
+            settings.keep_alive,
+            settings.answer_timeout,
+            settings.write_timeout,
+        ] = [SECOND; 3];
+        let writer = writer(settings);
+        path.proxy.bandwidth(Some(2_000_000));
+        let answer = publish(&writer, message("t", vec![0; 1_000_000], QoS::AtLeastOnce)).await;
+        assert!(!code(&answer).is_refusal(), "{way:?}");
+    }))
+    .await;
+}
+
+/// The message is a single TLS record or WebSocket message, and the SUBACK waits behind it.
+#[tokio::test]
+async fn case_74_a_message_may_take_longer_than_all_timeouts_to_come_from_the_broker() {
+    join_all(WAYS.map(async |way| {
+        let broker = ScriptedBroker::start(|mut connection| async move {
+            connection.accept(&[]).await;
+            let subscribe = connection.expect_subscribe().await;
+            connection
+                .publish(Publish::new("t", vec![0; 16_000]).id(1))
+                .await;
+            connection.suback(subscribe.id, &[2]).await;
+            connection.behave(&Behaviour::new()).await;
+        })
+        .await;
+        let path = Path::to(broker.port(), way).await;
+        path.proxy.bandwidth(Some(32_000));
+        let mut settings = path.session("r");
+        (settings.keep_alive, settings.answer_timeout) = (SECOND, SECOND * 2);
+        let reader = reader(settings, "t");
+        assert_eq!(take(&reader).await.payload.len(), 16_000);
+        subscribed(&reader).await;
+        assert_eq!(reader.stats().connects, 1, "{way:?}");
+    }))
+    .await;
+}
+
+#[tokio::test]
+async fn case_74_qos_0_waits_for_a_narrow_line_and_is_confirmed_before_a_close() {
+    let broker = ScriptedBroker::accepting().await;
+    let proxy = Proxy::start(broker.port()).await;
+    proxy.bandwidth(Some(800_000));
+    let writer = writer(config(proxy.port(), "w"));
+    for sent in 1..=400 {
+        publish(&writer, message("t", vec![0; 1_000], QoS::AtMostOnce)).await;
+        assert!(sent - broker.publish_count() < 250, "in buffers at {sent}");
+    }
+    within("it closes", writer.close()).await;
+    assert_eq!((broker.publish_count(), broker.connections()), (400, 1));
+    assert_eq!(writer.stats().unconfirmed_qos0, 0);
+}
+
+#[tokio::test]
+async fn case_75_the_half_open_line_of_a_busy_source_is_replaced_within_ten_seconds() {
+    let broker = ScriptedBroker::accepting().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let reader = reader(config(proxy.port(), "r"), "t");
+    subscribed(&reader).await;
+    for id in 1..=50 {
+        let packet = bridge_testkit::Packet::Publish(Publish::new("t", "x").id(id));
+        broker.send_packet_to_all(&packet).await;
+        take(&reader).await;
+    }
+    proxy.cut(Cut::HalfOpen);
+    let began = Instant::now();
+    wait_until("it reconnects", DEADLINE, || reader.stats().connects == 2).await;
+    assert!(began.elapsed() < SECOND * 10, "{:?}", began.elapsed());
+}
+
+#[tokio::test]
+async fn case_75_qos_0_that_is_lost_on_a_half_open_line_is_counted() {
+    let broker = ScriptedBroker::accepting().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let writer = writer(config(proxy.port(), "w"));
+    for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
+        publish(&writer, message("t", "confirmed", qos)).await;
+    }
+    proxy.cut(Cut::HalfOpen);
+    within("it reconnects", async {
+        let mut pace = interval(SECOND / 100);
+        while writer.stats().connects == 1 {
+            pace.tick().await;
+            publish(&writer, message("t", "x", QoS::AtMostOnce)).await;
+        }
+    })
+    .await;
+    within("it closes", writer.close()).await;
+    let stats = writer.stats();
+    let lost = stats.answered - broker.publish_count() as u64;
+    assert!((1..1_000).contains(&lost), "{lost}");
+    assert_eq!(stats.unconfirmed_qos0, lost);
+}
+
+#[tokio::test]
+async fn a_half_open_destination_is_an_outage_and_no_fault_of_the_message() {
+    let broker = ScriptedBroker::accepting().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let mut settings = config(proxy.port(), "w");
+    settings.answer_timeout = SECOND / 2;
+    let writer = writer(settings);
+    up(&writer, 0).await;
+    proxy.cut(Cut::HalfOpen);
+    let answer = admit(&writer, message("t", "x", QoS::AtLeastOnce)).await;
+    assert_eq!(
+        within("it ends", answer).await,
+        Answer::Unanswered(Unanswered::Interrupted)
+    );
+    assert_eq!(writer.stats().answer_timeouts, 0);
+}
