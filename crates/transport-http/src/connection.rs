@@ -4,7 +4,7 @@ use std::error::Error as _;
 use std::time::Duration;
 
 use bridge_transport_kit::keys::Tls;
-use bridge_transport_kit::{LinkFault, SessionSettings, Url};
+use bridge_transport_kit::{Activity, LinkFault, SessionSettings, Url};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
@@ -23,6 +23,7 @@ const AGENT: HeaderValue = HeaderValue::from_static(concat!("bridge/", env!("CAR
 pub(crate) struct HttpConnection {
     requests: SendRequest<Full<Bytes>>,
     host: HeaderValue,
+    pub(crate) activity: Activity,
     /// When the latest response was read to its end.
     idle_since: Option<Instant>,
     _task: AbortOnDropHandle<hyper::Result<()>>,
@@ -35,6 +36,7 @@ impl HttpConnection {
         tls: Option<&Tls>,
     ) -> Result<Self, LinkFault> {
         let stream = settings.connect_in_time(url.address.dial(tls)).await?;
+        let (activity, stream) = Activity::watch(stream);
         let (requests, connection) = handshake(TokioIo::new(stream))
             .await
             .map_err(LinkFault::away)?;
@@ -44,6 +46,7 @@ impl HttpConnection {
             .unwrap_or(&address);
         Ok(Self {
             requests,
+            activity,
             host: host.try_into().map_err(LinkFault::away)?,
             idle_since: None,
             _task: AbortOnDropHandle::new(tokio::spawn(connection)),
@@ -72,7 +75,8 @@ impl HttpConnection {
                     .map_err(LinkFault::away)?;
             }
         }
-        let response = settings.in_time(async {
+        let limit = settings.answer_timeout_for(request.body().len() as u64);
+        let response = self.activity.in_time(limit, async {
             self.requests.ready().await?;
             self.requests.send_request(request.map(Full::new)).await
         });

@@ -16,7 +16,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::json;
 use subtle::ConstantTimeEq as _;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
 
 use crate::fields::{MAX_BODY_SIZE, SETTLE_TIMEOUT};
 use crate::idempotency::{KeyedRequest, KnownKeys};
@@ -32,6 +32,13 @@ type Declined = (StatusCode, &'static str);
 const NOT_SETTLED: Declined = (
     StatusCode::SERVICE_UNAVAILABLE,
     "the message is not safe yet, but may still be delivered; send it again with the same Idempotency-Key",
+);
+/// This many bytes of a body have to arrive within each `answer_timeout`. A client that sends single
+/// bytes must not keep its memory for ever.
+const MIN_PROGRESS: usize = 16 << 10;
+const TOO_SLOW: Declined = (
+    StatusCode::REQUEST_TIMEOUT,
+    "the next part of the body did not arrive within answer_timeout",
 );
 const TOO_LARGE: Declined = (
     StatusCode::PAYLOAD_TOO_LARGE,
@@ -103,13 +110,7 @@ impl HttpEndpoint {
             ));
         }
         let topic = self.topic(head.uri.path())?;
-        let read = self.settings.in_time(self.read(body)).await;
-        let (payload, memory) = read.map_err(|_| {
-            (
-                StatusCode::REQUEST_TIMEOUT,
-                "the body did not arrive within answer_timeout",
-            )
-        })??;
+        let (payload, memory) = self.read(body).await?;
         let patience = self
             .settings
             .duration(&SETTLE_TIMEOUT)
@@ -183,19 +184,25 @@ impl HttpEndpoint {
                 .ok_or(NOT_SETTLED)
         };
         let (mut payload, mut memory) = (Vec::new(), reserve(0)?);
+        let (mut deadline, mut renewed_at) = (Instant::now() + self.settings.answer_timeout, 0);
         while body
             .size_hint()
             .lower()
             .saturating_add(payload.len() as u64)
             <= limit
         {
-            let Some(frame) = body.frame().await else {
+            let frame = timeout_at(deadline, body.frame()).await;
+            let Some(frame) = frame.map_err(|_| TOO_SLOW)? else {
                 return Ok((payload.into_boxed_slice().into(), memory));
             };
             let frame = frame.map_err(|_| (StatusCode::BAD_REQUEST, "the body is incomplete"))?;
             let data = frame.into_data().unwrap_or_default();
             memory.merge(reserve(data.len())?);
             payload.extend_from_slice(&data);
+            if payload.len() >= renewed_at + MIN_PROGRESS {
+                deadline = Instant::now() + self.settings.answer_timeout;
+                renewed_at = payload.len();
+            }
         }
         Err(TOO_LARGE)
     }

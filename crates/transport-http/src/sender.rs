@@ -85,29 +85,36 @@ impl HttpSender {
         request
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
-        let reused = self.idle().pop();
-        let (mut connection, is_new) = match reused {
-            Some(connection) => (connection, false),
-            None => (self.open().await?, true),
-        };
-        let fault = match connection.exchange(&self.settings, request).await {
-            Ok(mut response) => {
-                response::hide_secrets(&mut response, &self.settings, login.as_ref());
-                self.idle().push(connection);
-                let answer = response::answer(&response, Timestamp::now())?;
-                return Ok((answer, response.status() == StatusCode::UNAUTHORIZED));
+        let (mut reused, mut is_repeat) = (self.idle().pop(), false);
+        loop {
+            let (mut connection, is_new) = match reused.take() {
+                Some(connection) => (connection, false),
+                None => (self.open().await?, true),
+            };
+            let fault = match connection.exchange(&self.settings, request.clone()).await {
+                Ok(mut response) => {
+                    response::hide_secrets(&mut response, &self.settings, login.as_ref());
+                    self.idle().push(connection);
+                    let answer = response::answer(&response, Timestamp::now())?;
+                    return Ok((answer, response.status() == StatusCode::UNAUTHORIZED));
+                }
+                Err(fault) => fault,
+            };
+            let timed_out = connection.activity.idle() >= self.settings.answer_timeout;
+            drop(connection);
+            self.idle().clear();
+            if !is_new {
+                // A server may close a connection between two requests at any time.
+                return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
             }
-            Err(fault) => fault,
-        };
-        drop(connection);
-        self.idle().clear();
-        if !is_new {
-            // A server may close a connection between two requests at any time.
-            return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
+            // Either the server is away, or it fails on this message. Only the second spends an attempt.
+            self.ask_without_message(login.clone()).await?;
+            // One timeout proves nothing: the server may have been halted until now, or only this
+            // connection was half open.
+            if !timed_out || std::mem::replace(&mut is_repeat, true) {
+                return Ok((response::failed(fault.to_string()), false));
+            }
         }
-        // Either the server is away, or it fails on this message. Only the second spends an attempt.
-        self.ask_without_message(login).await?;
-        Ok((response::failed(fault.to_string()), false))
     }
 
     /// Succeeds if the server answers a request that carries no message.

@@ -107,6 +107,8 @@ pub(crate) async fn config(
         .set("client.id", settings.bridge.as_str());
     config
         .set("socket.keepalive.enable", "true")
+        // The default of 60 s is too short for 1 MB on a line of 128 kbit/s.
+        .set("socket.timeout.ms", "180000")
         .set("reconnect.backoff.max.ms", "1000");
     let mut protocol = if settings.tls.is_some() {
         "ssl"

@@ -14,7 +14,7 @@ use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext, Rebalance};
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode as Code};
 use rdkafka::message::{BorrowedMessage, Headers as _};
-use rdkafka::{ClientContext, Message as _, Offset, TopicPartitionList};
+use rdkafka::{ClientConfig, ClientContext, Message as _, Offset, TopicPartitionList};
 use tracing::{debug, warn};
 
 use crate::TOMBSTONE;
@@ -54,10 +54,10 @@ impl KafkaReceiver {
         }
     }
 
-    /// Runs `work` with a new consumer.
+    /// Runs `work` with a new consumer and its settings.
     async fn with_consumer<T: Send + 'static>(
         &self,
-        work: impl FnOnce(&Self, &GroupConsumer) -> Result<T, LinkFault> + Send + 'static,
+        work: impl FnOnce(&Self, &GroupConsumer, &ClientConfig) -> Result<T, LinkFault> + Send + 'static,
     ) -> Result<T, LinkFault> {
         let group = self.settings.group();
         let role = [
@@ -73,17 +73,14 @@ impl KafkaReceiver {
             ("fetch.queue.backoff.ms", "10"),
             ("queued.max.messages.kbytes", "16384"),
         ];
-        let (config, receiver) = (client::config(&self.settings, &role).await?, self.clone());
+        let (mut config, receiver) = (client::config(&self.settings, &role).await?, self.clone());
+        // A response has to cross a narrow line within `socket.timeout.ms`. Larger records arrive too.
+        if config.get("fetch.max.bytes").is_none() && config.get("message.max.bytes").is_none() {
+            config.set("fetch.max.bytes", "2097152");
+        }
         let done = blocking(move || {
-            let context = GroupContext {
-                errors: ClientErrors::new(receiver.settings.clone()),
-                offsets: Mutex::default(),
-                commit_error: Mutex::default(),
-            };
-            let consumer = config
-                .create_with_context(context)
-                .map_err(LinkFault::away)?;
-            let result = work(&receiver, &consumer);
+            let consumer = new_consumer(&config, ClientErrors::new(receiver.settings.clone()))?;
+            let result = work(&receiver, &consumer, &config);
             if result.is_err() {
                 drop_elsewhere(consumer);
             }
@@ -118,7 +115,14 @@ impl KafkaReceiver {
         })
     }
 
-    fn consume(&self, consumer: &GroupConsumer, inbox: &SourceInbox) -> Result<(), LinkFault> {
+    /// The `observer` asks for the topics. A request of the `consumer` would wait behind records,
+    /// and time out on a narrow line.
+    fn consume(
+        &self,
+        consumer: &GroupConsumer,
+        observer: &GroupConsumer,
+        inbox: &SourceInbox,
+    ) -> Result<(), LinkFault> {
         let context = consumer.context();
         inbox.subscribed(&self.first_contact(consumer)?);
         let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
@@ -129,13 +133,15 @@ impl KafkaReceiver {
             let now = Instant::now();
             if now - stored >= ROUND {
                 context.store_settled(consumer);
+                // Its errors and log lines wait in memory until it is polled.
+                observer.poll(Duration::ZERO);
                 stored = now;
             }
             if now - checked >= CHECK.1
                 || (now - checked >= CHECK.0 && context.errors.take_unchecked())
             {
                 // The first request may be on a connection that has just broken.
-                let refused = self.refused(consumer).or_else(|_| self.refused(consumer));
+                let refused = self.refused(observer).or_else(|_| self.refused(observer));
                 inbox.subscribed(&refused.map_err(|error| context.errors.explain(&error))?);
                 checked = Instant::now();
             }
@@ -184,12 +190,29 @@ impl KafkaReceiver {
 impl Receiver for KafkaReceiver {
     fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
         let inbox = inbox.clone();
-        Box::pin(self.with_consumer(move |receiver, consumer| receiver.consume(consumer, &inbox)))
+        Box::pin(self.with_consumer(move |receiver, consumer, config| {
+            let observer = new_consumer(
+                config.clone().remove("group.id"),
+                consumer.context().errors.clone(),
+            )?;
+            let result = receiver.consume(consumer, &observer, &inbox);
+            drop_elsewhere(observer);
+            result
+        }))
     }
 
     fn probe(&mut self) -> BoxFuture<'_, Result<RefusedFilters, LinkFault>> {
-        Box::pin(self.with_consumer(Self::first_contact))
+        Box::pin(self.with_consumer(|receiver, consumer, _| receiver.first_contact(consumer)))
     }
+}
+
+fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupConsumer, LinkFault> {
+    let context = GroupContext {
+        errors,
+        offsets: Mutex::default(),
+        commit_error: Mutex::default(),
+    };
+    config.create_with_context(context).map_err(LinkFault::away)
 }
 
 impl GroupContext {

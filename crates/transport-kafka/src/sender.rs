@@ -115,9 +115,11 @@ impl KafkaSender {
     /// be the fault of another record is returned, and its slots stay without an answer.
     async fn produce(&self, slots: &mut Vec<&mut BatchSlot>) -> Result<Option<Answer>, LinkFault> {
         let producer = self.producer().await?;
-        let patience = self.errors.settings.answer_timeout;
-        let deadline = Instant::now() + patience;
         slots.retain(|slot| slot.answer.is_none());
+        // librdkafka does not show how far a request has come, so only its size can count.
+        let bytes = slots.iter().map(|slot| slot.outgoing.message.size()).sum();
+        let patience = self.errors.settings.answer_timeout_for(bytes);
+        let deadline = Instant::now() + patience;
         // The records are prepared first, so that they all reach librdkafka within `linger.ms`.
         let keys: Vec<_> = slots
             .iter()

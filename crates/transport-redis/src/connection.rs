@@ -1,9 +1,10 @@
 //! One connection to a Redis server.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_transport_kit::fields::{PASSWORD, USERNAME};
-use bridge_transport_kit::{LinkFault, SessionSettings};
+use bridge_transport_kit::{Activity, LinkFault, SessionSettings};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, FromRedisValue, Pipeline, RedisConnectionInfo, ServerError, Value,
@@ -14,6 +15,9 @@ use tokio_util::task::AbortOnDropHandle;
 pub(crate) struct RedisConnection {
     pub(crate) settings: Arc<SessionSettings>,
     commands: MultiplexedConnection,
+    pub(crate) activity: Activity,
+    /// Whether a pipeline waits for its replies.
+    pub(crate) is_sending: AtomicBool,
     _task: AbortOnDropHandle<()>,
 }
 
@@ -23,6 +27,7 @@ impl RedisConnection {
         let stream = settings
             .connect_in_time(settings.url.address.dial(settings.tls.as_ref()))
             .await?;
+        let (activity, stream) = Activity::watch(stream);
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)
@@ -31,6 +36,8 @@ impl RedisConnection {
         let connection = Self {
             settings: settings.clone(),
             commands,
+            activity,
+            is_sending: AtomicBool::new(false),
             _task: AbortOnDropHandle::new(tokio::spawn(task)),
         };
         // The library could log in, but its error would not contain the words of the server.
@@ -63,19 +70,29 @@ impl RedisConnection {
     /// Sends a command. An error of the server is a value.
     pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, LinkFault> {
         let mut commands = self.commands.clone();
-        self.settings
-            .in_time(commands.send_packed_command(command))
+        self.activity
+            .in_time(
+                self.settings.answer_timeout,
+                commands.send_packed_command(command),
+            )
             .await?
             .map_err(LinkFault::away)
     }
 
-    /// Sends commands together, and returns one value for each.
-    pub(crate) async fn call_all(&self, pipeline: &Pipeline) -> Result<Vec<Value>, LinkFault> {
+    /// Sends commands together, and returns one value for each. The `largest` command has this
+    /// many bytes.
+    pub(crate) async fn call_all(
+        &self,
+        pipeline: &Pipeline,
+        largest: u64,
+    ) -> Result<Vec<Value>, LinkFault> {
         let mut commands = self.commands.clone();
-        self.settings
-            .in_time(commands.send_packed_commands(pipeline, 0, pipeline.len()))
-            .await?
-            .map_err(LinkFault::away)
+        let limit = self.settings.answer_timeout_for(largest);
+        self.is_sending.store(true, Ordering::Relaxed);
+        let replies = commands.send_packed_commands(pipeline, 0, pipeline.len());
+        let replies = self.activity.in_time(limit, replies).await;
+        self.is_sending.store(false, Ordering::Relaxed);
+        replies?.map_err(LinkFault::away)
     }
 
     /// Sends a command that has to succeed.

@@ -3,6 +3,7 @@
 //! A batch is one transaction. In a plain pipeline, a server that is almost full could refuse one
 //! message and accept the next, which would change their order.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Reason, Refusal};
@@ -20,8 +21,10 @@ const SMALLEST_LIMIT: u64 = 1 << 20;
 
 impl RedisConnection {
     /// Whether the message may be too large, and this connection has ended while a new one works.
+    /// A connection that is only silent says nothing about the message.
     async fn has_closed_on(&self, slot: &BatchSlot) -> bool {
         slot.outgoing.message.size() > SMALLEST_LIMIT
+            && self.activity.idle() < self.settings.answer_timeout
             && self.ping().await.is_err()
             && Self::open(self.settings.clone()).await.is_ok()
     }
@@ -31,10 +34,12 @@ impl RedisConnection {
     async fn transact(&self, slots: Vec<&mut BatchSlot>) -> Result<(), LinkFault> {
         let mut pipeline = redis::pipe();
         pipeline.cmd("MULTI");
+        let mut largest = 0;
         for slot in &slots {
+            largest = largest.max(slot.outgoing.message.size());
             pipeline.add_command(entry::add(&self.settings, &slot.outgoing));
         }
-        let replies = self.call_all(pipeline.cmd("EXEC")).await?;
+        let replies = self.call_all(pipeline.cmd("EXEC"), largest).await?;
         let [_, queued @ .., executed] = replies.as_slice() else {
             return Err(unexpected());
         };
@@ -89,6 +94,10 @@ impl Sender for RedisConnection {
         Box::pin(async {
             loop {
                 tokio::time::sleep(PING).await;
+                // A ping would wait behind the batch, which has a deadline of its own.
+                if self.is_sending.load(Ordering::Relaxed) {
+                    continue;
+                }
                 // An error is an answer too. Only the reply to a message decides what it means.
                 if let Err(fault) = self.call(&redis::cmd("PING")).await {
                     return fault;

@@ -13,6 +13,7 @@ mod extending;
 mod http;
 #[cfg(feature = "kafka")]
 mod kafka;
+mod progress;
 mod redis;
 
 use bridge_testkit::transport_conformance::Site;

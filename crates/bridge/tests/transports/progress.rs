@@ -1,0 +1,104 @@
+//! Narrow lines and silent servers: a timeout measures progress, and an outage spends no attempt.
+
+use bridge_testkit::systems::{HttpApp, RedisServer, System as _};
+use bridge_testkit::transport_conformance::{PATIENCE, Site};
+use bridge_testkit::{Cut, PortLease, Proxy, Publish, http, wait_until};
+
+use crate::{PROGRAM, receiving};
+
+/// A message of this size needs four seconds on the narrow line, which is twice the timeout.
+const LARGE: usize = 400_000;
+const NARROW: Option<u32> = Some(800_000);
+const TIMEOUTS: &str = "answer_timeout: 2s, connect_timeout: 3s";
+
+async fn sending(url: &str, binding: &str) -> Site {
+    let session = format!("url: '{url}', {TIMEOUTS}");
+    let site = Site::sending(PROGRAM, &session, &format!("{binding}, max_attempts: 1")).await;
+    site.is_in(&["live"]).await;
+    site
+}
+
+/// Sends a large message over a narrow line, and then a small one into a half-open connection.
+async fn sends(url: &str, proxy: &Proxy, binding: &str) {
+    let site = sending(url, binding).await;
+    proxy.bandwidth(NARROW);
+    site.publish([Publish::new("large", "1".repeat(LARGE))])
+        .await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    assert!(!site.bridge.output().contains("session_connection_lost"));
+    proxy.cut(Cut::HalfOpen);
+    site.publish([Publish::new("large", "2")]).await;
+    site.until(|ledger| ledger.delivered == 2).await;
+}
+
+/// Receives the messages of [`sends`] over the narrow line.
+async fn receives(url: &str) {
+    let session = format!("url: '{url}', {TIMEOUTS}, start: earliest");
+    let site = receiving(&session, "[large]", "outbox").await;
+    site.until(|ledger| ledger.delivered >= 2).await;
+    assert!(!site.bridge.output().contains("session_connection_lost"));
+}
+
+#[tokio::test]
+async fn case_74_a_large_message_crosses_a_narrow_line_to_redis_and_back() {
+    let redis = RedisServer::start().await;
+    let (url, proxy) = redis.destination();
+    sends(&url, proxy, RedisServer::BINDING).await;
+    receives(&url).await;
+}
+
+#[cfg(feature = "kafka")]
+#[tokio::test]
+async fn case_74_a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
+    let kafka = bridge_testkit::systems::Tansu::start().await;
+    kafka.create("large", 1).await;
+    let (url, proxy) = kafka.destination();
+    sends(&url, proxy, "topic: large").await;
+    // The source asks for its topics after ten seconds, while the record is still on its way.
+    proxy.bandwidth(NARROW.map(|bits| bits / 4));
+    receives(&url).await;
+}
+
+#[tokio::test]
+async fn case_74_a_large_request_crosses_a_narrow_line_to_an_http_server() {
+    let app = HttpApp::start().await;
+    let proxy = Proxy::start(app.port()).await;
+    sends(
+        &format!("http://127.0.0.1:{}", proxy.port()),
+        &proxy,
+        "path: t",
+    )
+    .await;
+    assert_eq!(app.accepted().len(), 2);
+}
+
+#[tokio::test]
+async fn case_74_an_http_source_waits_for_a_body_unless_it_only_trickles() {
+    let port = PortLease::take();
+    let session = format!("url: 'http://127.0.0.1:{}', {TIMEOUTS}", port.port());
+    let site = receiving(&session, "[t]", "outbox").await;
+    site.subscribed().await;
+    let proxy = Proxy::start(port.port()).await;
+    for (bandwidth, bytes, status) in [(NARROW, LARGE, 202), (Some(32_000), 12_000, 408)] {
+        proxy.bandwidth(bandwidth);
+        let body = "1".repeat(bytes);
+        let answer = http::request_within(PATIENCE, proxy.port(), "POST", "/t", &[], &body).await;
+        assert_eq!(answer.unwrap().status, status);
+    }
+}
+
+#[tokio::test]
+async fn i19_an_http_server_that_goes_on_just_after_the_timeout_spends_no_attempt() {
+    let app = HttpApp::start().await;
+    let proxy = Proxy::start(app.port()).await;
+    let site = sending(&format!("http://127.0.0.1:{}", proxy.port()), "path: t").await;
+    proxy.stall();
+    site.publish([Publish::new("t", "1")]).await;
+    // One connection checked the address, and the second carries the message.
+    wait_until("HEAD is sent", PATIENCE, || proxy.connections() >= 3).await;
+    proxy.resume();
+    let ledger = site
+        .until(|ledger| ledger.delivered + ledger.dead_letters == 1)
+        .await;
+    assert_eq!(ledger.dead_letters, 0);
+}
