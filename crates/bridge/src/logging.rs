@@ -3,6 +3,7 @@
 
 mod buffer;
 
+use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::VecDeque;
 use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _};
@@ -20,7 +21,7 @@ use tracing_subscriber::layer::{Context, SubscriberExt as _};
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer};
 
-use self::buffer::{Buffer, Counters};
+use self::buffer::{Buffer, LogCounters};
 
 /// The format of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -129,7 +130,7 @@ impl Visit for Fields {
     }
 }
 
-static COUNTERS: Counters = Counters::new();
+static COUNTERS: LogCounters = LogCounters::new();
 
 /// How many lines of the service's log found no room in its buffer, or could not be written.
 pub(crate) fn lost_lines() -> u64 {
@@ -145,7 +146,19 @@ pub(crate) fn start(
     filter: LogFilter,
 ) -> anyhow::Result<(SetFilter, WorkerGuard)> {
     let (buffer, guard) = Buffer::start(io::stderr(), &COUNTERS);
-    Ok((install(format, filter, BoxMakeWriter::new(buffer))?, guard))
+    let set_filter = install(format, filter, BoxMakeWriter::new(buffer))?;
+    // The default hook writes to standard error itself, and would hang with it.
+    std::panic::set_hook(Box::new(|panic| {
+        let backtrace = Backtrace::capture();
+        let is_captured = backtrace.status() == BacktraceStatus::Captured;
+        tracing::error!(
+            event = "panicked",
+            thread = std::thread::current().name(),
+            backtrace = is_captured.then(|| backtrace.to_string()),
+            "{panic}; this is a defect of the bridge, please report it"
+        );
+    }));
+    Ok((set_filter, guard))
 }
 
 /// Starts the log of a command on standard error, because standard output is for answers. It has

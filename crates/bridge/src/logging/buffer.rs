@@ -19,7 +19,7 @@ const MIN_LINE: usize = 512;
 
 /// The counters of one [`Buffer`].
 #[derive(Debug)]
-pub(super) struct Counters {
+pub(super) struct LogCounters {
     waiting_bytes: AtomicUsize,
     lost_lines: AtomicU64,
 }
@@ -28,14 +28,14 @@ pub(super) struct Counters {
 #[derive(Debug, Clone)]
 pub(super) struct Buffer {
     queue: NonBlocking,
-    counters: &'static Counters,
+    counters: &'static LogCounters,
     limit: usize,
 }
 
 /// Writes the lines that leave the buffer.
-struct Output<W>(W, &'static Counters);
+struct LogOutput<W>(W, &'static LogCounters);
 
-impl Counters {
+impl LogCounters {
     pub(super) const fn new() -> Self {
         Self {
             waiting_bytes: AtomicUsize::new(0),
@@ -54,14 +54,14 @@ impl Buffer {
     /// at most a second.
     pub(super) fn start(
         output: impl Write + Send + 'static,
-        counters: &'static Counters,
+        counters: &'static LogCounters,
     ) -> (Self, WorkerGuard) {
         // One place stays free for the guard's request to stop. Without it, the guard prints an
         // error to standard output, which is often the same hanging pipe.
         let (queue, guard) = NonBlockingBuilder::default()
             .buffered_lines_limit(AUDIT_LIMIT / MIN_LINE + 1)
             .thread_name("log")
-            .finish(Output(output, counters));
+            .finish(LogOutput(output, counters));
         (
             Self {
                 queue,
@@ -105,7 +105,7 @@ impl Write for Buffer {
     }
 }
 
-impl<W: Write> Write for Output<W> {
+impl<W: Write> Write for LogOutput<W> {
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
         let Self(output, counters) = self;
         if output.write_all(line).is_err() {
@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn case_79_a_hanging_reader_costs_counted_lines_and_audit_lines_go_last() {
-        static COUNTERS: Counters = Counters::new();
+        static COUNTERS: LogCounters = LogCounters::new();
         const LINES: u64 = 5_000;
         let (reader, writer) = io::pipe().unwrap();
         let (buffer, _guard) = Buffer::start(writer, &COUNTERS);
