@@ -10,7 +10,7 @@ use bridge_core::{Message, QoS, ReasonCode, Subscription};
 use crate::keep_alive::{KeepAlive, Probe, Pulse};
 use crate::output::Output;
 use crate::packet::{Ack, Codes, ConnAck, Disconnect, Packet, Publish};
-use crate::progress::{Progress, Timeouts};
+use crate::progress::{ConnectionProgress, Timeouts};
 use crate::receiving::{Arrival, Concern, Given, Incoming, Receiving, Ticket};
 use crate::sending::{Exchange, Left, Sending, Stage};
 use crate::{AckKind, Connect, Protocol, encode};
@@ -53,7 +53,7 @@ pub struct Client<C> {
     /// construct collisions.
     digests: RandomState,
     keep_alive: KeepAlive,
-    progress: Progress,
+    progress: ConnectionProgress,
     timeouts: Timeouts,
 }
 
@@ -150,7 +150,7 @@ impl<C> Client<C> {
             releasing: HashSet::new(),
             digests: RandomState::new(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
-            progress: Progress::default(),
+            progress: ConnectionProgress::default(),
             timeouts: Timeouts::default(),
         }
     }
@@ -177,7 +177,7 @@ impl<C> Client<C> {
             follows,
             since: now,
         };
-        self.progress = Progress::default();
+        self.progress = ConnectionProgress::default();
         self.keep_alive = KeepAlive::new(connect.keep_alive, now);
         self.say(now, |out, protocol| encode::connect(out, protocol, connect));
     }
@@ -254,17 +254,21 @@ impl<C> Client<C> {
                 None => return Published::NotNow(claim),
             },
         };
-        if let Stage::Published(_) = stage {
+        let request = if let Stage::Published(_) = stage {
             self.say(now, |out, protocol| {
                 encode::publish(out, protocol, message, packet_id, dup);
             });
-        }
+            self.progress
+                .sent_request(self.encoded - begins, self.encoded, now)
+        } else {
+            // The PUBREL was sent when the session was resumed.
+            self.sending.get(packet_id).map_or(0, |open| open.request)
+        };
+        self.progress.expect_answer(request, now);
         let exchange = Exchange {
             claim: Some(claim),
             stage,
-            request: self
-                .progress
-                .sent_request(self.encoded - begins, self.encoded, now),
+            request,
             number,
             // The broker may have received a repeated message before this connection began.
             begins: if dup { 0 } else { begins },
@@ -280,7 +284,7 @@ impl<C> Client<C> {
     }
 
     /// How many QoS 0 messages are written, but not confirmed by the answer to a later packet.
-    pub fn unconfirmed(&self) -> u64 {
+    pub fn unconfirmed_qos0(&self) -> u64 {
         self.progress
             .unconfirmed_qos0()
             .saturating_sub(self.unwritten.len() as u64)
@@ -295,11 +299,6 @@ impl<C> Client<C> {
     /// How many requests for subscriptions are not answered.
     pub fn requests(&self) -> usize {
         self.asked.len()
-    }
-
-    /// When the message that has waited longest for an answer was sent.
-    pub fn oldest(&self) -> Option<Duration> {
-        self.progress.oldest()
     }
 
     /// Whether the next connection should resume the session: some QoS 2 messages were released
@@ -321,10 +320,8 @@ impl<C> Client<C> {
                 self.turns += 1;
                 open.stage = Stage::Released(self.turns);
                 self.progress.answered(request, now);
-                self.release(ack.packet_id, now);
-                if let Some(open) = self.sending.get(ack.packet_id) {
-                    open.request = self.progress.sent_request(0, self.encoded, now);
-                }
+                let request = self.release(ack.packet_id, now);
+                self.progress.expect_answer(request, now);
                 return Event::Nothing;
             }
             (Stage::Published(QoS::AtLeastOnce), AckKind::PubAck)
@@ -335,17 +332,21 @@ impl<C> Client<C> {
                 if self.protocol == Protocol::V311 => {}
             _ => return Event::Unasked(packet),
         }
+        self.progress.answered(request, now);
         match self.sending.end(ack) {
-            Some((claim, ack)) => {
-                self.progress.answered(request, now);
-                Event::Answered(claim, ack)
-            }
+            Some((claim, ack)) => Event::Answered(claim, ack),
             None => Event::Nothing,
         }
     }
 
-    fn release(&mut self, packet_id: u16, now: Duration) {
+    /// Sends a PUBREL. Returns the number of this request.
+    fn release(&mut self, packet_id: u16, now: Duration) -> u64 {
         self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
+        let request = self.progress.sent_request(0, self.encoded, now);
+        if let Some(open) = self.sending.get(packet_id) {
+            open.request = request;
+        }
+        request
     }
 
     fn acknowledge(&mut self, kind: AckKind, packet_id: u16, code: ReasonCode, now: Duration) {
@@ -571,7 +572,7 @@ impl<C> Client<C> {
         let probe = if listen {
             self.progress.probe(heard, self.timeouts)
         } else {
-            self.progress.excuse(now);
+            self.progress.restart_answer_timer(now);
             Probe::IDLE
         };
         // Only a sign of life after the deadline tells an ignored message from an outage.
@@ -618,7 +619,7 @@ impl<C> Client<C> {
         self.phase = Phase::Down;
         self.output.clear();
         self.asked.clear();
-        self.progress = Progress::default();
+        self.progress = ConnectionProgress::default();
         self.receiving.end();
         let mut all = self.sending.interrupt();
         let unwritten = self.unwritten.drain(..);

@@ -37,7 +37,7 @@ pub(crate) struct Probe {
     /// Additional time for the bytes that have to cross the line before the broker can answer.
     pub(crate) transfer: Duration,
     /// When the socket last took some of these bytes.
-    pub(crate) advanced: Duration,
+    pub(crate) last_write: Duration,
 }
 
 impl Probe {
@@ -46,7 +46,7 @@ impl Probe {
         at: Duration::MAX,
         timeout: Duration::MAX,
         transfer: Duration::ZERO,
-        advanced: Duration::ZERO,
+        last_write: Duration::ZERO,
     };
 }
 
@@ -103,7 +103,7 @@ impl KeepAlive {
         match self.asked {
             None => self.heard.saturating_add(self.interval).min(probe.at),
             Some(asked) => asked
-                .max(probe.advanced)
+                .max(probe.last_write)
                 .saturating_add(probe.transfer)
                 .saturating_add(probe.timeout.min(self.interval)),
         }

@@ -49,20 +49,20 @@ pub struct Timeouts {
 
 /// The progress of one connection. All instants are times of the same monotonic clock.
 #[derive(Debug, Default)]
-pub(crate) struct Progress {
-    sent: Totals,
-    confirmed: Totals,
+pub(crate) struct ConnectionProgress {
+    sent: SentCounts,
+    confirmed: SentCounts,
     /// The requests that the broker may not have read yet, in order.
-    unconfirmed: VecDeque<Request>,
-    /// The requests without an answer, except pings: their numbers, and when they were sent.
-    unanswered: VecDeque<(u64, Duration)>,
-    /// The oldest unanswered request is not to blame for the time before this instant.
-    excused_until: Duration,
+    in_transit: VecDeque<Request>,
+    /// The numbers of the requests for whose answers a message waits, in order.
+    unanswered: VecDeque<u64>,
+    /// When the time for the answer to the oldest of them began.
+    answer_timer_start: Duration,
     pings_answered: u64,
     /// The total number of bytes written.
     written: u64,
-    /// When bytes were last written that the broker needs for its next answer.
-    advanced: Duration,
+    /// When bytes were last written that the broker needs to answer the next ping.
+    last_write: Duration,
     /// By how many bytes the window for QoS 0 is larger than [`MIN_WINDOW`].
     extra_window: u64,
     /// The time from CONNECT to CONNACK.
@@ -74,7 +74,7 @@ pub(crate) struct Progress {
 
 /// What a connection has carried up to some point.
 #[derive(Debug, Clone, Copy, Default)]
-struct Totals {
+struct SentCounts {
     requests: u64,
     pings: u64,
     message_bytes: u64,
@@ -84,8 +84,8 @@ struct Totals {
 
 #[derive(Debug)]
 struct Request {
-    /// The totals including this request.
-    totals: Totals,
+    /// The counts including this request.
+    counts: SentCounts,
     /// The position in the connection after its last byte.
     end: u64,
     sent: Duration,
@@ -100,7 +100,7 @@ impl Default for Timeouts {
     }
 }
 
-impl Progress {
+impl ConnectionProgress {
     pub(crate) const fn connected(&mut self, round_trip: Duration) {
         self.round_trip = round_trip;
     }
@@ -113,8 +113,8 @@ impl Progress {
         self.sent.qos0_bytes += bytes;
         self.sent.qos0_messages += 1;
         self.carried_a_message(now);
-        let last = self.unconfirmed.back();
-        let covered = last.map_or(&self.confirmed, |request| &request.totals);
+        let last = self.in_transit.back();
+        let covered = last.map_or(&self.confirmed, |request| &request.counts);
         self.sent.qos0_bytes - covered.qos0_bytes >= PING_EVERY
     }
 
@@ -122,8 +122,16 @@ impl Progress {
     pub(crate) fn sent_request(&mut self, bytes: u64, end: u64, now: Duration) -> u64 {
         self.sent.message_bytes += bytes;
         self.push(end, now);
-        self.unanswered.push_back((self.sent.requests, now));
         self.sent.requests
+    }
+
+    /// Records that a message waits for the answer to `request`.
+    pub(crate) fn expect_answer(&mut self, request: u64, now: Duration) {
+        let at = self.unanswered.partition_point(|older| *older < request);
+        self.unanswered.insert(at, request);
+        if at == 0 {
+            self.restart_answer_timer(now);
+        }
     }
 
     pub(crate) fn sent_ping(&mut self, end: u64, now: Duration) {
@@ -133,36 +141,50 @@ impl Progress {
 
     fn push(&mut self, end: u64, sent: Duration) {
         self.sent.requests += 1;
-        let totals = self.sent;
-        self.unconfirmed.push_back(Request { totals, end, sent });
+        let counts = self.sent;
+        self.in_transit.push_back(Request { counts, end, sent });
     }
 
-    /// Bytes behind the next request are no progress: the buffers of a dead line take them too.
+    /// Bytes behind the next ping are no progress: the buffers of a dead line take them too.
     pub(crate) fn written(&mut self, total: u64, now: Duration) {
-        if total > self.written && self.unwritten() > 0 {
-            self.advanced = now;
+        let last = self.up_to_next_ping().next_back();
+        if total > self.written && last.is_some_and(|last| last.end > self.written) {
+            self.last_write = now;
         }
         self.written = total;
     }
 
-    /// How many more bytes have to be written before the broker can answer.
-    fn unwritten(&self) -> u64 {
-        let next = self.unconfirmed.front();
-        next.map_or(0, |next| next.end.saturating_sub(self.written))
+    /// The requests in transit up to and including the first ping. The broker may delay the answers
+    /// to the others, so it may be silent until all of them have crossed the line.
+    fn up_to_next_ping(&self) -> impl DoubleEndedIterator<Item = &Request> {
+        let ping = self
+            .in_transit
+            .partition_point(|request| request.counts.pings == self.confirmed.pings);
+        self.in_transit.iter().take(ping + 1)
+    }
+
+    /// The most written bytes between two requests, up to the next ping.
+    fn largest_gap(&self) -> u64 {
+        let (mut largest, mut before) = (0, self.confirmed.message_bytes);
+        for request in self.up_to_next_ping() {
+            let gap = request.counts.message_bytes - before;
+            let unwritten = request.end.saturating_sub(self.written);
+            largest = gap.saturating_sub(unwritten).max(largest);
+            before = request.counts.message_bytes;
+        }
+        largest
     }
 
     // === from the broker ===
 
     pub(crate) fn answered(&mut self, request: u64, now: Duration) {
         while self.confirmed.requests < request && self.confirm_next(now) {}
-        let found = self
-            .unanswered
-            .binary_search_by_key(&request, |open| open.0);
+        let found = self.unanswered.binary_search(&request);
         if let Ok(at) = found {
             self.unanswered.remove(at);
         }
         if found == Ok(0) {
-            self.excuse(now);
+            self.restart_answer_timer(now);
         }
         self.carried_a_message(now);
     }
@@ -173,19 +195,19 @@ impl Progress {
     }
 
     fn confirm_next(&mut self, now: Duration) -> bool {
-        let Some(request) = self.unconfirmed.pop_front() else {
+        let Some(request) = self.in_transit.pop_front() else {
             return false;
         };
         if !self.is_oldest_confirmed() {
-            self.excuse(now);
+            self.restart_answer_timer(now);
         }
-        let bytes = request.totals.qos0_bytes - self.confirmed.qos0_bytes;
+        let bytes = request.counts.qos0_bytes - self.confirmed.qos0_bytes;
         if now.saturating_sub(request.sent) > TARGET_DELAY + self.round_trip {
             self.extra_window = self.extra_window.saturating_sub(bytes);
         } else if self.unconfirmed_qos0_bytes() >= self.extra_window / 2 {
             self.extra_window = (self.extra_window + bytes).min(MAX_WINDOW - MIN_WINDOW);
         }
-        self.confirmed = request.totals;
+        self.confirmed = request.counts;
         true
     }
 
@@ -198,8 +220,8 @@ impl Progress {
     }
 
     /// Restarts the time for the answer to the oldest request.
-    pub(crate) const fn excuse(&mut self, now: Duration) {
-        self.excused_until = now;
+    pub(crate) const fn restart_answer_timer(&mut self, now: Duration) {
+        self.answer_timer_start = now;
     }
 
     // === QoS 0 ===
@@ -218,32 +240,33 @@ impl Progress {
 
     // === deadlines ===
 
-    /// When the oldest unanswered request was sent.
-    pub(crate) fn oldest(&self) -> Option<Duration> {
-        self.unanswered.front().map(|(_, sent)| *sent)
+    /// Since when the next answer is awaited; `None` if no message waits.
+    pub(crate) fn waiting_since(&self) -> Option<Duration> {
+        self.unanswered.front().map(|_| self.answer_timer_start)
     }
 
     fn is_oldest_confirmed(&self) -> bool {
         let oldest = self.unanswered.front();
-        oldest.is_some_and(|(number, _)| *number <= self.confirmed.requests)
+        oldest.is_some_and(|number| *number <= self.confirmed.requests)
     }
 
     /// When the oldest request has to be answered; `None` until the broker has read it.
     pub(crate) fn answer_due(&self, timeouts: Timeouts) -> Option<Duration> {
         self.is_oldest_confirmed()
-            .then(|| self.excused_until.saturating_add(timeouts.answer))
+            .then(|| self.answer_timer_start.saturating_add(timeouts.answer))
     }
 
     /// When to ping a broker that was last `heard` at this instant, and how long to wait then.
     pub(crate) fn probe(&self, heard: Duration, timeouts: Timeouts) -> Probe {
         let mut probe = Probe::IDLE;
-        let next = self.unconfirmed.front();
+        let next = self.in_transit.front();
         let congested = self.is_congested().then_some(heard);
-        if let Some(since) = self.oldest().or(congested) {
+        if let Some(since) = self.waiting_since().or(congested) {
+            // Incoming messages confirm nothing, so they postpone only a second ping.
+            let has_pinged = self.sent.pings > self.confirmed.pings;
+            let since = if has_pinged { since.max(heard) } else { since };
             let after = PROBE_AFTER.min(timeouts.answer / 4).min(timeouts.write);
-            probe.at = self
-                .answer_due(timeouts)
-                .unwrap_or(since.max(heard) + after);
+            probe.at = self.answer_due(timeouts).unwrap_or(since + after);
             probe.timeout = timeouts.answer;
         }
         if heard + PROBE_AFTER <= self.busy_until {
@@ -251,16 +274,15 @@ impl Progress {
             probe.at = probe.at.min(heard + PROBE_AFTER);
             probe.timeout = probe.timeout.min(timeout);
         }
-        let ahead = next.map_or(0, |next| {
-            next.totals.message_bytes - self.confirmed.message_bytes
-        });
-        if ahead > 0 && self.unwritten() > 0 {
+        if next.is_some_and(|next| {
+            next.counts.message_bytes > self.confirmed.message_bytes && next.end > self.written
+        }) {
             probe.timeout = probe.timeout.min(timeouts.write);
         }
-        let buffered = u32::try_from(ahead.saturating_sub(self.unwritten()));
+        let buffered = u32::try_from(self.largest_gap());
         let buffered = buffered.unwrap_or(u32::MAX).min(MAX_BUFFERED);
         probe.transfer = timeouts.write.saturating_mul(buffered) / BYTES_PER_TIMEOUT;
-        probe.advanced = self.advanced;
+        probe.last_write = self.last_write;
         probe
     }
 }

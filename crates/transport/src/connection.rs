@@ -71,7 +71,7 @@ pub(crate) const AT_ONCE: Duration = Duration::from_millis(10);
 /// The longest time between two checks of the deadlines.
 const BEAT: Duration = Duration::from_secs(5);
 /// Traffic can bring a deadline forward, so they are checked within this time after it.
-const BEAT_AFTER_TRAFFIC: Duration = Duration::from_millis(250);
+const DEADLINE_CHECK_DELAY: Duration = Duration::from_millis(250);
 
 /// Receives the messages of a connection. It is dropped when no more messages can arrive, before
 /// the publishers learn that their answers will not arrive.
@@ -381,7 +381,7 @@ impl<R: Receive> Connection<R> {
     // === time ===
 
     fn check_soon(&mut self) {
-        let soon = Instant::now() + BEAT_AFTER_TRAFFIC;
+        let soon = Instant::now() + DEADLINE_CHECK_DELAY;
         if self.beat.deadline() > soon {
             self.beat.as_mut().reset(soon);
         }
@@ -475,7 +475,7 @@ impl<R: Receive> Connection<R> {
 
 impl<R: Receive> Drop for Connection<R> {
     fn drop(&mut self) {
-        let unconfirmed = self.line.lock().unconfirmed();
+        let unconfirmed = self.line.lock().unconfirmed_qos0();
         if unconfirmed > 0 {
             self.counters.unconfirmed_qos0.add(unconfirmed);
             warn!(

@@ -46,7 +46,14 @@ impl<R: Receive> Connection<R> {
             match self.line.announce(&farewell, &Arc::clone(&self.places)) {
                 // Ignore a timeout or a refusal: the answer to the birth message has already
                 // reported such problems.
-                Some(answer) => drop(timeout(each, self.run_during(answer)).await),
+                Some(answer) => {
+                    let line = Arc::clone(&self.line);
+                    let confirmed = async {
+                        drop(answer.await);
+                        line.confirm_qos0().await;
+                    };
+                    drop(timeout(each, self.run_during(confirmed)).await);
+                }
                 // The window is full, so the broker publishes the will instead.
                 None => code = WITH_WILL,
             }

@@ -159,6 +159,22 @@ impl Line {
         }
     }
 
+    /// See [`Client::is_congested`].
+    pub(crate) fn is_congested(&self) -> bool {
+        self.lock().is_congested()
+    }
+
+    /// Completes when the broker has confirmed all written QoS 0 messages, or when the connection
+    /// has ended.
+    pub(crate) async fn confirm_qos0(&self) {
+        self.with_client(|client, now| {
+            if client.unconfirmed_qos0() > 0 {
+                client.ping(now);
+            }
+        });
+        self.until(|client| client.unconfirmed_qos0() == 0).await;
+    }
+
     /// Reports that an acknowledgement was given.
     pub(crate) fn gave(&self) {
         self.progress.notify_waiters();

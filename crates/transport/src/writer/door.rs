@@ -58,8 +58,15 @@ impl Door {
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
         packet::check(config.protocol, &message, &self.limits).map_err(NotAdmitted::Refused)?;
-        let turn = self.turn.acquire().await;
-        if message.qos == QoS::AtMostOnce {
+        let is_qos0 = message.qos == QoS::AtMostOnce;
+        let must_wait =
+            self.turn.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
+        let turn = if must_wait {
+            self.turn.acquire().await.ok()
+        } else {
+            None
+        };
+        if must_wait && is_qos0 {
             shared
                 .line
                 .until(|client| !client.is_congested() || self.places.is_closed())
@@ -138,11 +145,6 @@ impl Door {
             .places
             .acquire_many(u32::from(self.limits.window))
             .await;
-        line.with_client(|client, now| {
-            if client.unconfirmed() > 0 {
-                client.ping(now);
-            }
-        });
-        line.until(|client| client.unconfirmed() == 0).await;
+        line.confirm_qos0().await;
     }
 }

@@ -89,7 +89,7 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Silence)).await;
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
-    settings.write_timeout = Duration::from_secs(60);
+    settings.write_timeout = Duration::from_millis(if cut { 60_000 } else { 400 });
     settings.answer_timeout = Duration::from_secs(if cut { 60 } else { 6 });
     let writer = writer(settings);
     let mut all = vec![admit(&writer, message("t", "open", QoS::AtLeastOnce)).await];

@@ -367,3 +367,15 @@ async fn a_session_whose_will_is_refused_connects_without() {
     let sent = broker.publishes();
     assert_eq!(sent.len(), 1, "and without its birth: {sent:?}");
 }
+
+#[tokio::test]
+async fn a_farewell_of_qos_0_is_confirmed_before_a_clean_stop() {
+    let broker =
+        ScriptedBroker::behaving(Behaviour::new().connack([Property::MaximumQos(0)])).await;
+    let settings = with_status(config(broker.port(), "w"));
+    let writer = writer(settings);
+    publish(&writer, message("t", "x", QoS::AtMostOnce)).await;
+    within("close", writer.close()).await;
+    assert_eq!(broker.publish_count(), 3);
+    assert_eq!(writer.stats().unconfirmed_qos0, 0);
+}

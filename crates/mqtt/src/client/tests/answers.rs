@@ -143,20 +143,21 @@ fn no_packet_id_is_used_twice_at_the_same_time() {
 }
 
 #[test]
-fn the_oldest_message_has_waited_longest_for_an_answer() {
+fn the_time_for_an_answer_begins_when_the_older_requests_are_answered() {
     let mut talk = Talk::new(Protocol::V5);
-    assert_eq!(talk.client.oldest(), None);
+    assert_eq!(talk.client.progress.waiting_since(), None);
     for second in 1..=3 {
         talk.now = SECOND * second;
         talk.publish(QoS::ExactlyOnce, second);
     }
-    assert_eq!(talk.client.oldest(), Some(SECOND));
+    assert_eq!(talk.client.progress.waiting_since(), Some(SECOND));
     talk.now = SECOND * 9;
     talk.hears_ack(PubRec, 1, 0);
-    assert_eq!(talk.client.oldest(), Some(SECOND * 2));
+    assert_eq!(talk.client.progress.waiting_since(), Some(SECOND * 9));
+    talk.now = SECOND * 12;
     talk.hears_ack(PubRec, 2, 0x87);
     talk.hears_ack(PubRec, 3, 0x87);
-    assert_eq!(talk.client.oldest(), Some(SECOND * 9));
+    assert_eq!(talk.client.progress.waiting_since(), Some(SECOND * 12));
 }
 
 #[test]

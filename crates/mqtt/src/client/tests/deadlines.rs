@@ -184,14 +184,14 @@ fn case_75_writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
     let publish = |line: &mut Line| line.publish(QoS::AtMostOnce, 10);
     line.run(5, publish);
     line.wait(3);
-    assert_eq!(line.talk.client.unconfirmed(), 0);
+    assert_eq!(line.talk.client.unconfirmed_qos0(), 0);
     line.bytes_per_tick = 0;
     assert!(matches!(
         line.run(60, publish),
         Some((Pulse::Dead(_), ..=7))
     ));
     let lost = line.buffer.iter().filter(|(_, packet)| *packet != PingReq);
-    assert_eq!(line.talk.client.unconfirmed(), lost.count() as u64);
+    assert_eq!(line.talk.client.unconfirmed_qos0(), lost.count() as u64);
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn an_answer_confirms_only_the_messages_before_its_request() {
     }
     line.wait(1);
     line.hears(&PingResp);
-    assert_eq!((line.talk.client.unconfirmed(), line.pings), (1, 0));
+    assert_eq!((line.talk.client.unconfirmed_qos0(), line.pings), (1, 0));
 }
 
 #[test]
@@ -243,4 +243,29 @@ fn i28_a_busy_source_that_is_not_read_only_seems_silent() {
             Pulse::Quiet(_)
         ));
     }
+}
+
+#[test]
+fn case_74_a_ping_may_wait_behind_a_large_message_that_follows_an_unanswered_one() {
+    let mut line = Line::of_kbit(256);
+    line.answers_messages = false;
+    line.receive(100);
+    line.publish(QoS::AtLeastOnce, 1);
+    line.publish(QoS::AtLeastOnce, 1_000_000);
+    assert_eq!((line.wait(40), line.arrived), (None, 2));
+}
+
+#[test]
+fn an_ignored_message_is_overdue_also_while_messages_arrive() {
+    let mut line = Line::of_kbit(128);
+    line.answers_messages = false;
+    line.publish(QoS::AtLeastOnce, 1);
+    assert_eq!(
+        (line.run(20, |line| line.receive(1)), line.pings),
+        (None, 1)
+    );
+    assert_eq!(
+        line.run(20, |line| line.receive(1)),
+        Some((Pulse::Overdue, 2))
+    );
 }

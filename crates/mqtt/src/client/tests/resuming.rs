@@ -89,12 +89,12 @@ fn messages_are_released_in_the_order_in_which_they_were_published() {
 fn a_message_that_goes_on_has_its_place_its_patience_and_its_order_from_now() {
     let mut talk = half_released(Protocol::V5);
     talk.now = SECOND * 50;
-    assert_eq!(talk.client.oldest(), None, "nobody waits");
+    assert_eq!(talk.client.progress.waiting_since(), None, "nobody waits");
     // Message 7 is a new one, published between the two repeated ones.
     talk.publish_all(QOS_2, [2]);
     talk.publish_all(QoS::AtLeastOnce, [7]);
     talk.publish_all(QOS_2, [1]);
-    assert_eq!(talk.client.oldest(), Some(SECOND * 50));
+    assert_eq!(talk.client.progress.waiting_since(), Some(SECOND * 50));
     assert_eq!(talk.client.unanswered(), 3);
     let lost = talk.client.disconnected(talk.written);
     let lost: Vec<_> = lost.iter().map(|lost| (lost.claim, lost.begun)).collect();
@@ -213,4 +213,14 @@ fn a_session_that_begins_anew_has_nothing_to_finish() {
             "{why}"
         );
     }
+}
+
+#[test]
+fn the_answer_to_a_repeated_pubrel_confirms_no_later_message() {
+    let mut talk = half_released(Protocol::V5);
+    talk.publish_all(QoS::AtMostOnce, [7]);
+    talk.publish_all(QOS_2, [1]);
+    talk.hears_ack(PubComp, 1, 0);
+    assert_eq!(talk.client.progress.unconfirmed_qos0(), 1);
+    assert_eq!(talk.client.progress.waiting_since(), None);
 }
