@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::{Fault, Overload, Transport};
-use crate::{Ledger, Tally};
+use super::{Fault, Overload};
+use crate::{Ledger, Metrics, Tally};
 
 /// The result of [`Overload::run`].
 #[derive(Debug)]
@@ -41,24 +41,21 @@ impl OverloadReport {
 
     /// The checks that have failed. The p99 of the healthy route has to be below `max_p99`.
     pub fn failures(&self, max_p99: Duration) -> Vec<String> {
-        let Overload {
-            qos,
-            destination,
-            fault,
-            ..
-        } = self.settings;
-        // MQTT does not repeat QoS 0 that was written to a dead connection. The bridge still has to
-        // take every message from the source.
-        let at_most_once = qos == 0
-            && destination == Transport::Mqtt
-            && matches!(fault, Fault::HalfOpen | Fault::Halted);
+        // MQTT does not repeat QoS 0 that was written to a dead connection. The bridge has to count
+        // these messages, and to take every message from the source.
+        let fault = self.settings.fault;
+        let unconfirmed = Metrics::parse(&self.metrics)
+            .unwrap()
+            .whole("bridge_mqtt_session_unconfirmed_qos0_total", &[])
+            .filter(|_| matches!(fault, Fault::HalfOpen | Fault::Halted))
+            .unwrap_or(0);
         let not_received = self.published.saturating_sub(self.ledger.received);
         let lost_later = self.lost().saturating_sub(not_received);
         let both = |count: fn(&Tally) -> u64| count(&self.tally) + count(&self.healthy);
         let mut failures: Vec<_> = [
             (not_received, "lost at the source"),
             (
-                if at_most_once { 0 } else { lost_later },
+                lost_later.saturating_sub(unconfirmed),
                 "received but missing",
             ),
             (self.ledger.queued, "still queued"),
@@ -73,6 +70,9 @@ impl OverloadReport {
         .filter(|(count, _)| *count > 0)
         .map(|(count, what)| format!("{count} {what}"))
         .collect();
+        if self.backlog == 0 && matches!(fault, Fault::Slow | Fault::Halted) {
+            failures.push("the surplus was not in the queue".to_owned());
+        }
         if let Some(p99) = self.healthy_p99.filter(|p99| *p99 >= max_p99) {
             failures.push(format!("the healthy route has a p99 of {p99:.1?}"));
         }
