@@ -37,7 +37,7 @@ impl HttpConnection {
     ) -> Result<Self, LinkFault> {
         let stream = settings.connect_in_time(url.address.dial(tls)).await?;
         let (activity, stream) = Activity::watch(stream);
-        let (requests, connection) = handshake(TokioIo::new(stream))
+        let (requests, connection) = handshake(TokioIo::new(stream.writes_only()))
             .await
             .map_err(LinkFault::away)?;
         let address = url.address.to_string();

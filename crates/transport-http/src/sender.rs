@@ -1,5 +1,7 @@
 //! Sends each message as one request.
 
+use std::collections::HashSet;
+use std::hash::BuildHasher as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
@@ -14,12 +16,17 @@ use crate::connection::HttpConnection;
 use crate::login::{Authorization, READ_AGAIN};
 use crate::{request, response};
 
+/// How many messages with a timeout are remembered.
+const MAX_TIMED_OUT: usize = 1_024;
+
 pub(crate) struct HttpSender {
     settings: Arc<SessionSettings>,
     authorization: Authorization,
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<HttpConnection>>,
+    /// The digests of the messages that have timed out and have had no response since.
+    timed_out: Mutex<HashSet<u64>>,
 }
 
 impl HttpSender {
@@ -30,6 +37,7 @@ impl HttpSender {
             authorization: Authorization::default(),
             renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
+            timed_out: Mutex::default(),
         };
         sender.open().await?;
         sender.authorization.get(&sender.settings, None).await?;
@@ -85,35 +93,56 @@ impl HttpSender {
         request
             .headers_mut()
             .extend(login.clone().map(|login| (AUTHORIZATION, login)));
-        let (mut reused, mut is_repeat) = (self.idle().pop(), false);
-        loop {
-            let (mut connection, is_new) = match reused.take() {
-                Some(connection) => (connection, false),
-                None => (self.open().await?, true),
-            };
-            let fault = match connection.exchange(&self.settings, request.clone()).await {
-                Ok(mut response) => {
-                    response::hide_secrets(&mut response, &self.settings, login.as_ref());
-                    self.idle().push(connection);
-                    let answer = response::answer(&response, Timestamp::now())?;
-                    return Ok((answer, response.status() == StatusCode::UNAUTHORIZED));
-                }
-                Err(fault) => fault,
-            };
-            let timed_out = connection.activity.idle() >= self.settings.answer_timeout;
-            drop(connection);
-            self.idle().clear();
-            if !is_new {
-                // A server may close a connection between two requests at any time.
-                return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
+        let reused = self.idle().pop();
+        let (mut connection, is_new) = match reused {
+            Some(connection) => (connection, false),
+            None => (self.open().await?, true),
+        };
+        let fault = match connection.exchange(&self.settings, request).await {
+            Ok(mut response) => {
+                self.set_timed_out(outgoing, false);
+                response::hide_secrets(&mut response, &self.settings, login.as_ref());
+                self.idle().push(connection);
+                let answer = response::answer(&response, Timestamp::now())?;
+                return Ok((answer, response.status() == StatusCode::UNAUTHORIZED));
             }
-            // Either the server is away, or it fails on this message. Only the second spends an attempt.
-            self.ask_without_message(login.clone()).await?;
-            // One timeout proves nothing: the server may have been halted until now, or only this
-            // connection was half open.
-            if !timed_out || std::mem::replace(&mut is_repeat, true) {
-                return Ok((response::failed(fault.to_string()), false));
-            }
+            Err(fault) => fault,
+        };
+        let timed_out = connection.activity.idle() >= self.settings.answer_timeout;
+        drop(connection);
+        self.idle().clear();
+        if !is_new {
+            // A server may close a connection between two requests at any time.
+            return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
+        }
+        // Either the server is away, or it fails on this message. Only the second spends an attempt.
+        self.ask_without_message(login).await?;
+        // One timeout proves nothing: the server may have been halted until now, or only this
+        // connection was half open.
+        if timed_out && !self.set_timed_out(outgoing, true) {
+            return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
+        }
+        Ok((response::failed(fault.to_string()), false))
+    }
+
+    /// Remembers whether a message has timed out. Returns the previous value.
+    fn set_timed_out(&self, outgoing: &Outgoing, timed_out: bool) -> bool {
+        let mut known = self
+            .timed_out
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        if known.len() > MAX_TIMED_OUT {
+            known.clear();
+        }
+        if known.is_empty() && !timed_out {
+            return false;
+        }
+        let message = &outgoing.message;
+        let digest = known.hasher().hash_one((&message.topic, &message.payload));
+        if timed_out {
+            !known.insert(digest)
+        } else {
+            known.remove(&digest)
         }
     }
 

@@ -105,10 +105,12 @@ pub(crate) async fn config(
     config
         .set("bootstrap.servers", servers.join(","))
         .set("client.id", settings.bridge.as_str());
+    // The size of a response is not known in advance. librdkafka accepts at most five minutes.
+    let longest = settings.answer_timeout_for(u64::MAX);
+    let socket_timeout = longest.as_millis().clamp(2_000, 300_000);
     config
         .set("socket.keepalive.enable", "true")
-        // The default of 60 s is too short for 1 MB on a line of 128 kbit/s.
-        .set("socket.timeout.ms", "180000")
+        .set("socket.timeout.ms", socket_timeout.to_string())
         .set("reconnect.backoff.max.ms", "1000");
     let mut protocol = if settings.tls.is_some() {
         "ssl"

@@ -115,12 +115,12 @@ impl KafkaReceiver {
         })
     }
 
-    /// The `observer` asks for the topics. A request of the `consumer` would wait behind records,
-    /// and time out on a narrow line.
+    /// The `metadata_client` asks for the topics. A request of the `consumer` would wait behind
+    /// records, and time out on a narrow line.
     fn consume(
         &self,
         consumer: &GroupConsumer,
-        observer: &GroupConsumer,
+        metadata_client: &GroupConsumer,
         inbox: &SourceInbox,
     ) -> Result<(), LinkFault> {
         let context = consumer.context();
@@ -134,14 +134,16 @@ impl KafkaReceiver {
             if now - stored >= ROUND {
                 context.store_settled(consumer);
                 // Its errors and log lines wait in memory until it is polled.
-                observer.poll(Duration::ZERO);
+                metadata_client.poll(Duration::ZERO);
                 stored = now;
             }
             if now - checked >= CHECK.1
                 || (now - checked >= CHECK.0 && context.errors.take_unchecked())
             {
                 // The first request may be on a connection that has just broken.
-                let refused = self.refused(observer).or_else(|_| self.refused(observer));
+                let refused = self
+                    .refused(metadata_client)
+                    .or_else(|_| self.refused(metadata_client));
                 inbox.subscribed(&refused.map_err(|error| context.errors.explain(&error))?);
                 checked = Instant::now();
             }
@@ -191,12 +193,12 @@ impl Receiver for KafkaReceiver {
     fn run<'a>(&'a mut self, inbox: &'a SourceInbox) -> BoxFuture<'a, Result<(), LinkFault>> {
         let inbox = inbox.clone();
         Box::pin(self.with_consumer(move |receiver, consumer, config| {
-            let observer = new_consumer(
+            let metadata_client = new_consumer(
                 config.clone().remove("group.id"),
                 consumer.context().errors.clone(),
             )?;
-            let result = receiver.consume(consumer, &observer, &inbox);
-            drop_elsewhere(observer);
+            let result = receiver.consume(consumer, &metadata_client, &inbox);
+            drop_elsewhere(metadata_client);
             result
         }))
     }

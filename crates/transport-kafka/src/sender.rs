@@ -116,10 +116,13 @@ impl KafkaSender {
     async fn produce(&self, slots: &mut Vec<&mut BatchSlot>) -> Result<Option<Answer>, LinkFault> {
         let producer = self.producer().await?;
         slots.retain(|slot| slot.answer.is_none());
-        // librdkafka does not show how far a request has come, so only its size can count.
-        let bytes = slots.iter().map(|slot| slot.outgoing.message.size()).sum();
-        let patience = self.errors.settings.answer_timeout_for(bytes);
-        let deadline = Instant::now() + patience;
+        // After a timeout the next batch is smaller, but a record cannot be divided.
+        let largest = slots.iter().map(|slot| slot.outgoing.message.size()).max();
+        let timeout = self
+            .errors
+            .settings
+            .answer_timeout_for(largest.unwrap_or(0));
+        let deadline = Instant::now() + timeout;
         // The records are prepared first, so that they all reach librdkafka within `linger.ms`.
         let keys: Vec<_> = slots
             .iter()
@@ -165,7 +168,7 @@ impl KafkaSender {
         if let Some(topic) = stuck {
             self.ask_cluster().await?;
             let words = format!(
-                "the cluster has not stored records of `{topic}` within {patience:?}; check its disks, leaders and in-sync replicas"
+                "the cluster has not stored records of `{topic}` within {timeout:?}; check its disks, leaders and in-sync replicas"
             );
             return Err(LinkFault::Overloaded {
                 words,

@@ -20,13 +20,21 @@ pub struct Activity(Arc<Mutex<Instant>>);
 pub struct Watched<S> {
     stream: S,
     activity: Activity,
+    counts_reads: bool,
 }
 
 impl Activity {
     /// Begins to watch `stream`.
     pub fn watch<S>(stream: S) -> (Self, Watched<S>) {
         let activity = Self(Arc::new(Mutex::new(Instant::now())));
-        (activity.clone(), Watched { stream, activity })
+        (
+            activity.clone(),
+            Watched {
+                stream,
+                activity,
+                counts_reads: true,
+            },
+        )
     }
 
     /// Waits for `answer`, until no byte has moved for the time `limit`.
@@ -58,6 +66,13 @@ impl Activity {
 }
 
 impl<S: Unpin> Watched<S> {
+    /// Reports only writes, so that a peer cannot extend a timeout by sending single bytes.
+    #[must_use]
+    pub const fn writes_only(mut self) -> Self {
+        self.counts_reads = false;
+        self
+    }
+
     fn record<T>(&mut self, poll: impl FnOnce(Pin<&mut S>) -> Poll<T>) -> Poll<T> {
         let result = poll(Pin::new(&mut self.stream));
         if result.is_ready() {
@@ -73,6 +88,9 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
         cx: &mut Context<'_>,
         buf: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
+        if !self.counts_reads {
+            return Pin::new(&mut self.stream).poll_read(cx, buf);
+        }
         self.record(|stream| stream.poll_read(cx, buf))
     }
 }

@@ -217,6 +217,7 @@ impl SinkDriver {
             Some(channel),
         ));
         let (mut calls, mut lost) = (FuturesUnordered::new(), sender.lost());
+        let mut grow_until = Instant::now();
         // The link always changes before a message is told that it has no answer. Otherwise its
         // lane would offer it again behind later messages.
         let mut next_attempt = loop {
@@ -229,7 +230,10 @@ impl SinkDriver {
                         OpenBatch::reply(batch);
                         break next_attempt;
                     }
-                    *batch_bytes = BATCH_BYTES.min(*batch_bytes * 5 / 4 + 1_024);
+                    // On a narrow line, batches must not grow until they time out again.
+                    if Instant::now() < grow_until {
+                        *batch_bytes = BATCH_BYTES.min(*batch_bytes * 5 / 4 + 1_024);
+                    }
                     self.health.answered();
                     OpenBatch::reply(batch);
                 }
@@ -246,6 +250,7 @@ impl SinkDriver {
                     if token.is_none() || self.token() != token {
                         break self.interrupt(&LinkFault::away("this replica did not renew its lease in time"));
                     }
+                    grow_until = Instant::now() + self.health.settings.answer_timeout / 2;
                     calls.push(OpenBatch::take_from(&mut waiting, *batch_bytes).send(sender));
                 }
             }

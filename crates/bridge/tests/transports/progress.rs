@@ -3,6 +3,7 @@
 use bridge_testkit::systems::{HttpApp, RedisServer, System as _};
 use bridge_testkit::transport_conformance::{PATIENCE, Site};
 use bridge_testkit::{Cut, PortLease, Proxy, Publish, http, wait_until};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::{PROGRAM, receiving};
 
@@ -32,8 +33,8 @@ async fn sends(url: &str, proxy: &Proxy, binding: &str) {
 }
 
 /// Receives the messages of [`sends`] over the narrow line.
-async fn receives(url: &str) {
-    let session = format!("url: '{url}', {TIMEOUTS}, start: earliest");
+async fn receives(url: &str, timeouts: &str) {
+    let session = format!("url: '{url}', {timeouts}, start: earliest");
     let site = receiving(&session, "[large]", "outbox").await;
     site.until(|ledger| ledger.delivered >= 2).await;
     assert!(!site.bridge.output().contains("session_connection_lost"));
@@ -44,7 +45,7 @@ async fn case_74_a_large_message_crosses_a_narrow_line_to_redis_and_back() {
     let redis = RedisServer::start().await;
     let (url, proxy) = redis.destination();
     sends(&url, proxy, RedisServer::BINDING).await;
-    receives(&url).await;
+    receives(&url, TIMEOUTS).await;
 }
 
 #[cfg(feature = "kafka")]
@@ -56,7 +57,7 @@ async fn case_74_a_large_message_crosses_a_narrow_line_to_kafka_and_back() {
     sends(&url, proxy, "topic: large").await;
     // The source asks for its topics after ten seconds, while the record is still on its way.
     proxy.bandwidth(NARROW.map(|bits| bits / 4));
-    receives(&url).await;
+    receives(&url, "answer_timeout: 4s, connect_timeout: 3s").await;
 }
 
 #[tokio::test]
@@ -101,4 +102,37 @@ async fn i19_an_http_server_that_goes_on_just_after_the_timeout_spends_no_attemp
         .until(|ledger| ledger.delivered + ledger.dead_letters == 1)
         .await;
     assert_eq!(ledger.dead_letters, 0);
+}
+
+#[tokio::test]
+async fn i19_an_http_server_that_only_sends_102_spends_an_attempt_at_the_second_timeout() {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let server = tokio::spawn(async move {
+        let mut pace = tokio::time::interval(std::time::Duration::from_millis(100));
+        let mut posts = 0;
+        loop {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            match stream.read_u8().await {
+                Ok(b'P') => {
+                    posts += 1;
+                    while stream.write_all(b"HTTP/1.1 102 \r\n\r\n").await.is_ok() {
+                        pace.tick().await;
+                    }
+                }
+                Ok(_) => {
+                    stream.write_all(b"HTTP/1.1 204 \r\n\r\n").await.unwrap();
+                    drop(stream.read_to_end(&mut Vec::new()).await);
+                    if posts == 2 {
+                        break;
+                    }
+                }
+                Err(_) => {}
+            }
+        }
+    });
+    let site = sending(&url, "path: t").await;
+    site.publish([Publish::new("t", "1")]).await;
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    wait_until("it was sent twice", PATIENCE, || server.is_finished()).await;
 }
