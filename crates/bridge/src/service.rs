@@ -396,6 +396,7 @@ impl Service {
         info!(
             event = "stopped",
             unsettled = stopped.unsettled,
+            queued = stopped.queued,
             "the bridge has stopped"
         );
         Ok(stopped)

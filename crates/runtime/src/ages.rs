@@ -16,6 +16,8 @@ use bridge_core::{ClockJumps, Timestamp};
 const TOLERANCE: Duration = Duration::from_secs(1);
 /// How many stretches are remembered.
 const MAX_STRETCHES: usize = 16;
+/// 2020-01-01. A clock that shows an earlier time has not been set.
+const EARLIEST_VALID: Timestamp = Timestamp::from_millis(1_577_836_800_000);
 
 /// One reading of both clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -37,7 +39,7 @@ struct Stretch {
 #[derive(Debug)]
 pub(crate) struct Ages {
     stretches: VecDeque<Stretch>,
-    /// The jumps before the first stretch.
+    /// The jumps before the latest stretch, as far as the clock remembers them.
     earlier: ClockJumps,
 }
 
@@ -50,7 +52,8 @@ impl Ages {
         }
     }
 
-    /// Sets the jumps that happened before this value was created, for example before a restart.
+    /// Sets the jumps until now, also those before a restart. Call it again after each jump: the
+    /// new jump may be the right one for a timestamp of an earlier run.
     pub(crate) fn inherit(&mut self, earlier: ClockJumps) {
         self.earlier = earlier;
     }
@@ -66,32 +69,57 @@ impl Ages {
     }
 
     /// Stores the current readings of both clocks. Begins a new stretch if the wall clock has
-    /// jumped since the last call.
-    pub(crate) fn pass(&mut self, now: Now) {
+    /// jumped since the last call, and returns whether it has.
+    pub(crate) fn pass(&mut self, now: Now) -> bool {
         let Some(last) = self.stretches.back_mut() else {
-            return;
+            return false;
         };
         let passed = now.monotonic.saturating_sub(last.ended.monotonic);
         let expected = last.ended.wall.after(passed);
         if now.wall.since(expected).max(expected.since(now.wall)) <= TOLERANCE {
             last.ended = now;
-            return;
+            return false;
         }
         if self.stretches.len() >= MAX_STRETCHES {
             self.stretches.pop_front();
         }
         let (began, ended) = (now, now);
         self.stretches.push_back(Stretch { began, ended });
+        true
+    }
+
+    /// The latest reading of both clocks.
+    pub(crate) fn now(&self) -> Now {
+        self.stretches
+            .back()
+            .map_or_else(Now::default, |last| last.ended)
     }
 
     /// How long ago the wall clock showed `then`. In doubt it returns the shorter time, because a
     /// message that expires too late does less harm than one that expires too early.
     pub(crate) fn age(&self, then: Timestamp) -> Duration {
-        let then = self.corrected(then);
-        let now = self
-            .stretches
-            .back()
-            .map_or(Duration::ZERO, |s| s.ended.monotonic);
+        let (corrected, now) = (self.corrected(then), self.now().wall);
+        let age = if corrected == then {
+            self.age_in_stretches(then)
+        } else {
+            now.since(corrected)
+        };
+        if corrected < EARLIEST_VALID && now >= EARLIEST_VALID {
+            // The clock of that boot was never set, so the age is unknown.
+            return age.min(self.run_time());
+        }
+        age
+    }
+
+    /// The time since the first stretch began.
+    fn run_time(&self) -> Duration {
+        self.stretches.front().map_or(Duration::ZERO, |first| {
+            self.now().monotonic.saturating_sub(first.began.monotonic)
+        })
+    }
+
+    fn age_in_stretches(&self, then: Timestamp) -> Duration {
+        let now = self.now().monotonic;
         let since = |at: Now| now.saturating_sub(at.monotonic) + at.wall.since(then);
         for (n, stretch) in self.stretches.iter().enumerate().rev() {
             if then >= stretch.began.wall {
@@ -122,11 +150,10 @@ impl Ages {
             .stretches
             .iter()
             .all(|s| corrected.since(s.ended.wall) > TOLERANCE);
-        match (self.stretches.front(), self.stretches.back()) {
-            (Some(first), Some(last)) if ahead => {
-                last.ended.monotonic.saturating_sub(first.began.monotonic)
-            }
-            _ => self.age(then),
+        if ahead {
+            self.run_time()
+        } else {
+            self.age(then)
         }
     }
 }
@@ -209,5 +236,27 @@ mod tests {
             Duration::ZERO,
             "both clocks are not read at once"
         );
+    }
+
+    #[test]
+    fn case_80_a_jump_after_a_restart_counts_once_and_replaces_that_of_an_earlier_boot() {
+        let hour = |n: u32| Timestamp::default().after(n * HOUR);
+        for (earlier, set_to) in [(100, 900), (5, 5)] {
+            let mut jumps = ClockJumps::default();
+            jumps.record(hour(5), hour(earlier));
+            let mut ages = Ages::new(at(4 * HOUR, HOUR));
+            assert!(ages.pass(at(set_to * HOUR, HOUR)));
+            jumps.record(hour(4), hour(set_to));
+            ages.inherit(jumps);
+            assert_eq!(ages.age(hour(1)), 3 * HOUR);
+        }
+    }
+
+    #[test]
+    fn case_80_a_timestamp_of_a_clock_that_was_never_set_ages_from_the_start_on() {
+        let mut ages = Ages::new(at(490_000 * HOUR, HOUR));
+        assert!(!ages.pass(at(490_001 * HOUR, 2 * HOUR)));
+        assert_eq!(ages.age(Timestamp::default().after(5 * HOUR)), HOUR);
+        assert!(ages.age(EARLIEST_VALID) > 50_000 * HOUR);
     }
 }

@@ -1,7 +1,7 @@
 //! One binding: its settings, its store, and its [lane](crate::lane) behind one short lock. The
 //! worker, the intake of the source and the operator share it.
 //!
-//! The store is called under this lock, so that the order of places is the order in the queue.
+//! The store is called under this lock, so that the order of arrival is the order in the queue.
 
 mod operator;
 mod settings;
@@ -18,9 +18,9 @@ use tokio::sync::Notify;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 pub(crate) use self::operator::{NotTaken, inject};
-use crate::ages::Now;
-use crate::lane::{Lane, Place, Standing, Terms};
-use crate::session::Share;
+use crate::ages::{Ages, Now};
+use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
+use crate::session::SessionShare;
 use crate::settlement::Token;
 
 /// A binding: one destination of a route.
@@ -31,7 +31,7 @@ pub(crate) struct Binding {
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
     /// Puts that the worker does not know of yet.
-    puts: Mutex<Vec<(Place, Pending<Seq>)>>,
+    puts: Mutex<Vec<(EntryHandle, Pending<Seq>)>>,
     lane: Mutex<Lane>,
     outlets: Mutex<Outlets>,
 }
@@ -40,7 +40,7 @@ pub(crate) struct Binding {
 struct Outlets {
     /// `None` when the worker of the binding has ended.
     now: Option<Outlet>,
-    next: Option<(Arc<Terms>, Share, Outlet)>,
+    next: Option<(Arc<LaneConfig>, SessionShare, Outlet)>,
 }
 
 /// A destination. Its session stays open while a binding holds this value.
@@ -58,19 +58,20 @@ impl fmt::Debug for Binding {
 
 impl Binding {
     pub(crate) fn new(
-        terms: Arc<Terms>,
+        config: Arc<LaneConfig>,
         outlet: Outlet,
-        share: Share,
+        share: SessionShare,
         wake: Arc<Notify>,
         store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        let usage = store.usage(&terms.key);
-        terms.metrics.set_carried_over(&usage);
-        let now = now(&*clock);
+        let usage = store.usage(&config.key);
+        config.metrics.set_carried_over(&usage);
+        let mut time = Ages::new(now(&*clock));
+        time.inherit(clock.jumps());
         Self {
-            key: terms.key.clone(),
-            lane: Mutex::new(Lane::new(terms, share, now, &usage).after_jumps(clock.jumps())),
+            key: config.key.clone(),
+            lane: Mutex::new(Lane::new(config, share, time, &usage)),
             outlets: Mutex::new(Outlets {
                 now: Some(outlet),
                 next: None,
@@ -90,52 +91,59 @@ impl Binding {
     pub(crate) fn lane(&self) -> MutexGuard<'_, Lane> {
         let now = now(&*self.clock);
         let mut lane = self.lock();
-        lane.pass(now);
+        if lane.pass(now) {
+            lane.inherit(self.clock.jumps());
+        }
         lane
     }
 
     /// The settings of the binding.
-    pub(crate) fn terms(&self) -> Arc<Terms> {
-        self.lock().terms().clone()
+    pub(crate) fn config(&self) -> Arc<LaneConfig> {
+        self.lock().config().clone()
     }
 
     pub(crate) fn usage(&self) -> Usage {
         self.store.usage(&self.key)
     }
 
-    pub(crate) fn standing(&self) -> Standing {
-        self.lane().standing()
+    pub(crate) fn status(&self) -> LaneStatus {
+        self.lane().status()
     }
 
     /// Updates the gauges of the binding. A binding whose worker has ended has no gauges.
     pub(crate) fn refresh_metrics(&self, now: Timestamp, on_standby: &dyn Fn(&Name) -> bool) {
         let (usage, lane) = (self.usage(), self.lock());
         if !self.is_over() {
-            let standing = lane.standing();
-            let blocked = crate::runtime::is_blocked(&usage, &standing)
-                && !on_standby(&lane.terms().spec.sink);
+            let status = lane.status();
+            let blocked = crate::runtime::is_blocked(&usage, &status)
+                && !on_standby(&lane.config().spec.sink);
             let age = usage.oldest_age(now).as_secs();
-            let metrics = &lane.terms().metrics;
-            metrics.set_usage(&usage, age, blocked, &standing);
+            let metrics = &lane.config().metrics;
+            metrics.set_usage(&usage, age, blocked, &status);
         }
     }
 
     /// Asks the store to store a message. Call it with the lane locked, so that the worker awaits
     /// the answers in the order of the puts.
-    pub(crate) fn put(&self, place: Place, message: Arc<StoredMessage>, placement: Placement) {
+    pub(crate) fn put(
+        &self,
+        handle: EntryHandle,
+        message: Arc<StoredMessage>,
+        placement: Placement,
+    ) {
         let binding = self.key.clone();
         let to = vec![Destination { binding, placement }];
-        self.expect(place, self.store.put(message, to));
+        self.expect(handle, self.store.put(message, to));
     }
 
     /// Tells the worker to await the answer to a put.
-    fn expect(&self, place: Place, pending: Pending<Seq>) {
+    fn expect(&self, handle: EntryHandle, pending: Pending<Seq>) {
         let mut puts = self.puts.lock().unwrap_or_else(PoisonError::into_inner);
-        puts.push((place, pending));
+        puts.push((handle, pending));
     }
 
     /// Returns the puts since the last call, in their order.
-    pub(crate) fn take_puts(&self) -> Vec<(Place, Pending<Seq>)> {
+    pub(crate) fn take_puts(&self) -> Vec<(EntryHandle, Pending<Seq>)> {
         std::mem::take(&mut *self.puts.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -156,13 +164,13 @@ pub(crate) fn give(message: &Arc<StoredMessage>, to: Vec<(Arc<Binding>, Token)>)
     let (mut parts, mut destinations) = (Vec::new(), Vec::new());
     for (binding, token) in bindings.iter().zip(tokens) {
         let mut lane = binding.lane();
-        let (place, is_stored) = lane.arrive(message, token, &|| binding.usage());
+        let (handle, is_stored) = lane.arrive(message, token, &|| binding.usage());
         if is_stored {
             destinations.push(Destination {
                 binding: binding.key.clone(),
                 placement: Placement::Queue,
             });
-            parts.push((binding.clone(), place));
+            parts.push((binding.clone(), handle));
         } else {
             binding.wake.notify_one();
         }
@@ -175,18 +183,18 @@ pub(crate) fn give(message: &Arc<StoredMessage>, to: Vec<(Arc<Binding>, Token)>)
 fn put(
     message: &Arc<StoredMessage>,
     destinations: Vec<Destination>,
-    parts: &[(Arc<Binding>, Place)],
+    parts: &[(Arc<Binding>, EntryHandle)],
 ) {
     match parts {
         [] => {}
-        [(binding, place)] => {
-            binding.expect(*place, binding.store.put(message.clone(), destinations));
+        [(binding, handle)] => {
+            binding.expect(*handle, binding.store.put(message.clone(), destinations));
             binding.wake.notify_one();
         }
         [(first, _), ..] => {
             let pending = first.store.put(message.clone(), destinations).shared();
-            for (binding, place) in parts {
-                binding.expect(*place, Box::pin(pending.clone()));
+            for (binding, handle) in parts {
+                binding.expect(*handle, Box::pin(pending.clone()));
                 binding.wake.notify_one();
             }
         }

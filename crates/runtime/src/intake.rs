@@ -6,8 +6,8 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use bridge_core::{
-    Backoff, BindingKey, Delivery, MessageIds, Name, NotOwned, Remainder, Source, StoredMessage,
-    Subscription, Topic, TopicFilter,
+    Backoff, BindingKey, Delivery, MessageIds, Name, NotOwned, QoS, Remainder, Source,
+    StoredMessage, Subscription, Topic, TopicFilter,
 };
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, Semaphore};
@@ -17,7 +17,8 @@ use tracing::warn;
 use crate::RouteSpec;
 use crate::binding::{self, Binding};
 use crate::metrics::SourceMetrics;
-use crate::settlement;
+use crate::pressure::SourcePressure;
+use crate::settlement::{self, Urgency};
 
 /// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
 pub(crate) const UNSETTLED_KIB: u32 = 64 * 1024;
@@ -134,6 +135,7 @@ pub(crate) struct Intake {
     pub(crate) backoff: Backoff,
     pub(crate) metrics: SourceMetrics,
     pub(crate) unsettled: Arc<Semaphore>,
+    pub(crate) pressure: Arc<SourcePressure>,
     /// Signals that the intake has ended.
     pub(crate) _ended: DropGuard,
 }
@@ -227,6 +229,22 @@ impl Intake {
         );
     }
 
+    /// How soon a message that arrives now has to be written, so that the source does not wait (I31).
+    fn urgency(&self, qos: QoS) -> Urgency {
+        if self.unsettled.available_permits() < UNSETTLED_KIB as usize / 4 {
+            return Urgency::SourceWaits;
+        }
+        match qos {
+            QoS::AtMostOnce => Urgency::None,
+            _ => self
+                .pressure
+                .arrive()
+                .map_or(Urgency::SourceWaits, |slot| Urgency::HoldsWindow {
+                    _slot: Arc::new(slot),
+                }),
+        }
+    }
+
     fn take(&self, delivery: Delivery, share: tokio::sync::OwnedSemaphorePermit) {
         self.metrics.received.inc();
         if delivery.redelivered {
@@ -237,7 +255,8 @@ impl Intake {
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
         }
-        let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len());
+        let urgency = self.urgency(delivery.message.qos);
+        let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
         let stored = Arc::new(StoredMessage {
             id: self.ids.next(delivery.received),
             cause: None,
@@ -251,7 +270,6 @@ impl Intake {
 
 #[cfg(test)]
 mod tests {
-    use bridge_core::QoS;
 
     use super::*;
     use crate::DeliveryMode;

@@ -1,117 +1,96 @@
 //! A lane: the messages of one binding that have not settled, in order.
 //!
-//! One [`Entry`] owns a message from its arrival until it settles. The next step is always computed
-//! anew from the entries, the link and the time: [`Lane::next`] returns it as a value, and the
-//! [worker](crate::worker) carries it out. So a missed event cannot leave a message waiting.
+//! A message has two states that are independent of each other. Its source is acknowledged at
+//! `stored` or at `done`, whichever comes first. So the queue is a write-behind buffer (I31):
 //!
 //! ```text
-//!   arrived ──► ready ──► offered ──► accepted ──► settled
-//!                 ▲ │        │ refused for good, or live
-//!                 │ │        ├──────────► leaving ──► dead letter
-//!    in the queue │ └─► leaving           │ refused by a policy
-//!                 └───────┘               └──────► leaving ──► deferred ──► offered
+//!   storage    in memory ──► being written ──► stored
+//!   delivery   waiting, or parked with its key ◄──► in flight ──► done
 //! ```
+//!
+//! [`Lane::next`] computes the next step anew each time and returns it as a value, and the
+//! [worker](crate::worker) carries it out. So a missed event cannot leave a message waiting.
+//!
+//! Each field of [`Lane`] is a part with private fields. The modules `offering`, `verdict`, `storing`,
+//! `reading`, `operator` and `status` are the steps, which connect the parts. For the design see
+//! `docs/adr/0023-the-queue-is-a-write-behind-buffer.md`.
 
-mod catching_up;
-mod doubt;
+mod config;
+mod deferrals;
+mod entries;
 mod entry;
-mod lines;
-mod notes;
+mod head;
+mod lifecycle;
+mod link;
 mod offering;
 mod operator;
+mod prefetcher;
 mod reading;
-mod settings;
-mod standing;
+mod reporter;
+mod scheduler;
+mod status;
+mod store_writer;
 mod storing;
-mod trail;
 mod verdict;
 mod watch;
+mod window;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, DeferInfo, Link, MessageId, Outgoing, Placement, Quantity, ReadLimit,
-    Reason, Seq, StoredMessage, Timestamp, Topic, Usage, View,
+    DeadLetterInfo, DeferInfo, Link, Outgoing, Placement, ReadLimit, Seq, StoredMessage, Usage,
+    View,
 };
-use bridge_trail::Trail;
 
-pub(crate) use self::entry::Place;
-use self::entry::{Entry, Index, State};
-use self::lines::Lines;
-use self::notes::Notes;
-use self::reading::Reading;
-pub(crate) use self::standing::{Phase, Standing};
-use self::storing::StoreHealth;
-use self::watch::Watchers;
+pub(crate) use self::config::LaneConfig;
+pub(crate) use self::deferrals::DeferralId;
+use self::deferrals::Deferrals;
+pub(crate) use self::entries::EntryHandle;
+use self::entries::{Entries, Group};
+use self::entry::{DeliveryState, Entry, Provenance, StorageState};
+use self::head::HeadStatus;
+use self::lifecycle::LaneLifecycle;
+use self::link::{LinkTracker, Reconnected};
+use self::prefetcher::Prefetcher;
+pub(crate) use self::reporter::Phase;
+use self::reporter::Reporter;
+use self::scheduler::{KeyClass, Scheduler};
+pub(crate) use self::status::LaneStatus;
+use self::store_writer::StoreWriter;
 pub(crate) use self::watch::{Fate, Watched};
+use self::window::SendWindow;
+use crate::OnRemoved;
 use crate::ages::{Ages, Now};
-use crate::announce::Announced;
-use crate::held::HeadHeld;
-use crate::metrics::BindingMetrics;
-use crate::session::{Share, Turn};
+use crate::session::SessionShare;
 use crate::settlement::Token;
-use crate::tap::Taps;
-use crate::{Annotate, BindingSpec, DeliveryMode, OnRemoved};
 
 /// A lane looks for work at least this often, even if no event comes (I11).
 const WAKE_UP: Duration = Duration::from_secs(30);
-/// How long a message is sent alone before others may follow. A broker that refuses messages by
-/// closing the connection does this at once.
-const ALONE: Duration = Duration::from_secs(2);
-/// If the connection ends within this time after a refusal, the lane takes the refusal as the
-/// reason.
-const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
 
-/// The settings, metrics and back-off of a lane.
-#[derive(Debug, Clone)]
-pub(crate) struct Terms {
-    pub(crate) key: BindingKey,
-    pub(crate) spec: BindingSpec,
-    pub(crate) mode: DeliveryMode,
-    pub(crate) metrics: BindingMetrics,
-    /// The delays between retries.
-    pub(crate) backoff: Backoff,
-    /// Whether other bindings read from the same source.
-    pub(crate) shares_source: bool,
-    /// Whether the source redelivers messages that are not acknowledged.
-    pub(crate) redelivers: bool,
-    /// The random numbers for the delays.
-    pub(crate) random: fn() -> u32,
-    /// Records what became of each message.
-    pub(crate) trail: Trail,
-    /// The open taps, which show messages as they pass.
-    pub(crate) taps: Taps,
-    /// Changes the user properties of each message that is sent.
-    pub(crate) annotate: Option<Annotate>,
-}
-
-impl Terms {
-    fn topic_of(&self, message: &StoredMessage) -> Topic {
-        crate::mapping::topic(message, &self.key.route, &self.spec)
-            .unwrap_or_else(|| message.message.topic.clone())
-    }
-}
+/// Returns what the binding has in the store now.
+pub(crate) type UsageFn<'a> = &'a dyn Fn() -> Usage;
 
 /// A step that the worker carries out for a lane.
 #[derive(Debug)]
 pub(crate) enum Effect {
     /// Offer a message to the destination. The answer goes to [`Lane::answered`].
-    Offer(Place, Outgoing),
-    /// Put a message into the store, or move a message that is there. The answer goes to
-    /// [`Lane::stored`].
-    Store(Place, Arc<StoredMessage>, Placement),
-    /// Store new information about a deferred message. The answer goes to [`Lane::noted`].
-    Note(Seq, DeferInfo),
+    Offer(EntryHandle, Outgoing),
+    /// Put a message into the store. The answer goes to [`Lane::stored`].
+    Put(EntryHandle, Arc<StoredMessage>, Placement),
+    /// Move a stored message to the dead letters. The answer goes to [`Lane::stored`].
+    DeadLetter(EntryHandle, Seq, DeadLetterInfo),
+    /// Defer a stored message, or update its deferral. The answer goes to [`Lane::deferral_saved`].
+    Defer(DeferralId, DeferInfo),
     /// Let the store accept puts again after a failed one.
     Resume,
-    /// Remove an entry from the store.
-    Settle(Seq),
+    /// Remove entries from the store. `retained` says whether one was sent as a retained message.
+    Settle { done: Vec<Seq>, retained: bool },
     /// The binding has settled its part of the message.
     Acknowledge(Token),
-    /// The destination has retained this message. Then the binding has settled its part of it.
+    /// The destination has retained this message. Without a token, the message was stored.
     Retained(Arc<StoredMessage>, Option<Token>),
     /// Leave the message with the source, which delivers it again.
     Leave(Token),
@@ -119,298 +98,283 @@ pub(crate) enum Effect {
     Read(View, Option<Seq>, ReadLimit),
 }
 
-/// Why the first message of the queue waits.
-#[derive(Debug)]
-struct Blocked {
-    id: MessageId,
-    held: Arc<HeadHeld>,
-    /// The monotonic instant of the next attempt.
-    until: Duration,
-}
-
 /// The messages of one binding that have not settled.
 pub(crate) struct Lane {
-    terms: Arc<Terms>,
-    now: Now,
-    ages: Ages,
-    share: Share,
-    /// Held while a message is sent alone on its session, or waits for that.
-    turn: Option<Turn>,
-    /// The message that is sent alone, and how long the others wait for its answer.
-    alone: Option<(Place, Duration)>,
-    link: Link,
-    /// When the connection was established, on the monotonic clock.
-    connected: Duration,
-    /// The number of the connection on which the current messages were sent.
-    epoch: u64,
-    /// Since when an operator has paused the binding.
-    paused: Option<Timestamp>,
-    /// Whether the messages in the store may be sent: another replica may own them now.
-    owns: bool,
-    /// The service stops, or the binding was removed: nothing more arrives, and messages in the
-    /// store stay there.
-    stopping: bool,
-    /// Set if the binding was removed from the configuration.
-    removed: Option<OnRemoved>,
-    /// Nothing more is begun, because new settings take effect when no message is being sent.
-    changing: bool,
-    entries: BTreeMap<Place, Entry>,
-    index: Index,
-    next_number: u64,
-    lines: Lines,
-    notes: Notes,
-    reading: Reading,
-    store: StoreHealth,
-    /// When the rate of `catch_up` allows the next message, on the monotonic clock.
-    next_late: Duration,
-    /// Room in the queue that is reserved for running redrives.
-    redriving: Quantity,
-    blocked: Option<Blocked>,
-    /// How often the binding was blocked. A refusal belongs to the latest block if its message was
-    /// offered before that block.
-    round: u32,
-    /// Whether the latest attempt to publish the first message failed (I12).
-    head_failed: bool,
-    /// Whether the destination was too slow, and still has to catch up.
-    slow: bool,
-    /// How many messages the session had accepted when a connection last ended on a message that
-    /// was sent alone, and when that was.
-    last_strike: (u64, Duration),
-    /// The latest refusal if no message was accepted since: the topic, the reason and the time.
-    refused: Option<(Topic, Reason, Duration)>,
-    watchers: Watchers,
-    announced: Announced,
-    /// The phase that the log has reported last.
-    logged_phase: Phase,
-    /// Whether the log has reported last that new messages wait.
-    logged_held: bool,
-    /// How many messages without room among the dead letters have been counted.
-    without_room: usize,
-    /// Whether there was no room for the latest dead letter.
-    dead_letters_full: bool,
+    config: Arc<LaneConfig>,
+    time: Ages,
+    lifecycle: LaneLifecycle,
+    link: LinkTracker,
+    session: SessionShare,
+    entries: Entries,
+    scheduler: Scheduler,
+    deferrals: Deferrals,
+    window: SendWindow,
+    head: HeadStatus,
+    prefetcher: Prefetcher,
+    writer: StoreWriter,
+    reporter: Reporter,
     effects: VecDeque<Effect>,
 }
 
 impl fmt::Debug for Lane {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Lane({})", self.terms.key)
+        write!(f, "Lane({})", self.config.key)
     }
 }
 
 impl Lane {
-    pub(crate) fn new(terms: Arc<Terms>, share: Share, now: Now, usage: &Usage) -> Self {
+    pub(crate) fn new(
+        config: Arc<LaneConfig>,
+        session: SessionShare,
+        time: Ages,
+        usage: &Usage,
+    ) -> Self {
         Self {
-            ages: Ages::new(now),
-            now,
-            share,
-            turn: None,
-            alone: None,
-            link: Link::Down,
-            connected: Duration::ZERO,
-            epoch: 0,
-            paused: None,
-            owns: true,
-            stopping: false,
-            removed: None,
-            changing: false,
-            entries: BTreeMap::new(),
-            index: Index::default(),
-            next_number: 0,
-            lines: Lines::new(terms.spec.deferral),
-            notes: Notes::default(),
-            reading: Reading::new(usage),
-            store: StoreHealth::default(),
-            next_late: Duration::ZERO,
-            redriving: Quantity::default(),
-            blocked: None,
-            round: 0,
-            head_failed: usage.queue.entries > 0,
-            slow: false,
-            last_strike: (0, Duration::ZERO),
-            refused: None,
-            watchers: Watchers::default(),
-            announced: Announced::default(),
-            logged_phase: Phase::LinkDown,
-            logged_held: true,
-            without_room: 0,
-            dead_letters_full: false,
+            time,
+            lifecycle: LaneLifecycle::default(),
+            link: LinkTracker::new(),
+            session,
+            entries: Entries::default(),
+            scheduler: Scheduler::default(),
+            deferrals: Deferrals::default(),
+            window: SendWindow::default(),
+            head: HeadStatus::default(),
+            prefetcher: Prefetcher::new(usage),
+            writer: StoreWriter::default(),
+            reporter: Reporter::new(config.clone()),
             effects: VecDeque::new(),
-            terms,
+            config,
         }
     }
 
-    /// Sets the jumps of the wall clock that happened before this lane was created.
-    pub(crate) fn after_jumps(mut self, jumps: bridge_core::ClockJumps) -> Self {
-        self.ages.inherit(jumps);
-        self
+    pub(crate) const fn config(&self) -> &Arc<LaneConfig> {
+        &self.config
     }
 
-    /// Updates the time.
-    pub(crate) fn pass(&mut self, now: Now) {
-        self.now = now;
-        self.ages.pass(now);
+    pub(crate) const fn lifecycle(&mut self) -> &mut LaneLifecycle {
+        &mut self.lifecycle
     }
 
     /// The next step; `None` if there is nothing to do before the next event or before
-    /// [`Lane::wakes_at`]. If `offers` is false, the destination takes no message now, and nothing
-    /// is offered.
-    pub(crate) fn next(&mut self, offers: bool, usage: &dyn Fn() -> Usage) -> Option<Effect> {
-        self.settle_accepted();
-        self.leave_held_messages();
-        self.effects
-            .pop_front()
-            .or_else(|| self.next_for_store(usage))
-            // The previous step may have dropped a message to make room. Its effects are done
-            // first.
-            .or_else(|| self.effects.pop_front())
-            .or_else(|| offers.then(|| self.next_offer(usage))?)
-            .or_else(|| self.effects.pop_front())
-            // Instead of being offered, a message may have to go to the store.
-            .or_else(|| self.next_for_store(usage))
-            .or_else(|| self.effects.pop_front())
-            .or_else(|| self.next_read())
+    /// [`Lane::wakes_at`]. Nothing is offered unless `offers` is true.
+    pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<Effect> {
+        if self.effects.is_empty() {
+            self.leave_held_messages();
+            self.offer_next(offers);
+        }
+        // The usage of the store is right only after the earlier effects.
+        if self.effects.is_empty() {
+            self.write_next(usage);
+        }
+        if self.effects.is_empty() {
+            self.settle_retained();
+        }
+        self.effects.pop_front().or_else(|| self.next_read())
     }
 
-    // === what happens ===
+    /// When to call [`Lane::next`] again if no event comes, on the monotonic clock.
+    pub(crate) fn wakes_at(&self) -> Duration {
+        let now = self.now();
+        let times = self.write_times().chain(self.offer_times());
+        let times = times
+            .chain([self.prefetcher.retry_at()])
+            .chain(self.lifecycle.stop_deadline());
+        times
+            .filter(|at| *at > now)
+            .fold(now + WAKE_UP, Duration::min)
+    }
 
-    /// Adds a message that has arrived. Returns whether it should be stored at once, in one record
-    /// with other bindings. The answer to that put goes to [`Lane::stored`].
+    // === events ===
+
+    /// Updates the time. Returns whether the wall clock has jumped.
+    pub(crate) fn pass(&mut self, now: Now) -> bool {
+        self.scheduler.expire(now.monotonic);
+        self.time.pass(now)
+    }
+
+    /// See [`Ages::inherit`].
+    pub(crate) fn inherit(&mut self, jumps: bridge_core::ClockJumps) {
+        self.time.inherit(jumps);
+    }
+
+    /// Adds a message that has arrived. Returns whether the caller has to put it into the queue at
+    /// once, in one record with other bindings. The answer to that put goes to [`Lane::stored`].
     pub(crate) fn arrive(
         &mut self,
         message: &Arc<StoredMessage>,
-        token: Token,
-        usage: &dyn Fn() -> Usage,
-    ) -> (Place, bool) {
-        self.terms.metrics.received.inc();
-        let place = Place::Arrived(self.number());
-        let first = self.next_in_memory().is_none() && self.index.offered_live == 0;
-        let entry = Entry::new(message.clone(), Some(token), self.now.monotonic);
-        self.insert(place, entry);
-        let stores = first
-            && self.is_storing(usage)
-            && self.store_is_ready()
-            && self.queue_has_room(usage, message.message.size());
-        if stores {
-            self.ask(place, Placement::Queue);
+        mut token: Token,
+        usage: UsageFn<'_>,
+    ) -> (EntryHandle, bool) {
+        self.config.metrics.received.inc();
+        let number = self.entries.next_number();
+        if token.source_waits() {
+            self.writer.write_through(number);
         }
-        (place, stores)
+        if self.config.is_direct_hold() {
+            // Other bindings cannot end this wait by writing their messages.
+            token.release_window();
+        }
+        let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
+        (entry.provenance, entry.token) = (Provenance::Source, Some(token));
+        entry.live_first = self.passes_the_queue(message);
+        let writes = !self.entries.has(Group::Unwritten)
+            && self.writer.is_ready(self.now())
+            && self.is_write_due(&entry)
+            && self.queue_has_room(entry.size(), usage);
+        if writes {
+            entry.begin_write();
+            self.writer.requested();
+        }
+        (self.entries.insert(entry), writes)
     }
 
     /// Updates the state of the link.
-    pub(crate) fn link_is(&mut self, link: Link) {
-        if link == self.link {
+    pub(crate) fn set_link(&mut self, link: Link) {
+        if link == self.link.get() {
             return;
         }
-        let now = self.now.monotonic;
-        if self.link.is_up() {
-            let recent = |at: &Duration| now.saturating_sub(*at) < AFTER_A_REFUSAL;
-            self.refused = self.refused.take().filter(|(.., at)| recent(at));
+        let now = self.now();
+        self.head
+            .set_failed(self.has_queue() || self.entries.has(Group::Arrived));
+        match self.link.changed(link, now) {
+            None => return,
+            Some(Reconnected::AfterOutage) => {
+                self.scheduler.retry_all_by(KeyClass::Safe, Duration::ZERO);
+            }
+            Some(Reconnected::AfterRefusal(Some((key, reason, at)))) => {
+                self.session
+                    .detector(|detector| detector.connection_spent(at));
+                if self
+                    .scheduler
+                    .refusal(&key)
+                    .is_none_or(|known| !known.closes)
+                {
+                    self.refuse_key(&key, reason, true);
+                }
+            }
+            Some(Reconnected::AfterRefusal(None)) => {}
         }
-        let before = std::mem::replace(&mut self.link, link);
-        // The queue could not be sent before this change.
-        self.head_failed = true;
-        let Link::Up { after_refusal, .. } = link else {
-            return;
+        self.session.detector(|detector| detector.reconnected(now));
+        self.window.resume();
+        self.head.retry_now();
+    }
+
+    // === new settings, and the end ===
+
+    /// Applies new settings that keep the topics and the destination.
+    pub(crate) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
+        let before = std::mem::replace(&mut self.config, config);
+        self.reporter.reconfigure(self.config.clone());
+        if before.spec.deferral != self.config.spec.deferral {
+            for class in [KeyClass::Safe, KeyClass::Closing] {
+                self.scheduler.retry_all_by(class, self.next_retry());
+            }
+        }
+    }
+
+    /// Starts again with new settings, after [`Lane::has_ended`]. Messages in the store are read
+    /// again, and messages that are only in memory stay.
+    pub(crate) fn restart(
+        &mut self,
+        config: Arc<LaneConfig>,
+        session: SessionShare,
+        usage: &Usage,
+    ) {
+        (self.scheduler, self.deferrals, self.window, self.head) = Default::default();
+        (self.link, self.session) = (LinkTracker::new(), session);
+        self.prefetcher = Prefetcher::new(usage);
+        self.lifecycle.set_restarting(false);
+        self.reconfigure(config);
+        self.entries.retain(|entry| {
+            entry.topic = self.config.destination_topic(&entry.message);
+            (entry.retain, entry.failures, entry.live_first) = Default::default();
+            if let DeliveryState::Parked | DeliveryState::Retained = entry.delivery {
+                entry.delivery = DeliveryState::Waiting;
+            }
+            entry.seq().is_none()
+        });
+    }
+
+    /// Whether the work on the lane has ended: every message has settled or is left with its
+    /// source. Before a restart, it is enough that no answer is missing.
+    pub(crate) fn has_ended(&self) -> bool {
+        let awaits_answers = self
+            .lifecycle
+            .stop_deadline()
+            .is_none_or(|at| self.now() < at);
+        if (awaits_answers && self.entries.has(Group::InFlight)) || !self.writer.is_idle() {
+            return false;
+        }
+        let reads = self.prefetcher.is_reading();
+        if self.lifecycle.is_restarting() {
+            // A deferral that is not saved is lost. Then a newer retained message is sent again too.
+            return !reads;
+        }
+        self.entries.are_all_stored()
+            && match self.lifecycle.removed() {
+                None => self.lifecycle.is_stopping(),
+                Some(OnRemoved::Drain) => {
+                    !reads && !self.has_stored_messages() && !self.entries.has(Group::GivenUp)
+                }
+                Some(OnRemoved::Keep | OnRemoved::DeadLetter) => !reads,
+            }
+    }
+
+    /// Whether queued or deferred messages are still to be sent.
+    pub(crate) fn has_stored_messages(&self) -> bool {
+        self.has_queue()
+            || self.deferrals.quantity().entries > 0
+            || !self.prefetcher.knows_deferrals()
+    }
+
+    // === what the steps share ===
+
+    fn now(&self) -> Duration {
+        self.time.now().monotonic
+    }
+
+    /// When a key that is refused now is retried.
+    fn next_retry(&self) -> Duration {
+        self.now()
+            .saturating_add(self.config.spec.deferral.retry_interval)
+    }
+
+    fn new_entry(&self, message: Arc<StoredMessage>, storage: StorageState) -> Entry {
+        let topic = self.config.destination_topic(&message);
+        Entry::new(message, topic, storage, self.now())
+    }
+
+    /// A message has to wait. If it is stored, it is a message of the queue from now on.
+    fn join_queue(&mut self, handle: EntryHandle) {
+        if let Some(entry) = self
+            .entries
+            .get(handle)
+            .filter(|entry| entry.seq().is_some() && entry.is_new())
+        {
+            self.reporter.queued(entry, &self.time);
+            self.entries
+                .update(handle, |entry| entry.provenance = Provenance::Queue);
+        }
+    }
+
+    /// Whether messages of the queue wait, or are in flight on the replay path.
+    fn has_queue(&self) -> bool {
+        let is_queued = |group| {
+            let first = self.entries.first(group);
+            first.is_some_and(|(_, entry)| entry.provenance == Provenance::Queue)
         };
-        self.connected = now;
-        if before == Link::Overloaded {
-            // The destination is the same as before, so no retry is due earlier.
-            return;
-        }
-        if let Some(blocked) = &mut self.blocked {
-            blocked.until = now;
-        }
-        match self.refused.take() {
-            Some((topic, reason, _)) if after_refusal => self.lines.close_on(&topic, reason, now),
-            _ if after_refusal => {}
-            _ => self.lines.reconnected(),
-        }
+        self.prefetcher.is_behind()
+            || self.scheduler.oldest_stored().is_some()
+            || [Group::Prefetched, Group::LiveFirst, Group::InFlight]
+                .into_iter()
+                .any(is_queued)
     }
 
-    /// Pauses or resumes sending. Returns whether this changes anything.
-    pub(crate) fn pause(&mut self, paused: bool) -> bool {
-        let is_new = self.paused.is_some() != paused;
-        if is_new {
-            self.paused = paused.then_some(self.now.wall);
-        }
-        is_new
-    }
-
-    /// Updates whether the messages in the store may be sent.
-    pub(crate) const fn owns(&mut self, owns: bool) {
-        self.owns = owns;
-    }
-
-    // === entries ===
-
-    fn number(&mut self) -> u64 {
-        self.next_number += 1;
-        self.next_number
-    }
-
-    fn insert(&mut self, place: Place, entry: Entry) {
-        self.index.count(place, &entry, true);
-        self.entries.insert(place, entry);
-    }
-
-    fn remove(&mut self, place: Place) -> Option<Entry> {
-        let entry = self.entries.remove(&place)?;
-        self.index.count(place, &entry, false);
-        if let Place::Stored(seq) = place {
-            self.reading.gone(seq);
-        }
-        Some(entry)
-    }
-
-    /// Changes the state of an entry.
-    fn turn_to(&mut self, place: Place, state: State) {
-        if let Some(entry) = self.entries.get_mut(&place) {
-            self.index.count(place, entry, false);
-            entry.state = state;
-            self.index.count(place, entry, true);
-        }
-    }
-
-    /// The first arrived message that is neither being sent nor being stored.
-    fn next_in_memory(&self) -> Option<Place> {
-        let arrived = self.index.ready.range(Place::Arrived(0)..);
-        arrived.copied().next()
-    }
-
-    /// Ends a message: removes it from the store, and reports to the source that it has settled. No
-    /// other function does this.
-    fn end(&mut self, place: Place) {
-        let Some(mut entry) = self.remove(place) else {
-            return;
-        };
-        // This comes before the settle, so that the store learns both together.
-        let retained = matches!(entry.state, State::Accepted);
-        if retained {
-            let message = entry.message.clone();
-            self.effects
-                .push_back(Effect::Retained(message, entry.token.take()));
-        }
-        if let Place::Stored(seq) = place {
-            self.effects.push_back(Effect::Settle(seq));
-        }
-        if let Some(token) = entry.token {
-            self.effects.push_back(Effect::Acknowledge(token));
-        }
-    }
-
-    /// The topic of a message at the destination. A broker refuses this topic, and the order of
-    /// messages depends on it.
-    fn topic_of(&self, message: &StoredMessage) -> Topic {
-        self.terms.topic_of(message)
-    }
-
-    fn topic_at(&self, place: Place) -> Option<Topic> {
-        let entry = self.entries.get(&place)?;
-        Some(self.topic_of(&entry.message))
-    }
-
-    fn back_off(&self, failures: u32) -> Duration {
-        self.terms.backoff.delay(failures, (self.terms.random)())
+    /// Whether the destination can take messages now, apart from the window.
+    fn can_send(&self) -> bool {
+        self.link.get().is_up()
+            && self.lifecycle.paused().is_none()
+            && self.window.retry_at() <= self.now()
     }
 }
 

@@ -20,6 +20,8 @@ mod lane;
 mod mapping;
 mod metrics;
 mod obstacle;
+mod poison;
+mod pressure;
 mod runtime;
 mod serving;
 mod session;

@@ -23,8 +23,10 @@ pub(crate) enum Unfit {
 }
 
 /// The message that `binding` publishes for `stored` at `now`, to a broker with `limits`.
+/// `topic` is the result of [`topic`].
 pub(crate) fn outgoing(
     stored: &StoredMessage,
+    topic: Option<Topic>,
     route: &Name,
     binding: &BindingSpec,
     limits: &Limits,
@@ -39,7 +41,7 @@ pub(crate) fn outgoing(
     if let Some(most) = binding.max_hops {
         count_hop(&mut properties.user_properties, most)?;
     }
-    let topic = topic(stored, route, binding).ok_or(Unfit::Refused(Reason::TopicInvalid))?;
+    let topic = topic.ok_or(Unfit::Refused(Reason::TopicInvalid))?;
     let qos = binding.qos.unwrap_or(stored.message.qos);
     let render = |(name, template): &(String, TextTemplate)| {
         let received = &stored.message.properties.user_properties;
@@ -189,7 +191,15 @@ mod tests {
     ) -> Result<Message, Unfit> {
         let now = Timestamp::from_millis(1_000_000 + waited_ms);
         let route = Name::parse("telemetry").unwrap();
-        outgoing(stored, &route, binding, &LIMITS, now).map(|outgoing| outgoing.message)
+        outgoing(
+            stored,
+            topic(stored, &route, binding),
+            &route,
+            binding,
+            &LIMITS,
+            now,
+        )
+        .map(|outgoing| outgoing.message)
     }
 
     #[test]

@@ -15,7 +15,7 @@ use prometheus::{
 };
 
 use crate::OnDeadLettersFull;
-use crate::lane::Standing;
+use crate::lane::LaneStatus;
 
 /// The counters and gauges of all routes. They are registered once.
 #[derive(Debug, Clone)]
@@ -551,7 +551,7 @@ impl BindingMetrics {
         usage: &Usage,
         oldest_age: u64,
         blocked: bool,
-        standing: &Standing,
+        status: &LaneStatus,
     ) {
         let labels = self.labels();
         let set = |gauge: &IntGaugeVec, value: u64| {
@@ -565,10 +565,10 @@ impl BindingMetrics {
         set(&self.all.queue_deferred_bytes, usage.deferred.bytes);
         set(&self.all.dead_letters, usage.dead_letters.entries);
         set(&self.all.dead_letter_bytes, usage.dead_letters.bytes);
-        set(&self.all.dead_letters_held, standing.unburied);
-        set(&self.all.counted_attempts, standing.counted);
-        set(&self.all.in_progress, standing.open);
-        set(&self.all.paused, u64::from(standing.paused.is_some()));
+        set(&self.all.dead_letters_held, status.unburied);
+        set(&self.all.counted_attempts, status.counted);
+        set(&self.all.in_progress, status.open);
+        set(&self.all.paused, u64::from(status.paused.is_some()));
     }
 }
 

@@ -8,7 +8,7 @@ use bridge_core::{Link, Name, Outage, Timestamp, Usage};
 
 use crate::HeadHeld;
 use crate::binding::Binding;
-use crate::lane::{Phase, Standing};
+use crate::lane::{LaneStatus, Phase};
 use crate::serving::Served;
 
 /// What prevents a binding from sending, or slows it down.
@@ -58,11 +58,11 @@ impl Obstacle {
         served: &Served,
         binding: &Binding,
         usage: &Usage,
-        standing: &Standing,
+        status: &LaneStatus,
     ) -> Option<Self> {
-        let terms = binding.terms();
-        let spec = &terms.spec;
-        if let Some(since) = standing.paused {
+        let config = binding.config();
+        let spec = &config.spec;
+        if let Some(since) = status.paused {
             return Some(Self::Paused { since });
         }
         if let Some(sink) = served
@@ -76,25 +76,20 @@ impl Obstacle {
                 (_, outage) => Self::NotConnected { session, outage },
             });
         }
-        if let Some(since) = standing.unburied_since {
-            let messages = standing.unburied;
+        if let Some(since) = status.unburied_since {
+            let messages = status.unburied;
             return Some(Self::NoDeadLetters { messages, since });
         }
         if usage.queue.entries > 0 && !binding.store.may_send(&binding.key) {
             return Some(Self::NoLease);
         }
-        if crate::runtime::is_blocked(usage, standing) {
-            return Some(
-                standing
-                    .held
-                    .clone()
-                    .map_or(Self::NotAnswered, Self::Refused),
-            );
+        if crate::runtime::is_blocked(usage, status) {
+            return Some(status.held.clone().map_or(Self::NotAnswered, Self::Refused));
         }
         let rate = spec
             .catch_up
             .rate
-            .filter(|_| standing.phase == Phase::Replaying);
+            .filter(|_| status.phase == Phase::Replaying);
         rate.map(Self::SlowedDown)
     }
 

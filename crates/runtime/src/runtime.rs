@@ -21,7 +21,7 @@ use tracing::{error, info, warn};
 use crate::binding::Binding;
 use crate::control::Shared;
 use crate::intake::{Router, Stop, UNSETTLED_KIB};
-use crate::lane::Standing;
+use crate::lane::LaneStatus;
 use crate::metrics::Metrics;
 use crate::serving::{Served, Serving};
 use crate::session::Session;
@@ -180,6 +180,8 @@ pub struct Stopped {
     /// Messages that were being sent or had not settled when the time was over. They are still at
     /// their sources, or in the queue if they came from there.
     pub unsettled: u64,
+    /// Messages that stay in the queues for the next start.
+    pub queued: u64,
 }
 
 impl Overview {
@@ -224,7 +226,7 @@ impl Overview {
         let served = self.serving.now();
         for (key, more) in messages {
             if let Some(binding) = served.bindings.get(key) {
-                binding.terms().metrics.add_carried_over(*more);
+                binding.config().metrics.add_carried_over(*more);
             }
         }
     }
@@ -255,25 +257,25 @@ fn removed(served: &Served, store: &dyn Store) -> BTreeMap<BindingKey, u64> {
 }
 
 fn binding_status(served: &Served, binding: &Binding) -> BindingStatus {
-    let (usage, standing) = (binding.usage(), binding.standing());
-    let obstacle = Obstacle::of(served, binding, &usage, &standing);
-    let blocked = is_blocked(&usage, &standing);
+    let (usage, status) = (binding.usage(), binding.status());
+    let obstacle = Obstacle::of(served, binding, &usage, &status);
+    let blocked = is_blocked(&usage, &status);
     BindingStatus {
         key: binding.key.clone(),
-        state: standing.phase.as_str(),
+        state: status.phase.as_str(),
         blocked,
-        held: standing.held.filter(|_| blocked),
+        held: status.held.filter(|_| blocked),
         obstacle,
         usage,
-        open: standing.open,
-        unburied: standing.unburied,
-        paused: standing.paused.is_some(),
+        open: status.open,
+        unburied: status.unburied,
+        paused: status.paused.is_some(),
     }
 }
 
 /// Whether the first message of a queue could not be published (I12).
-pub(crate) const fn is_blocked(usage: &Usage, standing: &Standing) -> bool {
-    usage.queue.entries > 0 && standing.head_failed && standing.paused.is_none()
+pub(crate) const fn is_blocked(usage: &Usage, status: &LaneStatus) -> bool {
+    usage.queue.entries > 0 && status.head_failed && status.paused.is_none()
 }
 
 /// The filters of each route that its source refuses. One filter of the subscription may cover
@@ -392,12 +394,12 @@ impl Runtime {
         if settled.await.is_err() {
             let served = self.overview.serving.now();
             let bindings = served.bindings.values().chain(&served.removed);
-            unsettled = bindings.map(|binding| binding.standing().open).sum();
+            unsettled = bindings.map(|binding| binding.status().open).sum();
             warn!(
                 event = "drain_timeout",
                 unsettled,
-                "some messages did not settle in time; their source brokers send them again, \
-                 except to ephemeral sessions"
+                "some messages did not settle in time; they are sent again from the queue, or by \
+                 their source brokers unless the session is ephemeral"
             );
             self.workers.shutdown().await;
             self.control.give_up();
@@ -415,7 +417,12 @@ impl Runtime {
         while self.closing.join_next().await.is_some() {}
         let sources = served.sources.values();
         join_all(sources.map(|(source, _)| source.close())).await;
-        flushed.map(|()| Stopped { unsettled })
+        let queued = served
+            .bindings
+            .values()
+            .map(|binding| binding.usage().queue.entries)
+            .sum();
+        flushed.map(|()| Stopped { unsettled, queued })
     }
 
     /// Ends the intakes. The workers continue, because a source that is emptied waits until all its

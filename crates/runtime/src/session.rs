@@ -3,21 +3,23 @@
 //!
 //! Some brokers refuse a message by closing the connection. Only if a single message of the session
 //! was being sent is it clear which one was refused. So after such an end the session sends one
-//! message at first, and doubles the number after each accepted one. A binding that suspects a
-//! message waits for a [`Turn`], in which no other binding sends.
+//! message at first, and doubles the number after each accepted one. For a
+//! [probe](crate::poison), a binding waits for a turn, in which no other binding sends.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
-use bridge_core::Sink;
+use bridge_core::{Sink, Topic};
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
 use crate::binding::Outlet;
+use crate::poison::PoisonDetector;
 
-/// A message that is more than this many times larger than the largest accepted one may be too
-/// large for the broker.
-const OVERSIZED: u64 = 4;
+/// A binding waits this long for the answers to other messages. Then its probe is sent beside them,
+/// because one of them may never be answered.
+const TURN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The traffic of one session.
 #[derive(Debug, Default)]
@@ -29,10 +31,8 @@ pub(crate) struct Session {
 
 #[derive(Debug, Default)]
 struct State {
-    under_way: u64,
-    accepted: u64,
-    /// The size of the largest accepted message.
-    largest: u64,
+    in_flight: u64,
+    detector: PoisonDetector,
     /// How many messages may be sent at a time, after a connection has ended on unanswered
     /// messages.
     limit: Option<u64>,
@@ -45,18 +45,12 @@ struct State {
 
 /// The part of one binding in the traffic of a session.
 #[derive(Debug)]
-pub(crate) struct Share {
+pub(crate) struct SessionShare {
     session: Arc<Session>,
     number: usize,
-    under_way: u64,
-}
-
-/// The right of a binding to send alone, as soon as no other message is being sent. Dropping it
-/// gives the right back.
-#[derive(Debug)]
-pub(crate) struct Turn {
-    session: Arc<Session>,
-    number: usize,
+    in_flight: u64,
+    /// Set while the binding sends alone or waits for that: the monotonic time at which the wait ends.
+    turn_deadline: Option<Duration>,
 }
 
 impl Session {
@@ -79,15 +73,16 @@ impl Session {
     }
 
     /// Adds a binding to the session. `wake` wakes the binding.
-    pub(crate) fn join(self: &Arc<Self>, wake: Arc<Notify>) -> Share {
+    pub(crate) fn join(self: &Arc<Self>, wake: Arc<Notify>) -> SessionShare {
         let mut state = self.lock();
         let number = state.next_number;
         state.next_number += 1;
         state.wakes.insert(number, wake);
-        Share {
+        SessionShare {
             session: self.clone(),
             number,
-            under_way: 0,
+            in_flight: 0,
+            turn_deadline: None,
         }
     }
 }
@@ -101,88 +96,102 @@ impl State {
     }
 }
 
-impl Share {
+impl SessionShare {
     /// Reserves a place for one message. Returns `None` if this binding may not send now; it is
     /// woken when that may have changed. Otherwise returns whether the message is sent alone.
-    pub(crate) fn begin(&mut self) -> Option<bool> {
+    pub(crate) fn begin(&mut self, now: Duration) -> Option<bool> {
+        if self.turn_deadline.is_some_and(|deadline| deadline <= now)
+            && self.session.lock().in_flight > 0
+        {
+            self.release_turn();
+        }
         let mut state = self.session.lock();
         let free = match state.turns.front() {
-            Some(first) => *first == self.number && state.under_way == 0,
-            None => state.limit.is_none_or(|limit| state.under_way < limit),
+            Some(first) => *first == self.number && state.in_flight == 0,
+            None => state.limit.is_none_or(|limit| state.in_flight < limit),
         };
         if !free {
             return None;
         }
-        self.under_way += 1;
-        state.under_way += 1;
+        self.in_flight += 1;
+        state.in_flight += 1;
         Some(!state.turns.is_empty() || state.limit == Some(1))
     }
 
-    /// Releases the place of a message. `accepted` is its size if the broker has accepted it.
-    pub(crate) fn end(&mut self, accepted: Option<u64>) {
-        self.under_way = self.under_way.saturating_sub(1);
+    /// The broker has accepted a message with this topic and size. `None` is a message of QoS 0, which
+    /// has no answer and so proves nothing.
+    pub(crate) fn accepted(&self, message: Option<(&Topic, u64)>) {
         let mut state = self.session.lock();
-        state.under_way = state.under_way.saturating_sub(1);
-        let limited = state.limit.is_some();
-        if let Some(size) = accepted {
-            state.accepted += 1;
-            state.largest = state.largest.max(size);
-            let wider = state.limit.map(|limit| limit * 2);
-            state.limit = wider.filter(|limit| u16::try_from(*limit).is_ok());
+        if state.limit.is_some() || (message.is_some() && !state.detector.connection_works()) {
+            state.wake();
         }
-        if limited || (state.under_way == 0 && !state.turns.is_empty()) {
+        if let Some((topic, size)) = message {
+            state.detector.accepted(topic, size);
+        }
+        let wider = state.limit.map(|limit| limit * 2);
+        state.limit = wider.filter(|limit| u16::try_from(*limit).is_ok());
+    }
+
+    /// Releases the place of a message, and the turn if the message had it.
+    pub(crate) fn end(&mut self, had_turn: bool) {
+        if had_turn {
+            self.release_turn();
+        }
+        self.in_flight = self.in_flight.saturating_sub(1);
+        let mut state = self.session.lock();
+        state.in_flight = state.in_flight.saturating_sub(1);
+        if state.limit.is_some() || (state.in_flight == 0 && !state.turns.is_empty()) {
             state.wake();
         }
     }
 
     /// A message that is sent alone gets no answer, so other messages may be sent too.
-    pub(crate) fn let_others_go(&self) {
+    pub(crate) fn end_isolation(&mut self) {
+        self.release_turn();
         let mut state = self.session.lock();
-        let beside = state.under_way + 1;
+        let beside = state.in_flight + 1;
         state.limit = state.limit.map(|limit| limit.max(beside));
         state.wake();
     }
 
+    pub(crate) const fn turn_deadline(&self) -> Option<Duration> {
+        self.turn_deadline
+    }
+
     /// Asks for the right to send alone.
-    pub(crate) fn turn(&self) -> Turn {
-        self.session.lock().turns.push_back(self.number);
-        Turn {
-            session: self.session.clone(),
-            number: self.number,
+    pub(crate) fn request_turn(&mut self, now: Duration) {
+        if self.turn_deadline.is_none() {
+            self.turn_deadline = Some(now + TURN_TIMEOUT);
+            self.session.lock().turns.push_back(self.number);
+        }
+    }
+
+    pub(crate) fn release_turn(&mut self) {
+        if self.turn_deadline.take().is_some() {
+            let mut state = self.session.lock();
+            state.turns.retain(|turn| *turn != self.number);
+            state.wake();
         }
     }
 
     /// The connection has ended on unanswered messages, so the session sends one message at a time
     /// at first.
-    pub(crate) fn be_careful(&self) {
+    pub(crate) fn slow_start(&self) {
         self.session.lock().limit = Some(1);
     }
 
-    /// Whether a message of this size is far larger than all accepted ones.
-    pub(crate) fn is_oversized(&self, size: u64) -> bool {
-        let largest = self.session.lock().largest;
-        largest > 0 && size > largest.saturating_mul(OVERSIZED)
-    }
-
-    /// How many messages the session has accepted.
-    pub(crate) fn accepted(&self) -> u64 {
-        self.session.lock().accepted
+    /// Calls `with` while the session is locked.
+    pub(crate) fn detector<T>(&self, with: impl FnOnce(&mut PoisonDetector) -> T) -> T {
+        with(&mut self.session.lock().detector)
     }
 }
 
-impl Drop for Share {
+impl Drop for SessionShare {
     fn drop(&mut self) {
+        self.release_turn();
         let mut state = self.session.lock();
-        state.under_way = state.under_way.saturating_sub(self.under_way);
+        state.in_flight = state.in_flight.saturating_sub(self.in_flight);
         state.wakes.remove(&self.number);
-        state.wake();
-    }
-}
-
-impl Drop for Turn {
-    fn drop(&mut self) {
-        let mut state = self.session.lock();
-        state.turns.retain(|turn| *turn != self.number);
         state.wake();
     }
 }
@@ -191,7 +200,9 @@ impl Drop for Turn {
 mod tests {
     use super::*;
 
-    fn two() -> (Share, Share) {
+    const NOW: Duration = Duration::ZERO;
+
+    fn two() -> (SessionShare, SessionShare) {
         let session = Arc::new(Session::default());
         (session.join(Arc::default()), session.join(Arc::default()))
     }
@@ -199,38 +210,55 @@ mod tests {
     #[test]
     fn i06_after_a_close_one_message_goes_and_twice_as_many_after_each_accepted() {
         let (mut one, mut other) = two();
-        assert_eq!((one.begin(), other.begin()), (Some(false), Some(false)));
-        one.be_careful();
-        assert_eq!(one.begin(), None);
-        one.end(None);
-        other.end(None);
-        assert_eq!((other.begin(), one.begin()), (Some(true), None));
-        other.end(Some(10));
-        assert_eq!((one.begin(), other.begin()), (Some(false), Some(false)));
-        assert_eq!(one.begin(), None);
-        one.end(Some(10));
         assert_eq!(
-            (one.begin(), one.begin(), one.begin()),
+            (one.begin(NOW), other.begin(NOW)),
+            (Some(false), Some(false))
+        );
+        one.slow_start();
+        assert_eq!(one.begin(NOW), None);
+        one.end(false);
+        other.end(false);
+        assert_eq!((other.begin(NOW), one.begin(NOW)), (Some(true), None));
+        other.accepted(None);
+        other.end(false);
+        assert_eq!(
+            (one.begin(NOW), other.begin(NOW)),
+            (Some(false), Some(false))
+        );
+        assert_eq!(one.begin(NOW), None);
+        one.accepted(None);
+        one.end(false);
+        assert_eq!(
+            (one.begin(NOW), one.begin(NOW), one.begin(NOW)),
             (Some(false), Some(false), Some(false))
         );
-        assert!(one.is_oversized(41) && !one.is_oversized(40));
-        assert_eq!(one.accepted(), 2);
     }
 
     #[test]
-    fn i06_a_turn_ends_when_it_is_dropped_whoever_holds_it() {
+    fn i06_a_probe_does_not_stop_the_session_for_a_message_that_is_never_answered() {
         let (mut one, mut other) = two();
-        assert_eq!(other.begin(), Some(false));
-        let turn = one.turn();
-        let next = other.turn();
-        assert_eq!((one.begin(), other.begin()), (None, None));
-        other.end(None);
-        assert_eq!((other.begin(), one.begin()), (None, Some(true)));
-        assert_eq!(one.begin(), None, "it is alone");
-        one.end(None);
-        drop(turn);
-        assert_eq!((one.begin(), other.begin()), (None, Some(true)));
-        drop((next, other));
-        assert_eq!(one.begin(), Some(false));
+        assert_eq!(other.begin(NOW), Some(false));
+        one.request_turn(NOW);
+        assert_eq!((one.begin(NOW), other.begin(NOW)), (None, None));
+        assert_eq!(
+            (one.begin(TURN_TIMEOUT), other.begin(TURN_TIMEOUT)),
+            (Some(false), Some(false))
+        );
+    }
+
+    #[test]
+    fn i06_a_turn_ends_with_its_message_or_with_its_binding() {
+        let (mut one, mut other) = two();
+        assert_eq!(other.begin(NOW), Some(false));
+        one.request_turn(NOW);
+        other.request_turn(NOW);
+        assert_eq!((one.begin(NOW), other.begin(NOW)), (None, None));
+        other.end(false);
+        assert_eq!((other.begin(NOW), one.begin(NOW)), (None, Some(true)));
+        assert_eq!(one.begin(NOW), None, "it is alone");
+        one.end(true);
+        assert_eq!((one.begin(NOW), other.begin(NOW)), (None, Some(true)));
+        drop(other);
+        assert_eq!(one.begin(NOW), Some(false));
     }
 }

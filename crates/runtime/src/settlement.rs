@@ -7,6 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use bridge_core::Acknowledge;
 use tokio::sync::OwnedSemaphorePermit;
 
+use crate::pressure::WindowSlot;
+
 /// A message that waits until its bindings have settled it (I07).
 #[derive(Debug)]
 struct Settlement {
@@ -21,7 +23,19 @@ struct Settlement {
 
 /// The part of one binding in a settlement. If it is dropped unused, the message is left with its
 /// source.
-pub(crate) struct Token(Arc<Settlement>);
+pub(crate) struct Token(Arc<Settlement>, Urgency);
+
+/// What it costs the source that a binding keeps a message in memory.
+#[derive(Debug, Clone)]
+pub(crate) enum Urgency {
+    None,
+    /// The message keeps a place in the window of the source.
+    HoldsWindow {
+        _slot: Arc<WindowSlot>,
+    },
+    /// The source already waits for acknowledgements.
+    SourceWaits,
+}
 
 impl fmt::Debug for Token {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -35,6 +49,7 @@ pub(crate) fn tokens(
     acknowledge: Box<dyn Acknowledge>,
     share: OwnedSemaphorePermit,
     bindings: usize,
+    urgency: &Urgency,
 ) -> Vec<Token> {
     if bindings == 0 {
         acknowledge.settled();
@@ -46,7 +61,9 @@ pub(crate) fn tokens(
         acknowledge: Mutex::new(Some(acknowledge)),
         share,
     });
-    (0..bindings).map(|_| Token(settlement.clone())).collect()
+    (0..bindings)
+        .map(|_| Token(settlement.clone(), urgency.clone()))
+        .collect()
 }
 
 impl Token {
@@ -57,6 +74,16 @@ impl Token {
         {
             acknowledge.settled();
         }
+    }
+
+    /// Whether the message has to be written at once, so that the source can go on (I31).
+    pub(crate) const fn source_waits(&self) -> bool {
+        matches!(self.1, Urgency::SourceWaits)
+    }
+
+    /// From now on, the source does not wait for the destination of this binding.
+    pub(crate) fn release_window(&mut self) {
+        self.1 = Urgency::None;
     }
 
     /// Whether another binding has settled its part. If the message were left with the source, that
@@ -117,7 +144,7 @@ mod tests {
 
     fn three(counted: &Counted, shares: &Arc<Semaphore>) -> [Token; 3] {
         let share = shares.clone().try_acquire_owned().unwrap();
-        tokens(Box::new(counted.clone()), share, 3)
+        tokens(Box::new(counted.clone()), share, 3, &Urgency::None)
             .try_into()
             .unwrap()
     }
@@ -161,7 +188,7 @@ mod tests {
     fn a_delivery_that_no_binding_wants_is_acknowledged_at_once() {
         let (counted, shares) = (Counted::default(), Arc::new(Semaphore::new(1)));
         let share = shares.clone().try_acquire_owned().unwrap();
-        assert!(tokens(Box::new(counted.clone()), share, 0).is_empty());
+        assert!(tokens(Box::new(counted.clone()), share, 0, &Urgency::None).is_empty());
         assert_eq!(counted.counts(), (1, 0));
     }
 }

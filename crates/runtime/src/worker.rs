@@ -1,41 +1,68 @@
 //! The worker of a binding. It carries out the steps that its [lane](crate::lane) returns, and
 //! reports the results to the lane. All decisions are made in the lane.
+//!
+//! At each wake-up it locks the lane once, reports all results that are there, and carries out all
+//! steps that follow.
 
+mod in_flight;
 mod removed;
-mod under_way;
 
 use std::collections::VecDeque;
-use std::future::pending;
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bridge_core::{
-    Admitted, BoxFuture, Link, Move, Moved, NotAdmitted, Outgoing, Pending, Placement, Seated, Seq,
-    Sink, StoreError, StoredMessage, Topic,
+    Admitted, BoxFuture, Link, Move, Moved, NotAdmitted, Outgoing, Pending, Seated, Seq, Sink,
+    StoreError, StoredMessage, Topic,
 };
-use futures_util::future::FutureExt;
+use futures_util::future::{FutureExt, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use tokio::task::{consume_budget, unconstrained};
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
-use self::under_way::UnderWay;
+use self::in_flight::InFlight;
 use crate::binding::Binding;
-use crate::lane::{Effect, Place};
+use crate::lane::{DeferralId, Effect, EntryHandle, Lane};
 use crate::settlement::Token;
 
 /// A message that waits for a free place in the window of the destination.
-type Admission<'a> = (Place, BoxFuture<'a, Result<Admitted, NotAdmitted>>);
+type Admission<'a> = (EntryHandle, BoxFuture<'a, Result<Admitted, NotAdmitted>>);
 
 struct Worker<'a> {
-    binding: &'a Arc<Binding>,
+    binding: &'a Binding,
     sink: &'a dyn Sink,
     /// The state of the link that the lane knows.
     link: Link,
     admission: Option<Admission<'a>>,
-    under_way: UnderWay<Place>,
-    reading: Option<Pending<Vec<Seated>>>,
-    /// Puts that the store has not answered, in the order of the queue.
-    puts: VecDeque<(Place, Pending<Seq>)>,
-    moves: FuturesUnordered<BoxFuture<'static, Moving>>,
+    in_flight: InFlight<EntryHandle>,
+    store: &'a mut StoreRequests,
+    /// Results that the lane does not know yet.
+    completed: Vec<Completion>,
+}
+
+/// The requests that the store has not answered. They outlive a change of the destination.
+#[derive(Default)]
+struct StoreRequests {
+    /// In the order of the queue, in which the store also answers them.
+    puts: VecDeque<(EntryHandle, Pending<Seq>)>,
+    others: FuturesUnordered<BoxFuture<'static, Completion>>,
+    /// Set after a retained message has left the store. Completes when that is durable.
+    flush: Option<Shared<Pending<()>>>,
+}
+
+/// The result of an [`Effect`].
+enum Completion {
+    Offer(EntryHandle, Result<bridge_core::Answer, NotAdmitted>),
+    Store(EntryHandle, Result<Option<Seq>, StoreError>),
+    Defer(DeferralId, Result<(), StoreError>),
+    Read(Result<Vec<Seated>, StoreError>),
+    /// No older value can replace a retained message any more. Without a token, the store has
+    /// failed: the source sends the message again.
+    Retained(Option<Token>),
 }
 
 /// Marks a binding as ended when its worker ends, even if the worker is aborted.
@@ -47,32 +74,21 @@ impl Drop for EndGuard<'_> {
     }
 }
 
-/// The result of a move in the store.
-enum Moving {
-    Message(Place, Result<Option<Seq>, StoreError>),
-    Note(Seq, Result<(), StoreError>),
-    /// All replicas can know of a retained message. Without a token, they cannot: the source sends
-    /// the message again.
-    Known(Option<Token>),
-}
-
 /// Serves one binding until it is stopped or removed, and all its messages have settled.
 pub(crate) async fn run(binding: Arc<Binding>, stopping: CancellationToken) {
     let _over = EndGuard(&binding);
-    let mut moves = FuturesUnordered::new();
+    let mut store = StoreRequests::default();
     while let Some(sink) = binding.sink() {
-        let mut worker = Worker {
+        let worker = Worker {
             binding: &binding,
             sink: &*sink,
             link: Link::Down,
             admission: None,
-            under_way: UnderWay::new(),
-            reading: None,
-            puts: VecDeque::new(),
-            moves,
+            in_flight: InFlight::new(),
+            store: &mut store,
+            completed: Vec::new(),
         };
         worker.serve(&stopping).await;
-        moves = worker.moves;
         if binding.dead_letters_its_queue() {
             stopping
                 .run_until_cancelled(removed::dead_letter_all(&binding))
@@ -83,211 +99,204 @@ pub(crate) async fn run(binding: Arc<Binding>, stopping: CancellationToken) {
         }
     }
     // Only the sources of retained messages are left to be acknowledged.
-    while let Some(moved) = moves.next().await {
-        if let Moving::Known(Some(token)) = moved {
+    while let Some(completion) = store.others.next().await {
+        if let Completion::Retained(Some(token)) = completion {
             token.settled();
         }
     }
 }
 
 impl Worker<'_> {
-    async fn serve(&mut self, stopping: &CancellationToken) {
-        let mut change = self.sink.changed(self.link);
+    async fn serve(mut self, stopping: &CancellationToken) {
+        let (binding, sink) = (self.binding, self.sink);
+        let mut change = sink.changed(self.link);
+        let (mut timer, mut stop) = (pin!(sleep(Duration::ZERO)), pin!(stopping.cancelled()));
         loop {
             // Checked once per round. If a stop comes after this line, it ends the wait below.
             let stops = stopping.is_cancelled();
-            if stops {
-                self.binding.lock().stop();
-            }
             let before = self.link;
-            let asked = self.act();
+            let Some(idle) = self.work(stops) else { return };
             if self.link != before {
-                change = self.sink.changed(self.link);
+                change = sink.changed(self.link);
             }
-            self.puts.extend(self.binding.take_puts());
-            let Some(rest) = self.rest(asked) else {
-                return;
-            };
+            // An early wake-up is cheaper than a new timer for each message.
+            let deadline = Instant::now() + idle;
+            if timer.is_elapsed() || deadline < timer.deadline() {
+                timer.as_mut().reset(deadline);
+            }
             tokio::select! {
-                answered = self.under_way.answered() => {
-                    let mut lane = self.binding.lane();
-                    for (place, answer) in answered {
-                        lane.answered(place, answer);
-                    }
-                }
-                (place, result) = admitted(&mut self.admission) => {
-                    self.admission = None;
-                    self.admitted(place, result);
-                }
-                page = read(&mut self.reading) => {
-                    self.reading = None;
-                    self.binding.lane().read(page);
-                }
-                (place, result) = stored(&mut self.puts) => {
-                    self.puts.pop_front();
-                    self.stored(place, result);
-                }
-                Some(moved) = self.moves.next(), if !self.moves.is_empty() => {
-                    let mut lane = self.binding.lane();
-                    match moved {
-                        Moving::Message(place, result) => lane.stored(place, result),
-                        Moving::Note(seq, result) => lane.noted(seq, &result),
-                        Moving::Known(token) => token.into_iter().for_each(Token::settled),
-                    }
-                }
-                _ = &mut change => change = self.sink.changed(self.link),
-                () = self.binding.wake.notified() => {}
-                () = stopping.cancelled(), if !stops => {}
-                () = tokio::time::sleep(rest) => {}
+                biased;
+                () = poll_fn(|cx| self.poll_results(cx)) => {}
+                _ = &mut change => change = sink.changed(self.link),
+                () = binding.wake.notified() => {}
+                () = &mut stop, if !stops => {}
+                () = &mut timer => {}
             }
+            consume_budget().await;
         }
     }
 
-    /// How long to sleep if no event comes; `None` if the work on this lane has ended.
-    fn rest(&self, asked: Duration) -> Option<Duration> {
-        let mut lane = self.binding.lane();
-        lane.tell(&|| self.binding.usage());
-        let ended = lane.has_ended();
-        let now = self.binding.clock.monotonic();
-        (!ended).then(|| lane.wakes_at(asked).saturating_sub(now))
+    /// Collects all results that are there. Ready if the lane may have a new step.
+    fn poll_results(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        let answers = self.in_flight.poll_answers(cx);
+        self.completed
+            .extend(answers.map(|(handle, answer)| Completion::Offer(handle, Ok(answer))));
+        while let Some((handle, put)) = self.store.puts.front_mut()
+            && let Poll::Ready(result) = unconstrained(put).poll_unpin(cx)
+        {
+            self.completed
+                .push(Completion::Store(*handle, result.map(Some)));
+            self.store.puts.pop_front();
+        }
+        while let Poll::Ready(Some(completion)) = self.store.others.poll_next_unpin(cx) {
+            self.completed.push(completion);
+        }
+        if let Some((handle, admission)) = &mut self.admission
+            && let Poll::Ready(result) = admission.poll_unpin(cx)
+        {
+            match result {
+                Ok(answer) => self.in_flight.push(*handle, answer),
+                Err(why) => self.completed.push(Completion::Offer(*handle, Err(why))),
+            }
+            self.admission = None;
+            return Poll::Ready(());
+        }
+        if self.completed.is_empty() {
+            Poll::Pending
+        } else {
+            Poll::Ready(())
+        }
     }
 
-    /// Carries out all current steps. Returns the monotonic time at which the lane had no more
-    /// steps.
-    fn act(&mut self) -> Duration {
+    /// Reports the results to the lane, and carries out all its steps. Returns how long to sleep if no
+    /// event comes; `None` if the work on this lane has ended.
+    fn work(&mut self, stops: bool) -> Option<Duration> {
         let binding = self.binding;
-        binding.lane().keep_pace();
-        let owns = binding.store.may_send(&binding.key);
+        let usage = &|| binding.usage();
+        let mut lane = binding.lane();
+        if stops {
+            lane.lifecycle().stop(binding.clock.monotonic());
+        }
+        for completion in self.completed.drain(..) {
+            match completion {
+                Completion::Offer(handle, answer) => lane.answered(handle, answer),
+                Completion::Store(handle, result) => lane.stored(handle, &result, usage),
+                Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
+                Completion::Read(page) => lane.read(page),
+                Completion::Retained(token) => token.into_iter().for_each(Token::settled),
+            }
+        }
+        // Another replica may own the stored messages now.
+        let owns_store = binding.store.may_send(&binding.key);
+        let mut is_connected = true;
         loop {
-            let asked = binding.clock.monotonic();
-            let mut lane = binding.lane();
-            // The lane has to know the current connection before it returns an offer, because
-            // messages from an earlier connection go first.
-            self.link = self.sink.link();
-            lane.link_is(self.link);
-            lane.owns(owns);
-            match lane.next(self.admission.is_none(), &|| binding.usage()) {
-                None => return asked,
-                Some(Effect::Offer(place, mut outgoing)) => {
-                    if outgoing.message.retain {
-                        let newer = |topic: &Topic, received| {
-                            binding.store.has_newer(&binding.key, topic, received)
-                        };
-                        outgoing.message.retain = !lane.is_overtaken(place, newer);
-                    }
-                    drop(lane);
-                    if !self.offer(place, outgoing) {
-                        return asked;
-                    }
+            if is_connected {
+                // The lane has to know the current connection before it returns an offer, because
+                // messages from an earlier connection go first.
+                self.link = self.sink.link();
+                lane.set_link(self.link);
+            }
+            let offers = is_connected
+                && self.admission.is_none()
+                && (owns_store || !lane.has_stored_messages());
+            match lane.next(offers, usage) {
+                None => break,
+                Some(Effect::Offer(handle, outgoing)) => {
+                    is_connected = self.offer(&mut lane, handle, outgoing);
+                }
+                Some(Effect::Put(handle, message, to)) => binding.put(handle, message, to),
+                Some(Effect::DeadLetter(handle, seq, info)) => {
+                    let moved = binding.store.apply(Move::DeadLetter {
+                        binding: binding.key.clone(),
+                        seq,
+                        info,
+                    });
+                    self.track(moved, move |moved| {
+                        Completion::Store(
+                            handle,
+                            moved.map(|moved| (moved != Moved::NotThere).then_some(seq)),
+                        )
+                    });
+                }
+                Some(Effect::Defer(id @ (_, seq), info)) => {
+                    let moved = binding.store.apply(Move::Defer {
+                        binding: binding.key.clone(),
+                        seq,
+                        info,
+                    });
+                    self.track(moved, |moved| Completion::Defer(id, moved.map(drop)));
                 }
                 Some(Effect::Read(view, after, limit)) => {
-                    let key = &binding.key;
-                    self.reading = Some(binding.store.read(key, view, after, limit));
-                }
-                Some(Effect::Store(Place::Stored(seq), _, to)) => self.move_to(seq, to),
-                Some(Effect::Store(place, message, to)) => binding.put(place, message, to),
-                Some(Effect::Note(seq, info)) => {
-                    let binding = binding.key.clone();
-                    let moved = self.binding.store.apply(Move::Defer { binding, seq, info });
-                    let noted = async move { Moving::Note(seq, moved.await.map(drop)) };
-                    self.moves.push(Box::pin(noted));
+                    self.track(
+                        binding.store.read(&binding.key, view, after, limit),
+                        Completion::Read,
+                    );
                 }
                 Some(Effect::Resume) => binding.store.resume(&binding.key),
-                Some(Effect::Settle(seq)) => binding.store.settle(&binding.key, &[seq]),
+                Some(Effect::Settle { done, retained }) => {
+                    binding.store.settle(&binding.key, &done);
+                    if retained {
+                        // The flush begins only when a message waits for it.
+                        let store = binding.store.clone();
+                        self.store.flush =
+                            Some(async move { store.flush().await }.boxed().shared());
+                    }
+                }
                 Some(Effect::Acknowledge(token)) => token.settled(),
                 Some(Effect::Retained(message, token)) => self.retained(&message, token),
                 Some(Effect::Leave(token)) => token.leave(),
             }
         }
+        self.store.puts.extend(binding.take_puts());
+        lane.log_phase(usage);
+        (!lane.has_ended()).then(|| lane.wakes_at().saturating_sub(binding.clock.monotonic()))
     }
 
-    /// The destination has retained a message. Its source is acknowledged when all replicas can know
-    /// this.
+    fn track<T: 'static>(
+        &self,
+        request: Pending<T>,
+        completion: impl FnOnce(Result<T, StoreError>) -> Completion + Send + 'static,
+    ) {
+        self.store.others.push(Box::pin(request.map(completion)));
+    }
+
+    /// Publishes a message. Returns `false` if there is no connection: then nothing more is offered
+    /// until the link changes.
+    fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
+        let Binding { store, key, .. } = self.binding;
+        if outgoing.message.retain {
+            let newer = |topic: &Topic, received| store.has_newer(key, topic, received);
+            outgoing.message.retain = !lane.is_overtaken(handle, newer);
+        }
+        let mut admission = self.sink.publish(outgoing);
+        match (&mut admission).now_or_never() {
+            None => self.admission = Some((handle, admission)),
+            Some(Ok(answer)) => self.in_flight.push(handle, answer),
+            Some(Err(why)) => {
+                let is_connected = why != NotAdmitted::LinkDown;
+                lane.answered(handle, Err(why));
+                return is_connected;
+            }
+        }
+        true
+    }
+
+    /// The destination has retained a message. Its source is acknowledged when neither another
+    /// replica nor a restart can replace the value with an older one from the store (I08).
     fn retained(&mut self, message: &StoredMessage, token: Option<Token>) {
-        let (key, topic) = (&self.binding.key, &message.message.topic);
-        let known = self.binding.store.retained(key, topic, message.received);
-        match (known, token) {
-            (Some(known), Some(token)) => self.moves.push(Box::pin(async move {
-                Moving::Known(known.await.is_ok().then_some(token))
-            })),
-            (_, Some(token)) => token.settled(),
-            (_, None) => {}
+        let Binding { store, key, .. } = self.binding;
+        let shared = store.retained(key, &message.message.topic, message.received);
+        self.store.flush.take_if(|flush| flush.peek().is_some());
+        match (token, shared, &self.store.flush) {
+            (None, ..) => {}
+            (Some(token), Some(shared), _) => self.track(shared, |done| {
+                Completion::Retained(done.ok().map(|()| token))
+            }),
+            // Live messages go on if the disk fails.
+            (Some(token), None, Some(flush)) => {
+                self.track(flush.clone().boxed(), |_| Completion::Retained(Some(token)));
+            }
+            (Some(token), None, None) => token.settled(),
         }
-    }
-
-    /// Moves a message within the store.
-    fn move_to(&mut self, seq: Seq, to: Placement) {
-        let binding = self.binding.key.clone();
-        let change = match to {
-            Placement::Deferred(info) => Move::Defer { binding, seq, info },
-            Placement::DeadLetter(info) => Move::DeadLetter { binding, seq, info },
-            // The message is already in the queue.
-            Placement::Queue => return,
-        };
-        let moved = self.binding.store.apply(change);
-        self.moves.push(Box::pin(async move {
-            let result = moved.await.map(|moved| match moved {
-                Moved::Done { seq } => Some(seq),
-                Moved::NotThere => None,
-            });
-            Moving::Message(Place::Stored(seq), result)
-        }));
-    }
-
-    /// Processes the answer to a put, and the answers to other puts that were written to disk
-    /// together with it.
-    fn stored(&mut self, place: Place, result: Result<Seq, StoreError>) {
-        let mut lane = self.binding.lane();
-        lane.stored(place, result.map(Some));
-        while let Some((place, put)) = self.puts.front_mut()
-            && let Some(result) = put.now_or_never()
-        {
-            lane.stored(*place, result.map(Some));
-            self.puts.pop_front();
-        }
-    }
-
-    /// Publishes a message. Returns whether the next one may follow at once. If there is no
-    /// connection, the worker waits until the link changes.
-    fn offer(&mut self, place: Place, message: Outgoing) -> bool {
-        let mut admission = self.sink.publish(message);
-        let Some(result) = (&mut admission).now_or_never() else {
-            self.admission = Some((place, admission));
-            return true;
-        };
-        let there = !matches!(result, Err(NotAdmitted::LinkDown));
-        self.admitted(place, result);
-        there
-    }
-
-    fn admitted(&mut self, place: Place, result: Result<Admitted, NotAdmitted>) {
-        match result {
-            Ok(answer) => self.under_way.push(place, answer),
-            Err(why) => self.binding.lane().not_admitted(place, &why),
-        }
-    }
-}
-
-/// Waits until the message has a place in the window, or cannot get one.
-async fn admitted(admission: &mut Option<Admission<'_>>) -> (Place, Result<Admitted, NotAdmitted>) {
-    match admission {
-        Some((place, future)) => (*place, future.await),
-        None => pending().await,
-    }
-}
-
-/// Waits for the result of the current read.
-async fn read(reading: &mut Option<Pending<Vec<Seated>>>) -> Result<Vec<Seated>, StoreError> {
-    match reading {
-        Some(reading) => reading.await,
-        None => pending().await,
-    }
-}
-
-/// Waits for the answer to the first of `puts`. The store answers them in order.
-async fn stored(puts: &mut VecDeque<(Place, Pending<Seq>)>) -> (Place, Result<Seq, StoreError>) {
-    match puts.front_mut() {
-        Some((place, put)) => (*place, put.await),
-        None => pending().await,
     }
 }

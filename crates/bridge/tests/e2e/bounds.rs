@@ -181,10 +181,10 @@ async fn a_source_that_sends_more_than_it_may_is_held_back_and_all_crosses() {
     let config = BridgeConfig::between(source.url(), destination.broker.url())
         .plant("receive_maximum: 10")
         .cloud("answer_timeout: 10m")
-        .cloud("write_timeout: 10m");
+        .cloud("write_timeout: 10m")
+        .binding("queue: { max_entries: 10 }");
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
-    // Wait for the live path: before that, the bridge would queue and acknowledge all messages.
     until_live(&bridge, "all/out", 1).await;
     begin.send_replace(true);
     let (mut before, mut looks) = (0, 0);

@@ -11,7 +11,8 @@ const KEPT: usize = 2;
 const SENT: u64 = 5;
 
 fn bounded(config: BridgeConfig, on_full: &str) -> BridgeConfig {
-    config.binding(format!(
+    // No message is queued, however long a busy machine takes for the refusal.
+    config.route("delivery: direct_hold").binding(format!(
         "dead_letters: {{ max_entries: {KEPT}, on_full: {on_full} }}"
     ))
 }

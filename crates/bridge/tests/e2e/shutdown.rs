@@ -120,6 +120,8 @@ impl Busy {
         let destination = Withholding::start().await;
         let config = BridgeConfig::between(source.url(), destination.broker.url())
             .top(format!("drain_timeout: {drain_timeout}"))
+            // In the other modes, the messages would settle in the queue.
+            .route("delivery: direct_hold")
             .plant("receive_maximum: 1000")
             .cloud("max_in_flight: 256");
         let installation = Installation::new(&config);

@@ -130,7 +130,10 @@ async fn case_13_an_outage_with_the_same_head_condemns_nobody() {
     judged.line.accept().await;
     let after = until_drained(&judged.bridge, 3).await;
     assert_eq!((after.delivered, after.dead_letters), (3, 0), "{after}");
-    let arrived = judged.arrived();
-    assert_eq!(arrived[arrived.len() - 3..], ["bad", "a", "b"]);
+    // The suspected topics take turns, so any of them can be the first.
+    let mut arrived = judged.arrived();
+    let mut accepted = arrived.split_off(arrived.len() - 3);
+    accepted.sort();
+    assert_eq!(accepted, ["a", "b", "bad"]);
     assert_eq!(judged.dead_lettered("suspected_refusal").await, None);
 }

@@ -64,7 +64,8 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
 
 #[tokio::test]
 async fn very_many_become_a_job_that_tells_how_far_it_is() {
-    let stage = Stage::start().await;
+    // A part of a burst goes through the queue, and is deferred first.
+    let stage = Stage::with_cloud(", deferred: { window: 1s, retry_interval: 1s }").await;
     let mut at_cloud = subscriber(&stage.cloud).await;
     let numbers = 0..1_200_u32;
     let denied = numbers.map(|n| Publish::new("sensors/boiler", n.to_string()));

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{DeadLetterInfo, Destination, MessageId, Placement, StoredMessage};
+use bridge_core::{DeadLetterInfo, Destination, MessageId, Placement, Seq, StoredMessage};
 
 use super::{Binding, put};
 use crate::lane::Watched;
@@ -24,7 +24,10 @@ pub(crate) enum NotTaken {
 impl Binding {
     /// Pauses or resumes sending. Returns whether this changes anything.
     pub(crate) fn pause(&self, paused: bool) -> bool {
-        let new = self.lane().pause(paused);
+        let new = self
+            .lock()
+            .lifecycle()
+            .pause(paused.then(|| self.clock.wall()));
         self.wake.notify_one();
         new
     }
@@ -44,8 +47,8 @@ impl Binding {
         self.lock().reserve(size, &|| self.usage())
     }
 
-    /// A redrive has ended. `moved` says whether the message is in the queue now.
-    pub(crate) fn redriven(&self, size: u64, moved: bool) {
+    /// A redrive has ended. `moved` is the number of the message, if it is in the queue now.
+    pub(crate) fn redriven(&self, size: u64, moved: Option<Seq>) {
         self.lock().redriven(size, moved);
         self.wake.notify_one();
     }
@@ -65,21 +68,21 @@ impl Binding {
     ) -> Result<(), NotTaken> {
         let size = message.message.size();
         let mut lane = self.lane();
-        let bounds = lane.terms().spec.dead_letters;
+        let bounds = lane.config().spec.dead_letters;
         if !bounds.have_room(&self.usage().dead_letters, size) {
             return Err(NotTaken::Full);
         }
         if self.is_over() || lane.store_fails_or_waits() {
             return Err(NotTaken::StoreFails);
         }
-        lane.terms().metrics.imported.inc();
+        lane.config().metrics.imported.inc();
+        let handle = lane.add(message, token, Some(info.clone()));
         let placement = Placement::DeadLetter(info);
-        let place = lane.by_hand(message, token, placement.clone());
         let to = Destination {
             binding: self.key.clone(),
             placement,
         };
-        put(message, vec![to], &[(self.clone(), place)]);
+        put(message, vec![to], &[(self.clone(), handle)]);
         Ok(())
     }
 }
@@ -98,16 +101,16 @@ pub(crate) fn inject(
         if binding.is_over() || lane.store_fails_or_waits() {
             return Err(NotTaken::StoreFails);
         }
-        if !lane.takes_by_hand(message.message.size(), &|| binding.usage()) {
+        if !lane.has_room_for_operator(message.message.size(), &|| binding.usage()) {
             return Err(NotTaken::Full);
         }
         lanes.push(lane);
     }
     let (mut parts, mut destinations) = (Vec::new(), Vec::new());
     for ((binding, lane), token) in bindings.iter().zip(&mut lanes).zip(tokens) {
-        lane.terms().metrics.injected.inc();
-        let place = lane.by_hand(message, token, Placement::Queue);
-        parts.push((binding.clone(), place));
+        lane.config().metrics.injected.inc();
+        let handle = lane.add(message, token, None);
+        parts.push((binding.clone(), handle));
         destinations.push(Destination {
             binding: binding.key.clone(),
             placement: Placement::Queue,

@@ -7,8 +7,8 @@ use tracing::info;
 
 use super::{Binding, Outlet, Outlets};
 use crate::OnRemoved;
-use crate::lane::Terms;
-use crate::session::Share;
+use crate::lane::LaneConfig;
+use crate::session::SessionShare;
 
 impl Binding {
     /// Locks the outlets. Where both locks are needed, the lane is locked first.
@@ -36,7 +36,12 @@ impl Binding {
 
     /// Applies new settings, at once or as soon as no message is being sent. Returns `false` if the
     /// worker of a removed binding has already ended.
-    pub(crate) fn apply_settings(&self, terms: &Arc<Terms>, outlet: Outlet, share: Share) -> bool {
+    pub(crate) fn apply_settings(
+        &self,
+        config: &Arc<LaneConfig>,
+        outlet: Outlet,
+        share: SessionShare,
+    ) -> bool {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
         let Some(now) = &outlets.now else {
@@ -44,13 +49,13 @@ impl Binding {
         };
         let same = outlets.next.is_none()
             && Arc::ptr_eq(&now.sink, &outlet.sink)
-            && lane.terms().spec.topic == terms.spec.topic;
-        let was_removed = lane.mark_configured();
+            && lane.config().spec.topic == config.spec.topic;
+        let was_removed = lane.lifecycle().mark_configured();
         if same && !was_removed {
-            lane.adopt(terms.clone());
+            lane.reconfigure(config.clone());
         } else {
-            lane.change();
-            outlets.next = Some((terms.clone(), share, outlet));
+            lane.lifecycle().set_restarting(true);
+            outlets.next = Some((config.clone(), share, outlet));
         }
         drop((outlets, lane));
         self.wake.notify_one();
@@ -58,7 +63,7 @@ impl Binding {
     }
 
     /// Lets the binding read its queue again from the beginning.
-    pub(crate) fn read_again(&self, outlet: Outlet, share: Share) {
+    pub(crate) fn read_again(&self, outlet: Outlet, share: SessionShare) {
         // New settings that wait to take effect do this too.
         if self.outlets().next.is_none() {
             self.send_by(outlet, share);
@@ -66,13 +71,13 @@ impl Binding {
     }
 
     /// Lets a removed binding, which still sends its waiting messages, use another session.
-    pub(crate) fn send_by(&self, outlet: Outlet, share: Share) {
+    pub(crate) fn send_by(&self, outlet: Outlet, share: SessionShare) {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
         if outlets.now.is_some() {
-            let terms = lane.terms().clone();
-            lane.change();
-            outlets.next = Some((terms, share, outlet));
+            let config = lane.config().clone();
+            lane.lifecycle().set_restarting(true);
+            outlets.next = Some((config, share, outlet));
         }
         drop((outlets, lane));
         self.wake.notify_one();
@@ -81,8 +86,8 @@ impl Binding {
     /// The binding was removed from the configuration, so nothing more arrives.
     pub(crate) fn remove(&self) {
         let mut lane = self.lane();
-        let (then, usage) = (lane.terms().spec.on_removed, self.usage());
-        lane.mark_removed(then);
+        let (then, usage) = (lane.config().spec.on_removed, self.usage());
+        lane.lifecycle().mark_removed(then);
         drop(lane);
         info!(
             event = "binding_removed",
@@ -97,7 +102,7 @@ impl Binding {
 
     /// Whether the binding was removed and its waiting messages should become dead letters.
     pub(crate) fn dead_letters_its_queue(&self) -> bool {
-        self.lock().removed() == Some(OnRemoved::DeadLetter)
+        self.lock().lifecycle().removed() == Some(OnRemoved::DeadLetter)
     }
 
     /// Lets the next settings take effect. Returns `false` if there are none, or if the bridge
@@ -105,13 +110,13 @@ impl Binding {
     pub(crate) fn start_next_settings(&self, stopping: bool) -> bool {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
-        if let Some((terms, share, outlet)) = outlets.next.take().filter(|_| !stopping) {
-            lane.begin_anew(terms, share, &self.usage());
+        if let Some((config, share, outlet)) = outlets.next.take().filter(|_| !stopping) {
+            lane.restart(config, share, &self.usage());
             outlets.now = Some(outlet);
             return true;
         }
-        if lane.removed().is_some() {
-            lane.terms().metrics.forget();
+        if lane.lifecycle().removed().is_some() {
+            lane.config().metrics.forget();
         }
         outlets.now = None;
         false

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::Shared;
 use crate::binding::Binding;
-use crate::lane::Terms;
+use crate::lane::LaneConfig;
 use crate::metrics::Metrics;
 use crate::serving::{Served, Serving};
 use crate::session::Session;
@@ -72,13 +72,12 @@ impl AtRest {
         for route in routes {
             for spec in &route.bindings {
                 let key = BindingKey::new(route.name.clone(), spec.name.clone());
-                let terms = Terms {
+                let config = LaneConfig {
                     metrics: metrics.binding(&key),
                     key,
                     spec: spec.clone(),
                     mode: route.mode,
                     backoff: Backoff::default(),
-                    shares_source: false,
                     redelivers: true,
                     random: rand::random,
                     // Without a running bridge, no message leaves the store, so there is nothing to
@@ -93,7 +92,7 @@ impl AtRest {
                 let (store, clock) = (store.clone(), clock.clone());
                 let nowhere: Arc<dyn Sink> = Arc::new(Nowhere);
                 let outlet = session.outlet(&nowhere);
-                let binding = Binding::new(Arc::new(terms), outlet, share, wake, store, clock);
+                let binding = Binding::new(Arc::new(config), outlet, share, wake, store, clock);
                 let binding = Arc::new(binding);
                 bindings.insert(binding.key.clone(), binding.clone());
                 workers.spawn(worker::run(binding, stop_workers.clone()));

@@ -225,8 +225,8 @@ impl<T: Clone> Batch<T> {
 impl Shared {
     /// The topic of a message at the destination, if the configuration has the binding.
     pub(super) fn sent_to(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<Topic> {
-        let terms = self.serving.now().sending(binding)?.terms();
-        crate::mapping::topic(stored, &binding.route, &terms.spec)
+        let config = self.serving.now().sending(binding)?.config();
+        crate::mapping::topic(stored, &binding.route, &config.spec)
     }
 
     /// What prevents a binding from sending its messages, if anything does.
@@ -238,7 +238,7 @@ impl Shared {
         let Some(binding) = served.sending(binding) else {
             return Some(Obstacle::Removed);
         };
-        Obstacle::of(&served, binding, &binding.usage(), &binding.standing())
+        Obstacle::of(&served, binding, &binding.usage(), &binding.status())
     }
 
     async fn find_waiting(
@@ -384,7 +384,7 @@ impl Shared {
             (Some(info), None) => {
                 let serving = self.serving.now();
                 let served = serving.sending(&entry.binding);
-                let window = served.map(|binding| binding.terms().spec.deferral.window);
+                let window = served.map(|binding| binding.config().spec.deferral.window);
                 let next_try = served.zip(sent_to);
                 let next_try = next_try.and_then(|(binding, topic)| binding.lane().next_try(topic));
                 Whereabouts::Deferred {

@@ -76,7 +76,7 @@ impl Control {
             message,
         });
         let fits = |binding: &Arc<Binding>| {
-            mapping::topic(&stored, route, &binding.terms().spec).is_some()
+            mapping::topic(&stored, route, &binding.config().spec).is_some()
         };
         if !bindings.iter().any(fits) {
             return Err(ControlError::TopicInvalid);
@@ -175,7 +175,12 @@ pub(super) fn tokens(
     bindings: usize,
 ) -> (Vec<Token>, oneshot::Receiver<()>) {
     let (tell, told) = oneshot::channel();
-    let tokens = settlement::tokens(Box::new(StoredSignal(tell)), share, bindings);
+    let tokens = settlement::tokens(
+        Box::new(StoredSignal(tell)),
+        share,
+        bindings,
+        &settlement::Urgency::None,
+    );
     (tokens, told)
 }
 

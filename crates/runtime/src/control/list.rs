@@ -134,8 +134,8 @@ impl Control {
             match found.letter {
                 Ok(Some(letter)) => {
                     let binding = shared.serving.binding(&letter.id.binding);
-                    let terms = binding.map(|binding| binding.terms());
-                    entries.push(letter.summary(terms.as_ref().map(|terms| &terms.spec)));
+                    let config = binding.map(|binding| binding.config());
+                    entries.push(letter.summary(config.as_ref().map(|config| &config.spec)));
                 }
                 Ok(None) => {}
                 Err(_) => unreadable.push(found.id),

@@ -139,7 +139,7 @@ impl Shared {
                     return Err(Outcome::QueueFull);
                 }
                 let Change::Redrive { message_id: id, .. } = change else {
-                    served.redriven(facts.size, false);
+                    served.redriven(facts.size, None);
                     return Err(Outcome::WouldMove);
                 };
                 Move::Redrive { binding, seq, id }
@@ -174,8 +174,11 @@ impl Shared {
             () = self.given_up.cancelled() => return Outcome::Unanswered,
         };
         if let (Change::Redrive { facts, .. }, Some(binding)) = (change, &binding) {
-            let is_done = matches!(answer, Ok(Moved::Done { .. }));
-            binding.redriven(facts.unwrap_or_default().size, is_done);
+            let moved = match answer {
+                Ok(Moved::Done { seq }) => Some(seq),
+                _ => None,
+            };
+            binding.redriven(facts.unwrap_or_default().size, moved);
         }
         let mut moves = self.moves();
         moves.under_way.remove(&letter);

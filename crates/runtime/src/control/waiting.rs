@@ -49,7 +49,7 @@ impl Control {
         let watched = served.watch(stored.id);
         served.lane().try_now(id.seq, &stored);
         served.wake.notify_one();
-        if let Some(sink) = shared.serving.now().sinks.get(&served.terms().spec.sink) {
+        if let Some(sink) = shared.serving.now().sinks.get(&served.config().spec.sink) {
             sink.hurry();
         }
         // If the message left before it was watched, the watcher is never told.

@@ -1,261 +1,239 @@
-//! One message at a binding: its place, its state, and what is known about it.
+//! One message at a binding. Its durability and its delivery are independent of each other.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeferInfo, Placement, Quantity, Seq, StoredMessage, Timestamp, Topic};
+use bridge_core::{DeadLetterInfo, Path, Seq, StoredMessage, Timestamp, Topic};
 
-use super::doubt::Doubt;
+use crate::poison::PoisonEvidence;
 use crate::settlement::Token;
 
-/// Where a message is. The order of places is the order of sending: first messages in the store,
-/// then messages that an operator adds to the end of the queue, then messages that have just
-/// arrived.
+/// The position of a message in the order of sending. Messages are stored in the order of their
+/// arrival, so storing a message does not change the order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Place {
-    /// In the store under this number, queued or deferred.
+pub(super) enum Position {
+    /// The sequence number in the store.
     Stored(Seq),
-    /// Only in memory, on its own way to the end of the queue or to the dead letters. An operator
-    /// has added it, or its topic ends connections. New messages do not wait for it.
-    Aside(u64),
-    /// Only in memory. Its source is not acknowledged yet.
-    Arrived(u64),
+    /// The number of the arrival.
+    Memory(u64),
 }
 
-/// A message that the lane has in memory.
+/// Whether a message would survive a crash.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum StorageState {
+    /// It is only in memory. The value is the number of its arrival.
+    Memory(u64),
+    /// The store is writing it to the queue.
+    Writing(u64),
+    /// It is queued or deferred.
+    Stored(Seq),
+}
+
+/// How far the delivery of a message has come.
 #[derive(Debug)]
-pub(crate) struct Entry {
-    pub(super) message: Arc<StoredMessage>,
-    pub(super) state: State,
-    /// This binding's part of the acknowledgement; `None` for a message in the store.
-    pub(super) token: Option<Token>,
-    /// When the binding got the message, on the monotonic clock.
-    pub(super) given: Duration,
-    /// Whether an operator has added the message, and not a source.
-    pub(super) by_hand: bool,
-    /// Whether the message is among the deferred messages of the store.
-    pub(super) deferred: bool,
-    /// The destination topic that decides its order. Set when the message was deferred or offered
-    /// as a retained message.
-    pub(super) topic: Option<Topic>,
-    /// The destination topic of its latest offer, for the trail.
-    pub(super) sent_to: Option<Topic>,
-    /// Whether it was offered as a retained message.
-    pub(super) retained: bool,
-    /// Whether the destination already has a newer retained message of this topic. Then this one is
-    /// sent without the retain flag.
-    pub(super) overtaken: bool,
-    /// Earlier failures of the message. Most messages have none.
-    pub(super) past: Option<Box<Past>>,
-}
-
-/// Earlier failures of a message.
-#[derive(Debug, Default)]
-pub(super) struct Past {
-    /// How often it failed without a verdict (I19), and when it first did.
-    pub(super) failures: u32,
-    pub(super) first_failure: Timestamp,
-    pub(super) doubt: Option<Doubt>,
-}
-
-/// What currently happens to a message.
-#[derive(Debug)]
-pub(crate) enum State {
-    /// Nothing: it may be offered, or stored if it is only in memory.
-    Ready,
+pub(super) enum DeliveryState {
+    /// It waits for its turn.
+    Waiting,
+    /// Its key waits in the [scheduler](super::scheduler).
+    Parked,
     /// It was offered and has no answer yet.
-    Offered(Offer),
-    /// The destination has accepted it. It settles when older retained messages of its topic have
-    /// settled. If the bridge is killed before, all of them are sent again, in their order.
-    Accepted,
-    /// It moves to another place in the store. `asked` says whether the store has already been
-    /// asked.
-    Leaving { to: Box<Placement>, asked: bool },
+    InFlight(Offer),
+    /// The destination has retained it. It settles after older retained messages of its topic, so
+    /// that after a crash they are sent again in their order (I08).
+    Retained,
+    /// It was delivered or dropped during its write. It leaves the queue when the write has ended.
+    Done,
+    /// It becomes a dead letter. `requested` says whether the store is writing the dead letter.
+    GivenUp {
+        info: Box<DeadLetterInfo>,
+        requested: bool,
+    },
 }
 
 /// How a message was offered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Offer {
+pub(super) struct Offer {
     /// When, on the monotonic clock.
     pub(super) at: Duration,
-    /// The round of the lane at the time of the offer.
+    /// The path at that moment. A write during the offer does not change it (I04, I10).
+    pub(super) path: Path,
+    pub(super) kind: OfferKind,
+    /// The [round](super::window::SendWindow::round) of the window.
     pub(super) round: u32,
-    /// Whether it was the only message of its session that was being sent.
+    /// Whether it is the only message of its session in flight.
     pub(super) alone: bool,
-    /// Whether it is retained and has QoS 2. The broker retains such a message only when the
-    /// exchange has finished, but a later message of QoS 1 at once.
-    pub(super) exact: bool,
+    /// Whether its key has waited in the scheduler.
+    pub(super) was_parked: bool,
+    /// Whether it has QoS 2.
+    pub(super) exactly_once: bool,
+    /// The store has refused the message as too large during this offer.
+    pub(super) unstorable: bool,
 }
 
+/// What an offer should find out.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum OfferKind {
+    /// Nothing. Later messages of the key do not wait for the answer.
+    Pipelined,
+    /// Whether the destination accepts the key again.
+    Retry,
+    /// Whether the broker closes the connection on the message. It is sent alone.
+    Probe,
+    /// Whether the broker accepts a smaller message than the suspect before it. It is sent alone.
+    SizeProbe,
+}
+
+/// Where a message comes from.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Provenance {
+    /// From the source. It has not had to wait in the queue, although it may be stored there.
+    Source,
+    /// From an operator. It is stored before anything else happens to it.
+    Operator,
+    /// From the queue.
+    Queue,
+    /// From the deferred messages.
+    Deferred,
+}
+
+/// How a message takes part in the retained value of its topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) struct RetainState {
+    /// It was offered as a retained message.
+    pub(super) offered: bool,
+    /// The destination has a newer value, so the message is sent without the retain flag.
+    pub(super) overtaken: bool,
+}
+
+/// How often the destination has failed on a message without a verdict (I19).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct FailedAttempts {
+    pub(super) count: u32,
+    pub(super) first: Timestamp,
+}
+
+/// A message that the lane has in memory.
+#[derive(Debug)]
+pub(super) struct Entry {
+    pub(super) message: Arc<StoredMessage>,
+    /// The topic at the destination; `None` if the template gives no valid topic.
+    pub(super) topic: Option<Topic>,
+    pub(super) storage: StorageState,
+    pub(super) delivery: DeliveryState,
+    pub(super) provenance: Provenance,
+    /// This binding's part of the acknowledgement, until the message is stored or done.
+    pub(super) token: Option<Token>,
+    /// When the binding got the message, on the monotonic clock.
+    pub(super) since: Duration,
+    /// Whether it is sent before the queue (`catch_up.order: live_first`).
+    pub(super) live_first: bool,
+    pub(super) retain: RetainState,
+    pub(super) failures: Option<FailedAttempts>,
+    /// The evidence against its key, while it is in flight as a probe.
+    pub(super) evidence: Option<Box<PoisonEvidence>>,
+}
+
+// === impl OfferKind ===
+
+impl OfferKind {
+    pub(super) const fn is_probe(self) -> bool {
+        matches!(self, Self::Probe | Self::SizeProbe)
+    }
+}
+
+// === impl Entry ===
+
 impl Entry {
-    pub(super) fn new(message: Arc<StoredMessage>, token: Option<Token>, given: Duration) -> Self {
+    /// A message of the queue that waits for its turn.
+    pub(super) fn new(
+        message: Arc<StoredMessage>,
+        topic: Option<Topic>,
+        storage: StorageState,
+        since: Duration,
+    ) -> Self {
         Self {
             message,
-            state: State::Ready,
-            token,
-            given,
-            by_hand: false,
-            deferred: false,
-            topic: None,
-            sent_to: None,
-            retained: false,
-            overtaken: false,
-            past: None,
+            topic,
+            storage,
+            delivery: DeliveryState::Waiting,
+            provenance: Provenance::Queue,
+            token: None,
+            since,
+            live_first: false,
+            retain: RetainState::default(),
+            failures: None,
+            evidence: None,
         }
     }
 
-    pub(super) fn past(&mut self) -> &mut Past {
-        self.past.get_or_insert_default()
+    /// Messages with the same key keep their order (I08).
+    pub(super) fn key(&self) -> &Topic {
+        self.topic.as_ref().unwrap_or(&self.message.message.topic)
     }
 
-    pub(super) fn doubt(&self) -> Option<&Doubt> {
-        self.past.as_ref()?.doubt.as_ref()
-    }
-
-    /// Whether the destination has failed on the message without a verdict.
-    pub(super) fn has_failed(&self) -> bool {
-        self.past.as_ref().is_some_and(|past| past.failures > 0)
-    }
-
-    /// Takes over what is known about `other`, an entry of the same message.
-    pub(super) fn remember(&mut self, other: Self) {
-        self.past = self.past.take().or(other.past);
-        self.topic = self.topic.take().or(other.topic);
-        self.retained |= other.retained;
-        self.overtaken |= other.overtaken;
-    }
-
-    /// Whether something is known about the message that is not in the store.
-    pub(super) const fn has_a_past(&self) -> bool {
-        self.past.is_some() || self.retained
-    }
-}
-
-/// The entries by state, with their numbers. So nobody has to search through all entries.
-#[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Index {
-    pub(super) ready: std::collections::BTreeSet<Place>,
-    /// Ready messages that are deferred.
-    pub(super) ready_deferred: std::collections::BTreeSet<Place>,
-    /// Messages that should be queued or deferred, before the store is asked.
-    pub(super) leaving: std::collections::BTreeSet<Place>,
-    /// Messages that should become dead letters, before the store is asked.
-    pub(super) dead_ready: std::collections::BTreeSet<Place>,
-    pub(super) offered: usize,
-    /// Offered messages that are only in memory.
-    pub(super) offered_live: usize,
-    pub(super) offered_deferred: usize,
-    pub(super) offered_exact: usize,
-    pub(super) accepted: usize,
-    /// Requests that the store has not answered yet.
-    pub(super) asked: usize,
-    /// Requests to put a message into the queue.
-    pub(super) queueing: usize,
-    /// Such requests for messages that have just arrived. Later messages are offered after them.
-    pub(super) queueing_in_line: usize,
-    /// Stored messages on their way to the dead letters. The store does not count them as dead
-    /// letters yet.
-    pub(super) dead_asked: Quantity,
-    /// Entries of the queue that are being sent or should be sent.
-    pub(super) queued: usize,
-    /// Entries of the queue that should be sent.
-    pub(super) ahead: Quantity,
-    /// Entries of the queue that should be deferred.
-    pub(super) deferring: usize,
-    /// Entries of the store that are being moved or should be moved.
-    pub(super) moving: usize,
-}
-
-impl Index {
-    /// Adds an entry to the index, or removes it.
-    pub(super) fn count(&mut self, place: Place, entry: &Entry, there: bool) {
-        let set = |set: &mut std::collections::BTreeSet<Place>| {
-            if there {
-                set.insert(place);
-            } else {
-                set.remove(&place);
+    pub(super) const fn position(&self) -> Position {
+        match self.storage {
+            StorageState::Memory(number) | StorageState::Writing(number) => {
+                Position::Memory(number)
             }
-        };
-        let add = |number: &mut usize, counts: bool| {
-            if counts {
-                *number = if there {
-                    *number + 1
-                } else {
-                    number.saturating_sub(1)
-                };
-            }
-        };
-        let stored = matches!(place, Place::Stored(_));
-        let arrived = matches!(place, Place::Arrived(_));
-        match &entry.state {
-            State::Ready if entry.deferred => set(&mut self.ready_deferred),
-            State::Ready => {
-                set(&mut self.ready);
-                add(&mut self.queued, stored);
-                if stored {
-                    count(&mut self.ahead, entry.message.message.size(), there);
-                }
-            }
-            State::Offered(offer) => {
-                add(&mut self.offered, true);
-                add(&mut self.offered_live, arrived);
-                add(&mut self.offered_deferred, entry.deferred);
-                add(&mut self.offered_exact, offer.exact);
-                add(&mut self.queued, stored && !entry.deferred);
-            }
-            State::Accepted => add(&mut self.accepted, true),
-            State::Leaving { to, asked } => {
-                add(&mut self.moving, stored);
-                let defers = matches!(**to, Placement::Deferred(_)) && !entry.deferred;
-                add(&mut self.deferring, defers);
-                let dead = matches!(**to, Placement::DeadLetter(_));
-                match (asked, dead) {
-                    (false, true) => set(&mut self.dead_ready),
-                    (false, false) => set(&mut self.leaving),
-                    (true, _) => add(&mut self.asked, true),
-                }
-                let queues = *asked && **to == Placement::Queue;
-                add(&mut self.queueing, queues);
-                add(&mut self.queueing_in_line, queues && arrived);
-                if *asked && dead && stored {
-                    count(&mut self.dead_asked, entry.dead_size(), there);
-                }
-            }
+            StorageState::Stored(seq) => Position::Stored(seq),
         }
     }
-}
 
-fn count(quantity: &mut Quantity, size: u64, there: bool) {
-    let Quantity { entries, bytes } = quantity;
-    if there {
-        (*entries, *bytes) = (*entries + 1, *bytes + size);
-    } else {
-        (*entries, *bytes) = (entries.saturating_sub(1), bytes.saturating_sub(size));
+    pub(super) const fn seq(&self) -> Option<Seq> {
+        match self.storage {
+            StorageState::Stored(seq) => Some(seq),
+            StorageState::Memory(_) | StorageState::Writing(_) => None,
+        }
     }
-}
 
-impl Entry {
-    /// The size of the message as a dead letter.
-    pub(super) fn dead_size(&self) -> u64 {
-        let info = match &self.state {
-            State::Leaving { to, .. } => match &**to {
-                Placement::DeadLetter(info) => info.size(),
-                Placement::Queue | Placement::Deferred(_) => 0,
-            },
-            State::Ready | State::Offered(_) | State::Accepted => 0,
+    /// The sequence number, if the message is deferred.
+    pub(super) fn deferred_seq(&self) -> Option<Seq> {
+        self.seq()
+            .filter(|_| self.provenance == Provenance::Deferred)
+    }
+
+    pub(super) const fn offer(&self) -> Option<Offer> {
+        match self.delivery {
+            DeliveryState::InFlight(offer) => Some(offer),
+            _ => None,
+        }
+    }
+
+    /// Whether the message waits for an offer.
+    pub(super) const fn is_unsent(&self) -> bool {
+        matches!(
+            self.delivery,
+            DeliveryState::Waiting | DeliveryState::Parked
+        )
+    }
+
+    /// Whether the message has never waited in the store.
+    pub(super) const fn is_new(&self) -> bool {
+        matches!(self.provenance, Provenance::Source | Provenance::Operator)
+    }
+
+    /// The store is asked to put the message into the queue.
+    pub(super) fn begin_write(&mut self) {
+        if let StorageState::Memory(number) = self.storage {
+            self.storage = StorageState::Writing(number);
+        }
+        if let Some(token) = &mut self.token {
+            token.release_window();
+        }
+    }
+
+    /// The size in bytes, as the limits of the store count it.
+    pub(super) fn size(&self) -> u64 {
+        let reason = match &self.delivery {
+            DeliveryState::GivenUp { info, .. } => info.size(),
+            _ => 0,
         };
-        self.message.message.size() + info
-    }
-}
-
-impl State {
-    pub(super) fn to_deferred(info: DeferInfo) -> Self {
-        Self::leaving(Placement::Deferred(info))
+        self.message.message.size() + reason
     }
 
-    /// The state of a message that should go to `to`, before the store is asked.
-    pub(super) fn leaving(to: Placement) -> Self {
-        let (to, asked) = (Box::new(to), false);
-        Self::Leaving { to, asked }
+    /// Whether the entry can be removed from memory, and be read again without any loss.
+    pub(super) fn is_evictable(&self) -> bool {
+        self.seq().is_some() && self.failures.is_none() && self.retain == RetainState::default()
     }
 }

@@ -1,420 +1,455 @@
-//! Decides which message is offered next.
+//! Decides which message is offered next, and offers it.
 //!
-//! Deferred messages that are due go first, then the queue, then messages that have just arrived. A
-//! message that may end the connection is sent alone. Before its next attempt, messages of other
-//! topics go first until one of them is accepted: that shows that the connection works (I06).
+//! Keys that have waited and are due go first, then the queue, then messages that are only in memory.
+//! A probe goes in between when the [budget](crate::poison) allows it.
 
 use std::time::Duration;
 
-use bridge_core::{
-    Link, Message, Outgoing, QoS, Reason, Seq, StoredMessage, Timestamp, Topic, Usage,
-};
+use bridge_core::{Link, Message, Outgoing, Path, QoS, StoredMessage, Timestamp, Topic};
 
-use super::doubt::Doubt;
-use super::entry::{Entry, Offer, State};
-use super::lines::{Deferred, Due};
-use super::{ALONE, Effect, Lane, Place};
-use crate::DeliveryMode;
+use super::entries::{EntryHandle, Group};
+use super::entry::{DeliveryState, Entry, Offer, OfferKind, Provenance};
+use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
+use super::scheduler::{Gate, KeyClass, Scheduled};
+use super::{Effect, Lane};
 use crate::mapping::{self, Unfit};
+use crate::poison::PoisonDetector;
+use crate::{CatchUpOrder, DeliveryMode};
 
-/// If more stored messages than this are being moved or should be moved, the lane offers no more
-/// from the store.
-const MOST_MOVING: usize = 1_024;
-/// If the connection ends on this many different messages in a row, the lane assumes an outage.
-const OUTAGE: usize = 3;
-
+/// Nothing is offered while this many refused messages wait for the store.
+const MAX_UNSAVED: u64 = 1_024;
+/// A message that has waited longer than this is part of a backlog. The rate of `catch_up` applies
+/// to it, and a stop leaves it in the queue.
+const LATE: Duration = Duration::from_secs(5);
 /// Room for the annotations, and for the parts of a packet that [`Message::size`] leaves out. A
 /// message with less room below the largest packet that the broker accepts is sent without
 /// annotations.
 const FOR_ANNOTATIONS: u64 = 1_024;
 
-/// Whether a message can be sent to the destination now.
-enum Fit {
-    Goes(Outgoing),
-    /// The message was dropped or moved instead.
-    Done,
-    /// The message has to wait for the answer to another one.
-    Waits,
+/// The message whose turn it is.
+enum Candidate {
+    InOrder(EntryHandle),
+    Parked(Scheduled),
 }
 
 impl Lane {
-    pub(super) fn next_offer(&mut self, usage: &dyn Fn() -> Usage) -> Option<Effect> {
-        self.let_others_go();
-        if self.turn.is_some() && self.index.offered > 0 {
-            // A message is being sent alone, or waits until the others are answered.
-            return None;
+    /// Offers the next message, if there is one. Messages before it may be parked, deferred or
+    /// dropped instead.
+    pub(super) fn offer_next(&mut self, offers: bool) {
+        self.end_isolation();
+        if self.isolated().is_some() {
+            return;
         }
         loop {
-            let candidate = if self.may_offer() {
-                self.candidate(usage)
+            let (handle, scheduled) = match offers.then(|| self.choose()).flatten() {
+                Some(Candidate::InOrder(handle)) => (Some(handle), None),
+                Some(Candidate::Parked(next)) => (self.load(&next.key, next.position), Some(next)),
+                None => (None, None),
+            };
+            if scheduled.as_ref().is_some_and(|next| next.kind.is_probe()) {
+                self.session.request_turn(self.now());
             } else {
-                None
-            };
-            match candidate {
-                Some((_, true)) if self.turn.is_none() => self.turn = Some(self.share.turn()),
-                Some((_, true)) => {}
-                _ => self.turn = None,
+                self.session.release_turn();
             }
-            let (place, _) = candidate?;
-            match self.fit(place) {
-                Fit::Goes(outgoing) => {
-                    let alone = self.share.begin()?;
-                    return Some(self.offered(place, outgoing, alone));
-                }
-                Fit::Done => {}
-                Fit::Waits => return None,
-            }
-        }
-    }
-
-    /// Ends the wait for the answer to a message that is sent alone, so that others may be sent.
-    fn let_others_go(&mut self) {
-        let over = |(_, until): &(Place, Duration)| *until <= self.now.monotonic;
-        let Some((place, _)) = self.alone.take_if(|alone| over(alone)) else {
-            return;
-        };
-        self.turn = None;
-        self.share.let_others_go();
-        if let Some(State::Offered(offer)) = self.entries.get_mut(&place).map(|e| &mut e.state) {
-            offer.alone = false;
-        }
-    }
-
-    /// Whether any message may be offered now.
-    fn may_offer(&self) -> bool {
-        let Link::Up { epoch, .. } = self.link else {
-            return false;
-        };
-        self.paused.is_none()
-            && (self.owns || !self.has_a_queue() && self.lines.are_empty())
-            && !self.changing
-            && !self.is_blocked()
-            && self.reading.knows_the_lines()
-            && self.index.offered < usize::from(self.terms.spec.max_in_flight.get())
-            // Messages from an earlier connection are offered first, as soon as their answers are
-            // known.
-            && (self.index.offered == 0 || self.epoch == epoch)
-    }
-
-    /// Whether the first message was refused for now, and its retry is not due yet.
-    pub(super) fn is_blocked(&self) -> bool {
-        let blocked = self.blocked.as_ref();
-        blocked.is_some_and(|blocked| self.now.monotonic < blocked.until)
-    }
-
-    /// The next message to offer, and whether it has to be sent alone.
-    fn candidate(&mut self, usage: &dyn Fn() -> Usage) -> Option<(Place, bool)> {
-        if !self.stopping && self.index.moving < MOST_MOVING {
-            let now = self.now.monotonic;
-            if self.index.ready_deferred.is_empty()
-                && let Some(due) = self.lines.next(now)
+            let Some(handle) = handle else { return };
+            if let Some(outgoing) = self.map(handle)
+                && !self.hold_back(handle, &outgoing.message, scheduled.as_ref())
             {
-                self.take_deferred(due);
-            }
-            if let Some(first) = self.index.ready_deferred.first() {
-                let doubt = self.entries.get(first).and_then(Entry::doubt);
-                return Some((*first, doubt.is_some()));
-            }
-            if self.index.offered_deferred > 0 || self.lines.are_due(now) {
-                return None;
+                return self.offer(handle, outgoing, scheduled);
             }
         }
-        self.next_ready(usage)
     }
 
-    /// The next message in order that may be offered, and whether it has to be sent alone.
-    fn next_ready(&mut self, usage: &dyn Fn() -> Usage) -> Option<(Place, bool)> {
-        if let Some(place) = self.before_the_queue(usage) {
-            return Some((place, false));
-        }
-        if self.waits_for_its_turn() {
+    // === choosing changes nothing ===
+
+    fn choose(&self) -> Option<Candidate> {
+        if !self.may_offer() {
             return None;
         }
-        // Topics with an older message that waits. None of their messages may overtake it.
-        let mut passed: Vec<Topic> = Vec::new();
-        let mut doubted = None;
-        let mut live = None;
-        for place in &self.index.ready {
-            let reachable = match place {
-                Place::Stored(seq) => {
-                    let moving = self.index.moving;
-                    !self.stopping && moving < MOST_MOVING && self.reading.reaches(*seq)
+        if let Some(next) = self.next_parked() {
+            match self.parked_message(next.position) {
+                Some(message)
+                    if !self.is_paced(message) || self.is_deferred(&next.key, next.position) =>
+                {
+                    return Some(Candidate::Parked(next));
                 }
-                Place::Aside(_) => false,
-                // The store may not have answered yet for an older message of the same topic.
-                Place::Arrived(_) if !passed.is_empty() => {
-                    self.index.queueing_in_line == 0 && self.reading.has_looked_everywhere()
-                }
-                Place::Arrived(_) => *live.get_or_insert_with(|| self.offers_arrivals(usage)),
-            };
-            let entry = self.entries.get(place).filter(|_| reachable);
-            let Some(entry) = entry else { continue };
-            let waits = |doubt: &Doubt| doubt.lacks_others(self.share.accepted());
-            let alone = entry.doubt().is_some();
-            if passed.is_empty() && !entry.doubt().is_some_and(waits) {
-                return Some((*place, alone));
-            }
-            let topic = self.topic_of(&entry.message);
-            if passed.contains(&topic) {
-                continue;
-            }
-            match entry.doubt().filter(|doubt| waits(doubt)) {
-                Some(doubt) => {
-                    passed.push(topic);
-                    doubted.get_or_insert((*place, doubt.due(self.connected)));
-                }
-                None => return Some((*place, alone)),
+                // The payload is being read.
+                None if !next.kind.is_probe() => return None,
+                _ => {}
             }
         }
-        let (place, not_before) = doubted?;
-        // Look for messages of other topics further back in the queue, unless the connection itself
-        // seems to fail.
-        if passed.len() < OUTAGE && self.reading.search(passed) {
-            return None;
-        }
-        (self.now.monotonic >= not_before).then_some((place, true))
+        let next = self
+            .next_in_order()
+            .filter(|_| !self.entries.has(Group::Retrying));
+        next.map(Candidate::InOrder)
     }
 
-    /// Whether messages that have just arrived are offered. All older messages have to be offered
-    /// first, and new messages must not go through the queue.
-    fn offers_arrivals(&self, usage: &dyn Fn() -> Usage) -> bool {
-        !self.reading.is_behind() && self.index.queueing_in_line == 0 && !self.is_storing(usage)
+    fn may_offer(&self) -> bool {
+        let in_flight = self.entries.quantity(Group::InFlight);
+        let unsaved = [Group::GivenUp, Group::DeadLetterMove]
+            .map(|group| self.entries.quantity(group).entries);
+        self.can_send()
+            && self.window.has_room(in_flight, self.config.spec.max_in_flight, self.now())
+            && !self.lifecycle.is_restarting()
+            && self.prefetcher.knows_deferrals()
+            && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
+            // Unanswered messages of an earlier connection have to be offered first.
+            && (in_flight.entries == 0 || self.link.is_unchanged())
     }
 
-    /// Loads a deferred message that is due, if its payload has been read.
-    fn take_deferred(&mut self, due: Due) {
-        let place = Place::Stored(due.seq);
-        // If it is still being sent, wait for the answer. An attempt that would prove nothing would
-        // only cost a connection.
-        if self.entries.contains_key(&place) || (due.costly && !self.says_something()) {
-            return;
-        }
-        let Some(message) = self.reading.fetched.remove(&due.seq) else {
-            return;
+    /// The oldest message that waits for its turn, if that has come.
+    fn next_in_order(&self) -> Option<EntryHandle> {
+        let groups = [Group::LiveFirst, Group::Prefetched, Group::Arrived];
+        let (handle, entry) = groups
+            .into_iter()
+            .find_map(|group| self.entries.first(group))?;
+        let may_go = match entry.seq() {
+            _ if self.lifecycle.is_retired() => false,
+            // A stop still sends new messages, which were written only so that the source could go on.
+            Some(_) if self.lifecycle.is_stopping() => {
+                self.config.mode == DeliveryMode::StoreAndForward
+                    && self.lifecycle.is_in_grace(self.now())
+                    && !self.is_late(&entry.message)
+            }
+            Some(_) => !self.is_paced(&entry.message),
+            None => self.config.mode != DeliveryMode::Outbox,
         };
-        let known = self.lines.get(&due.topic, due.seq);
-        let info = known.map(|known| &known.info);
-        let over = info.is_some_and(|info| self.is_over(info.first_refusal));
-        let mut entry = Entry::new(message, None, self.now.monotonic);
-        entry.overtaken = info.is_some_and(|info| info.overtaken);
-        entry.deferred = true;
-        entry.past = self.lines.offered(&due, over, self.now.monotonic);
-        if due.costly && entry.doubt().is_none() {
-            let doubt = Doubt::of_a_known_topic(self.last_strike.0);
-            entry.past().doubt = Some(doubt);
+        let would_park = || {
+            self.scheduler.gate(entry.key()).is_some()
+                || self.needs_probe(entry.key(), &entry.message)
+        };
+        let is_next = entry.live_first || self.prefetcher.reaches(entry.seq());
+        (may_go && is_next && !(self.scheduler.is_full() && would_park())).then_some(handle)
+    }
+
+    /// The parked message that is due.
+    pub(super) fn next_parked(&self) -> Option<Scheduled> {
+        if self.scheduler.is_empty() || self.lifecycle.is_stopping() {
+            return None;
         }
-        entry.topic = Some(due.topic);
-        self.insert(place, entry);
+        let is_due = |next: &Scheduled| next.at <= self.now();
+        let safe = self.scheduler.first(KeyClass::Safe).filter(is_due);
+        safe.or_else(|| self.probes().find(is_due))
     }
 
-    /// Whether an attempt with a costly line would prove anything: other messages were accepted
-    /// since the last one, or there have been none for a whole interval.
-    fn says_something(&self) -> bool {
-        let (accepted, at) = self.last_strike;
-        self.share.accepted() != accepted || self.now.monotonic >= self.next_quiet_trial(at)
+    /// The next probe of each class, with the time from which it is allowed.
+    fn probes(&self) -> impl Iterator<Item = Scheduled> {
+        self.scheduler.probes().filter_map(|probe| {
+            // The unread part of the queue may have messages that show whether the connection works.
+            let unread = probe.class != KeyClass::Untried
+                && self.prefetcher.is_behind()
+                && !self.scheduler.is_full();
+            let busy = self.session.turn_deadline().is_none()
+                && (unread || self.next_in_order().is_some());
+            self.session
+                .detector(|detector| self.plan_probe(probe, detector, busy))
+        })
     }
 
-    fn next_quiet_trial(&self, last: Duration) -> Duration {
-        last.saturating_add(self.terms.spec.deferral.retry_interval)
+    fn plan_probe(
+        &self,
+        mut probe: Scheduled,
+        detector: &PoisonDetector,
+        busy: bool,
+    ) -> Option<Scheduled> {
+        if busy && !detector.connection_works() {
+            return None;
+        }
+        let at = match (probe.class, self.scheduler.evidence(&probe.key)) {
+            (KeyClass::Closing, _) => probe
+                .at
+                .max(detector.next_retry_at(self.config.spec.deferral.retry_interval)),
+            (KeyClass::Suspect, Some(evidence)) if !detector.is_conclusive(evidence) => {
+                let at = probe.at.max(self.link.up_since() + evidence.min_uptime());
+                let size = detector
+                    .size_to_probe(evidence)
+                    .filter(|_| at.max(detector.next_probe_at(busy)) <= self.now());
+                if let Some(smaller) =
+                    size.and_then(|size| self.scheduler.first_smaller(&probe.key, size))
+                {
+                    (probe.position, probe.kind) = (smaller, OfferKind::SizeProbe);
+                }
+                at
+            }
+            (KeyClass::Untried, _) if !detector.is_probing() => {
+                probe.kind = OfferKind::Retry;
+                return Some(probe);
+            }
+            _ => Duration::ZERO,
+        };
+        probe.at = at.max(detector.next_probe_at(busy));
+        Some(probe)
     }
 
-    /// Whether the window of a message that was first refused at `then` is over.
-    pub(super) fn is_over(&self, then: bridge_core::Timestamp) -> bool {
-        self.ages.age_of_refusal(then) >= self.terms.spec.deferral.window
+    fn needs_probe(&self, key: &Topic, stored: &StoredMessage) -> bool {
+        // A message of QoS 0 has no answer, so a probe would show nothing.
+        self.config.spec.qos.unwrap_or(stored.message.qos) != QoS::AtMostOnce
+            && self
+                .session
+                .detector(|detector| detector.needs_probe(key, stored.message.size()))
     }
 
-    /// Prepares a message for the destination.
-    fn fit(&mut self, place: Place) -> Fit {
-        let (Some(entry), Link::Up { limits, .. }) = (self.entries.get(&place), self.link) else {
-            return Fit::Done;
+    /// Whether a message of the queue has to wait because of the rate of `catch_up`.
+    fn is_paced(&self, message: &StoredMessage) -> bool {
+        self.now() < self.window.paced_until() && self.is_late(message)
+    }
+
+    fn is_late(&self, message: &StoredMessage) -> bool {
+        self.time.age(message.id.given_at()) > LATE
+    }
+
+    /// Whether a message that arrives is sent before the queue. A retained one is not, because the
+    /// newest value of a topic has to arrive last.
+    pub(super) fn passes_the_queue(&self, stored: &StoredMessage) -> bool {
+        let spec = &self.config.spec;
+        spec.catch_up.order == CatchUpOrder::LiveFirst
+            && self.config.mode != DeliveryMode::Outbox
+            && self.can_send()
+            && (self.prefetcher.is_behind() || self.entries.has(Group::Prefetched))
+            && !spec.retain.apply(&stored.message)
+            && is_below(self.entries.quantity(Group::LiveFirst), READ_AHEAD)
+    }
+
+    /// When offers that wait for a time are due.
+    pub(super) fn offer_times(&self) -> impl Iterator<Item = Duration> {
+        let parked = self
+            .scheduler
+            .first(KeyClass::Safe)
+            .into_iter()
+            .chain(self.probes());
+        parked
+            .map(|next| next.at)
+            .chain(self.isolated().map(|(_, until)| until))
+            .chain(self.session.turn_deadline())
+            .chain([self.window.retry_at(), self.window.paced_until()])
+    }
+
+    // === offering ===
+
+    /// Converts a message for the destination. If that is impossible, the message ends.
+    fn map(&mut self, handle: EntryHandle) -> Option<Outgoing> {
+        let (entry, Link::Up { limits, .. }) = (self.entries.get(handle)?, self.link.get()) else {
+            return None;
         };
         let stored = &entry.message;
-        let max_age = self.terms.spec.queue.max_age;
-        // A redriven message has a new id, so its age counts from the redrive. For a deferred
-        // message, its window decides how long it may wait.
-        let max_age = max_age.filter(|_| !entry.deferred);
-        if max_age.is_some_and(|most| self.ages.age(stored.id.given_at()) > most) {
-            self.expired(place);
-            return Fit::Done;
-        }
-        let now = stored.received.after(self.ages.age(stored.received));
-        let (key, spec) = (&self.terms.key, &self.terms.spec);
-        let outgoing = match mapping::outgoing(stored, &key.route, spec, &limits, now) {
-            Ok(outgoing) => outgoing,
-            Err(Unfit::Expired) => {
-                self.expired(place);
-                return Fit::Done;
-            }
-            Err(Unfit::Refused(reason)) => {
-                self.give_up(place, reason, None);
-                return Fit::Done;
-            }
-        };
-        let (message, monotonic) = (&outgoing.message, self.now.monotonic);
-        match place {
-            Place::Stored(seq)
-                if !entry.deferred && self.lines.must_line_up(&message.topic, monotonic) =>
-            {
-                self.line_up(place, seq, &message.topic);
-                Fit::Done
-            }
-            Place::Arrived(_) if self.lines.ends_connection(&message.topic, monotonic) => {
-                self.spare_the_connection(place, &message.topic);
-                Fit::Done
-            }
-            // A new retained message waits behind the queue, because the newest value of a topic
-            // has to arrive last.
-            Place::Arrived(_)
-                if message.retain && self.sends_live_first() && self.has_a_queue() =>
-            {
-                self.set_aside(place);
-                Fit::Done
-            }
-            _ if self.waits_for_an_exact_one(message) => Fit::Waits,
-            _ => Fit::Goes(outgoing),
-        }
-    }
-
-    /// Whether an older retained message of the same topic is being sent with QoS 2. The broker
-    /// retains that one only when the exchange has finished, so it could replace this newer one.
-    fn waits_for_an_exact_one(&self, message: &Message) -> bool {
-        let same = |entry: &Entry| {
-            let exact = matches!(entry.state, State::Offered(Offer { exact: true, .. }));
-            exact && entry.topic.as_ref() == Some(&message.topic)
-        };
-        self.index.offered_exact > 0
-            && message.retain
-            && message.qos != QoS::ExactlyOnce
-            && self.entries.values().any(same)
-    }
-
-    /// Moves a queued message behind the deferred messages of its topic.
-    fn line_up(&mut self, place: Place, seq: Seq, topic: &Topic) {
-        let now = self.now;
-        let Some(mut info) = self.lines.lining_up(topic, now.wall) else {
-            return;
-        };
-        self.head_is_done(place);
-        let Some(entry) = self.entries.get_mut(&place) else {
-            return;
-        };
-        let size = entry.message.message.size();
-        if !self.lines.have_room(size) {
-            self.terms.metrics.deferred_overflow.inc();
-            let why = "older messages of its topic are deferred, and there is no room for more";
-            self.give_up(place, info.reason, Some(why.to_owned()));
-            return;
-        }
-        info.overtaken = entry.overtaken;
-        entry.topic = Some(topic.clone());
-        let (redriven, past) = (entry.message.cause.is_some(), entry.past.take());
-        self.watchers.line_up(entry.message.id, topic);
-        let message = Deferred {
-            size,
-            info: info.clone(),
-            at_rest: false,
-            past,
-        };
-        self.lines.add(topic, seq, message, now.monotonic);
-        if redriven {
-            self.lines.retry_now(topic);
-        }
-        self.turn_to(place, State::to_deferred(info));
-    }
-
-    /// Does not offer a new message whose topic ends connections. The message goes through the
-    /// queue and joins the line of its topic. A binding that never queues gives it up.
-    fn spare_the_connection(&mut self, place: Place, topic: &Topic) {
-        if let DeliveryMode::DirectHold { .. } = self.terms.mode {
-            let known = self.lines.lining_up(topic, self.now.wall);
-            let reason = known.map_or(Reason::SuspectedRefusal, |info| info.reason);
-            let why = "not sent: the broker closes the connection on messages of this topic";
-            self.give_up(place, reason, Some(why.to_owned()));
+        // For a deferred message, its window decides how long it may wait.
+        let mapped = if entry.provenance != Provenance::Deferred
+            && self.exceeds_max_age(stored.id.given_at())
+        {
+            Err(Unfit::Expired)
         } else {
-            self.set_aside(place);
+            let now = stored.received.after(self.time.age(stored.received));
+            let (route, spec) = (&self.config.key.route, &self.config.spec);
+            mapping::outgoing(stored, entry.topic.clone(), route, spec, &limits, now)
+        };
+        match mapped {
+            Ok(outgoing) => return Some(outgoing),
+            Err(Unfit::Expired) => self.expire(handle),
+            Err(Unfit::Refused(reason)) => self.give_up(handle, reason, None),
+        }
+        None
+    }
+
+    /// Parks, defers or gives up a message whose key has to wait. Returns whether it has done that.
+    fn hold_back(
+        &mut self,
+        handle: EntryHandle,
+        message: &Message,
+        scheduled: Option<&Scheduled>,
+    ) -> bool {
+        let Some(entry) = self.entries.get(handle) else {
+            return true;
+        };
+        let (key, live) = (&message.topic, entry.seq().is_none());
+        let gate = self.scheduler.gate(key);
+        let is_behind_others = scheduled.is_none() && self.scheduler.holds(key, live);
+        // A live message that passes deferred ones must not change their gate.
+        let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
+        match (self.scheduler.refusal(key), gate) {
+            (Some(refusal), _) if entry.provenance == Provenance::Queue => {
+                self.defer_behind(handle, refusal.reason);
+            }
+            (Some(refusal), _) if live && refusal.closes && self.config.is_direct_hold() => {
+                self.give_up_unsent(handle, refusal.reason);
+            }
+            _ if is_behind_others => self.park(handle),
+            (Some(refusal), Some(Gate::GiveUp(at))) if self.was_overdue(entry, at) => {
+                self.give_up_unsent(handle, refusal.reason);
+            }
+            (_, Some(Gate::GiveUp(_))) => {
+                self.park_behind(handle, key, Gate::Until(self.next_retry()));
+            }
+            _ if may_probe && self.needs_probe(key, &entry.message) => {
+                self.park_behind(handle, key, Gate::Untried);
+            }
+            _ => match self.competing_value(entry, message) {
+                Some(other) => self.park_behind(handle, key, Gate::Answer(other)),
+                None => return false,
+            },
+        }
+        true
+    }
+
+    /// A retained message of the same key whose answer has to come first. A newer one must not be
+    /// replaced. An older one with QoS 2 is retained only when its exchange has finished, so it could
+    /// replace this one.
+    fn competing_value(&self, entry: &Entry, message: &Message) -> Option<EntryHandle> {
+        if !message.retain {
+            return None;
+        }
+        let newer = self
+            .entries
+            .newer_retained(entry)
+            .find_map(|(handle, newer)| newer.offer().map(|_| handle));
+        if newer.is_some() || message.qos == QoS::ExactlyOnce {
+            return newer;
+        }
+        let mut older = self.entries.older_retained(entry).rev();
+        let (handle, offer) = older.find_map(|(handle, older)| Some((handle, older.offer()?)))?;
+        offer.exactly_once.then_some(handle)
+    }
+
+    fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: Gate) {
+        self.park(handle);
+        self.scheduler.set_gate(key, gate);
+    }
+
+    /// Lets a message wait with its key. Only a few stored messages stay in memory meanwhile.
+    pub(super) fn park(&mut self, handle: EntryHandle) {
+        let Some(entry) = self.entries.get(handle) else {
+            return;
+        };
+        let key = entry.key();
+        let stays = if let Some((seq, deferral)) = self.deferrals.of(entry) {
+            self.scheduler
+                .park_deferred(key, seq, deferral.info.reason, true);
+            self.deferrals.set_failures(key, seq, entry.failures);
+            false
+        } else {
+            self.scheduler.park(key, entry.position(), entry.size());
+            !entry.is_evictable() || is_below(self.entries.quantity(Group::Parked), PARKED_PAGE)
+        };
+        if stays {
+            self.entries.set_delivery(handle, DeliveryState::Parked);
+        } else {
+            self.entries.remove(handle);
         }
     }
 
-    /// Puts a new message into the queue, independently of the order of other new messages.
-    fn set_aside(&mut self, place: Place) {
-        if let Some(mut entry) = self.remove(place) {
-            entry.state = State::leaving(bridge_core::Placement::Queue);
-            let aside = Place::Aside(self.number());
-            self.insert(aside, entry);
-        }
-    }
-
-    fn offered(&mut self, place: Place, mut outgoing: Outgoing, alone: bool) -> Effect {
-        let message = &mut outgoing.message;
-        let mut largest = None;
-        if let Link::Up { epoch, limits, .. } = self.link {
-            self.epoch = epoch;
-            largest = limits.maximum_packet_size;
-        }
-        if let Some(entry) = self.entries.get_mut(&place) {
-            let has_room = |most| message.size() + FOR_ANNOTATIONS <= u64::from(most);
-            if let Some(annotate) = self.terms.annotate
-                && largest.is_none_or(has_room)
-            {
-                let pairs = &mut message.properties.user_properties;
-                annotate(&entry.message, &self.terms.key, pairs);
+    /// Offers a message, unless the session lets this binding wait.
+    fn offer(
+        &mut self,
+        handle: EntryHandle,
+        mut outgoing: Outgoing,
+        mut scheduled: Option<Scheduled>,
+    ) {
+        let Some(entry) = self.entries.get(handle) else {
+            return;
+        };
+        let Some(alone) = self.session.begin(self.now()) else {
+            return;
+        };
+        let (now, message) = (self.now(), &mut outgoing.message);
+        let (mut evidence, mut overtaken) = (None, false);
+        if let Some(next) = &mut scheduled {
+            if next.kind == OfferKind::Retry && self.was_overdue(entry, now) {
+                // This is its last attempt, so the next message need not wait for the answer.
+                next.kind = OfferKind::Pipelined;
             }
-            entry.sent_to = Some(message.topic.clone());
-            if message.retain {
-                entry.retained = true;
-                entry.topic.clone_from(&entry.sent_to);
-                message.retain = !entry.overtaken;
-            }
+            evidence =
+                self.scheduler
+                    .offered(next, handle, now, self.config.spec.deferral.retry_interval);
+            overtaken = self.scheduler.remove(&next.key, next.position)
+                || self
+                    .deferrals
+                    .of(entry)
+                    .is_some_and(|(_, deferral)| deferral.info.overtaken);
         }
-        self.reading.stop_search();
-        self.count_late(place);
-        self.alone = alone.then(|| (place, self.now.monotonic + ALONE));
-        self.turn_to(
-            place,
-            State::Offered(Offer {
-                at: self.now.monotonic,
-                round: self.round,
-                alone,
-                exact: message.retain && message.qos == QoS::ExactlyOnce,
-            }),
-        );
-        Effect::Offer(place, outgoing)
+        if let Some(rate) = self.config.spec.catch_up.rate
+            && entry.provenance == Provenance::Queue
+            && self.is_late(&entry.message)
+        {
+            self.window.pace(rate, now);
+        }
+        if let (Some(annotate), Link::Up { limits, .. }) = (self.config.annotate, self.link.get())
+            && limits
+                .maximum_packet_size
+                .is_none_or(|most| message.size() + FOR_ANNOTATIONS <= most.into())
+        {
+            annotate(
+                &entry.message,
+                &self.config.key,
+                &mut message.properties.user_properties,
+            );
+        }
+        let offer = Offer {
+            at: now,
+            path: entry.seq().map_or(Path::Live, |_| Path::Replay),
+            was_parked: scheduled.is_some(),
+            kind: scheduled.map_or(OfferKind::Pipelined, |next| next.kind),
+            round: self.window.round(),
+            alone,
+            exactly_once: message.qos == QoS::ExactlyOnce,
+            unstorable: false,
+        };
+        self.entries.update(handle, |entry| {
+            (entry.delivery, entry.evidence) = (DeliveryState::InFlight(offer), evidence);
+            entry.retain.offered |= message.retain;
+            entry.retain.overtaken |= overtaken;
+            message.retain &= !entry.retain.overtaken;
+        });
+        self.window.offered(now);
+        self.link.offered();
+        self.effects.push_back(Effect::Offer(handle, outgoing));
     }
 
     /// Whether another replica has sent a newer retained message than this one, which is about to be
     /// offered. Then it has to be sent without its retain flag.
     pub(crate) fn is_overtaken(
         &mut self,
-        place: Place,
+        handle: EntryHandle,
         newer: impl Fn(&Topic, Timestamp) -> bool,
     ) -> bool {
-        let entry = self.entries.get_mut(&place);
-        // A message that has just come is the newest, whatever the clocks of the replicas say.
-        let Some(entry) = entry.filter(|_| matches!(place, Place::Stored(_))) else {
-            return false;
-        };
-        let StoredMessage {
-            message, received, ..
-        } = &*entry.message;
-        entry.overtaken |= newer(&message.topic, *received);
-        entry.overtaken
+        let overtaken = self.entries.update(handle, |entry| {
+            // A message that has just come is the newest, whatever the clocks of the replicas say.
+            let stored = &entry.message;
+            entry.retain.overtaken |=
+                entry.seq().is_some() && newer(&stored.message.topic, stored.received);
+            entry.retain.overtaken
+        });
+        overtaken == Some(true)
     }
 
-    /// When offers that wait for a time are due.
-    pub(super) fn next_offer_at(&self) -> impl Iterator<Item = Duration> {
-        let sends = self.link.is_up() && self.paused.is_none();
-        let doubts = self.index.ready.iter().take(OUTAGE + 1);
-        let doubts = doubts.filter_map(|place| self.entries.get(place)?.doubt());
-        let lines = self.lines.next_at();
-        let quiet = lines.map(|_| self.next_quiet_trial(self.last_strike.1));
-        let times = doubts
-            .map(|doubt| doubt.due(self.connected))
-            .chain(lines)
-            .chain(quiet);
-        let blocked = self.blocked.as_ref().map(|blocked| blocked.until);
-        let alone = self.alone.map(|(_, until)| until);
-        let late = self.terms.spec.catch_up.rate.map(|_| self.next_late);
-        let times = times.chain(blocked).chain(alone).chain(late);
-        times.filter(move |_| sends)
+    // === a message that is sent alone ===
+
+    /// The message that is sent alone, and until when the others wait for its answer. A broker that
+    /// refuses by closing does so at once: within 2 s, and the time for up to 64 kB at 64 kbit/s.
+    fn isolated(&self) -> Option<(EntryHandle, Duration)> {
+        let (handle, entry) = self.entries.first(Group::InFlight)?;
+        let offer = entry.offer().filter(|offer| offer.alone)?;
+        let timeout = Duration::from_millis(2_000 + entry.size().min(64_000) / 8);
+        Some((handle, offer.at + timeout))
+    }
+
+    /// Lets other messages go on if a message that is sent alone gets no answer. Its own key goes on
+    /// only if the broker has accepted that key before.
+    fn end_isolation(&mut self) {
+        let Some((handle, _)) = self.isolated().filter(|(_, until)| *until <= self.now()) else {
+            return;
+        };
+        self.session.end_isolation();
+        self.entries.update(handle, |entry| {
+            if let DeliveryState::InFlight(offer) = &mut entry.delivery {
+                offer.alone = false;
+                if offer.kind != OfferKind::SizeProbe
+                    && self
+                        .session
+                        .detector(|detector| detector.last_accepted(entry.key()).is_some())
+                    && self.scheduler.refusal(entry.key()).is_none()
+                {
+                    self.scheduler.set_gate(entry.key(), Gate::Open);
+                }
+            }
+        });
     }
 }

@@ -1,166 +1,164 @@
-//! Messages that an operator adds to a binding, and the room for them in the queue.
+//! What an operator does with a lane, and the room for the messages that an operator adds.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeferInfo, MessageId, Placement, Reason, Seq, StoredMessage, Timestamp, Topic, Usage,
+    DeadLetterInfo, DeferInfo, MessageId, Reason, Seq, StoredMessage, Timestamp, Topic, Usage,
 };
 
-use super::entry::{Entry, State};
-use super::{Lane, Place, Watched};
+use super::entries::{EntryHandle, Group};
+use super::entry::{DeliveryState, FailedAttempts, Provenance, StorageState};
+use super::{Lane, UsageFn, Watched};
 use crate::settlement::Token;
 
 impl Lane {
-    /// Adds a message that does not come from a source. The caller stores it at once; the answer
+    /// Adds a test message, or with `imported` a dead letter. The caller stores it at once; the answer
     /// goes to [`Lane::stored`].
-    pub(crate) fn by_hand(
+    pub(crate) fn add(
         &mut self,
         message: &Arc<StoredMessage>,
         token: Token,
-        to: Placement,
-    ) -> Place {
-        let place = Place::Aside(self.number());
-        let mut entry = Entry::new(message.clone(), Some(token), self.now.monotonic);
-        entry.by_hand = true;
-        entry.state = State::Leaving {
-            to: Box::new(to),
-            asked: true,
-        };
-        self.insert(place, entry);
-        place
+        imported: Option<DeadLetterInfo>,
+    ) -> EntryHandle {
+        let number = self.entries.next_number();
+        let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
+        (entry.provenance, entry.token) = (Provenance::Operator, Some(token));
+        match imported.map(Box::new) {
+            Some(info) => {
+                entry.delivery = DeliveryState::GivenUp {
+                    info,
+                    requested: true,
+                }
+            }
+            None => entry.begin_write(),
+        }
+        self.writer.requested();
+        self.entries.insert(entry)
     }
 
     /// Whether the store fails, or dead letters wait for it. Then new messages of an operator would
     /// have to wait too.
     pub(crate) fn store_fails_or_waits(&self) -> bool {
-        !self.store_is_ready() || !self.index.dead_ready.is_empty()
+        !self.writer.is_ready(self.now()) || self.entries.has(Group::GivenUp)
     }
 
     /// Whether the queue has room for a message of an operator. Messages that already wait for room
     /// go first.
-    pub(crate) fn takes_by_hand(&self, size: u64, usage: &dyn Fn() -> Usage) -> bool {
-        let waits = self.next_in_memory().is_some() && self.is_storing(usage);
-        let aside = self.index.leaving.range(Place::Aside(0)..).next();
-        let waits = waits || aside.is_some_and(|place| !self.has_room_for(*place, usage));
-        !waits && self.queue_has_room(usage, size)
+    pub(crate) fn has_room_for_operator(&self, size: u64, usage: UsageFn<'_>) -> bool {
+        let mut length = self.queue_length(usage);
+        if self
+            .entries
+            .first(Group::Unwritten)
+            .is_some_and(|(_, entry)| self.is_write_due(entry))
+        {
+            length += self.entries.quantity(Group::Unwritten);
+        }
+        self.config.spec.queue.have_room(&length, size)
     }
 
-    /// The messages that are only in memory. Their sources are not acknowledged yet.
+    /// Whether a message fits into the queue, with half of the bounds left for new messages.
+    pub(crate) fn leaves_room(&self, size: u64, usage: UsageFn<'_>) -> bool {
+        self.has_room_for_operator(size, usage)
+            && self
+                .config
+                .spec
+                .queue
+                .leave_room(&self.queue_length(usage), size)
+    }
+
+    /// Reserves room in the queue for a redrive. Returns whether there is room.
+    pub(crate) fn reserve(&mut self, size: u64, usage: UsageFn<'_>) -> bool {
+        let has_room = self.has_room_for_operator(size, usage);
+        if has_room {
+            self.writer.reserve(size);
+        }
+        has_room
+    }
+
+    /// A redrive has ended. `moved` is the number of the message, if it is in the queue now.
+    pub(crate) fn redriven(&mut self, size: u64, moved: Option<Seq>) {
+        self.writer.release(size);
+        if let Some(seq) = moved {
+            self.prefetcher.appended(seq, false);
+        }
+    }
+
+    /// The undelivered messages that are only in memory. Their sources are not acknowledged yet.
     pub(crate) fn in_memory(&self) -> impl Iterator<Item = &Arc<StoredMessage>> {
-        let entries = self.entries.range(Place::Aside(0)..);
-        entries.map(|(_, entry)| &entry.message)
+        let entries = self.entries.all().filter(|entry| entry.token.is_some());
+        entries.map(|entry| &entry.message)
     }
 
     /// When the first deferred message of `topic` is retried. `topic` is the topic at the
     /// destination.
     pub(crate) fn next_try(&self, topic: &Topic) -> Option<Timestamp> {
-        let at = self.lines.next_try(topic)?;
-        let left = at.saturating_sub(self.now.monotonic);
-        Some(self.now.wall.after(left))
+        let left = self.scheduler.next_retry(topic)?.saturating_sub(self.now());
+        Some(self.time.now().wall.after(left))
     }
 
-    /// Retries at once the messages that a message waits behind: the deferred messages of its
-    /// topic, or the first message of the queue.
+    /// Retries at once the messages that a message waits behind: those of its key, and the first
+    /// message of the queue.
     pub(crate) fn try_now(&mut self, seq: Seq, message: &StoredMessage) {
-        let topic = self.topic_of(message);
-        if self.lines.get(&topic, seq).is_some() {
-            self.watchers.line_up(message.id, &topic);
+        let key = self.config.key_of(message);
+        if self.deferrals.get(&key, seq).is_some() {
+            self.reporter.watchers().defer_behind(message.id, &key);
         }
-        self.lines.retry_now(&topic);
-        if let Some(blocked) = &mut self.blocked {
-            blocked.until = self.now.monotonic;
-        }
+        self.scheduler.retry_by(&key, Duration::ZERO);
+        self.window.resume();
+        self.head.retry_now();
     }
 
     /// Whether there is room for one more dead letter of `size` bytes, including the dead letters
     /// that the store does not have yet.
     pub(crate) fn takes_dead_letter(&self, size: u64, usage: &Usage) -> bool {
-        let (mut kept, dead_asked) = (usage.dead_letters, self.index.dead_asked);
-        let dead_ready = self.index.dead_ready.iter();
-        for entry in dead_ready.filter_map(|place| self.entries.get(place)) {
-            (kept.entries, kept.bytes) = (kept.entries + 1, kept.bytes + entry.dead_size());
-        }
-        (kept.entries, kept.bytes) = (
-            kept.entries + dead_asked.entries,
-            kept.bytes + dead_asked.bytes,
-        );
-        self.terms.spec.dead_letters.have_room(&kept, size)
+        let mut kept = usage.dead_letters;
+        kept += self.entries.quantity(Group::GivenUp);
+        kept += self.entries.quantity(Group::DeadLetterMove);
+        self.config.spec.dead_letters.have_room(&kept, size)
     }
 
     /// Gives up a message that waits in the store. Returns whether that is possible. A message that
-    /// is being sent or moved cannot be given up.
+    /// is in flight or is being moved cannot be given up.
     pub(crate) fn give_up_waiting(
         &mut self,
         seq: Seq,
         message: &Arc<StoredMessage>,
         deferred: Option<&DeferInfo>,
     ) -> bool {
-        let place = Place::Stored(seq);
-        if let Some(entry) = self.entries.get(&place) {
-            match &entry.state {
-                State::Ready => {}
-                // Another call has just given it up.
-                State::Leaving { to, .. } => {
-                    return matches!(&**to, Placement::DeadLetter(info) if info.reason == Reason::GivenUpByOperator);
-                }
-                _ => return false,
-            }
-        } else {
-            let mut entry = Entry::new(message.clone(), None, self.now.monotonic);
-            if let Some(info) = deferred {
-                let topic = self.topic_of(message);
-                match self.lines.get(&topic, seq) {
-                    Some(known) if !known.at_rest => return false,
-                    Some(_) => {}
-                    None => {
-                        // The deferred messages of an earlier run have not been read yet.
-                        let past = entry.past();
-                        (past.failures, past.first_failure) = (info.attempts, info.first_refusal);
-                    }
-                }
-                (entry.deferred, entry.topic) = (true, Some(topic));
-            }
-            self.insert(place, entry);
+        let key = self.config.key_of(message);
+        if self.entries.is_writing(message.id) || self.deferrals.is_pending(&key, Some(seq)) {
+            return false;
         }
-        self.give_up(place, Reason::GivenUpByOperator, None);
-        true
+        let handle = self.entries.find_stored(seq).unwrap_or_else(|| {
+            let mut entry = self.parked_entry(&key, seq, message.clone());
+            if let Some(info) = deferred.filter(|_| entry.provenance != Provenance::Deferred) {
+                // The deferred messages of an earlier run have not been read yet.
+                let (count, first) = (info.attempts, info.first_refusal);
+                (entry.provenance, entry.failures) =
+                    (Provenance::Deferred, Some(FailedAttempts { count, first }));
+            }
+            self.entries.insert(entry)
+        });
+        match self.entries.get(handle).map(|entry| &entry.delivery) {
+            Some(DeliveryState::Waiting | DeliveryState::Parked) => {
+                self.give_up(handle, Reason::GivenUpByOperator, None);
+                true
+            }
+            // Another call has just given it up.
+            Some(DeliveryState::GivenUp { info, .. }) => info.reason == Reason::GivenUpByOperator,
+            _ => false,
+        }
     }
 
     /// Whether a message that was received at `received` has expired. `expiry` is its expiry
     /// interval in seconds.
     pub(crate) fn has_expired(&self, received: Timestamp, expiry: Option<u32>) -> bool {
-        let age = self.ages.age(received);
+        let age = self.time.age(received);
         expiry.is_some_and(|seconds| age >= Duration::from_secs(seconds.into()))
     }
 
     pub(crate) fn watch(&mut self, id: MessageId) -> Watched {
-        self.watchers.watch(id)
-    }
-
-    /// Reserves room in the queue for a redrive. Returns whether there is room.
-    pub(crate) fn reserve(&mut self, size: u64, usage: &dyn Fn() -> Usage) -> bool {
-        let room = self.takes_by_hand(size, usage);
-        if room {
-            self.redriving.entries += 1;
-            self.redriving.bytes += size;
-        }
-        room
-    }
-
-    /// A redrive has ended. `moved` says whether the message is in the queue now.
-    pub(crate) const fn redriven(&mut self, size: u64, moved: bool) {
-        self.redriving.entries = self.redriving.entries.saturating_sub(1);
-        self.redriving.bytes = self.redriving.bytes.saturating_sub(size);
-        if moved {
-            self.reading.grows();
-        }
-    }
-
-    /// Whether a message fits into the queue, with half of the bounds left for new messages.
-    pub(crate) fn leaves_room(&self, size: u64, usage: &dyn Fn() -> Usage) -> bool {
-        let waiting = self.waiting(usage);
-        let waits = self.next_in_memory().is_some() && self.is_storing(usage);
-        !waits && self.terms.spec.queue.leave_room(&waiting, size)
+        self.reporter.watchers().watch(id)
     }
 }

@@ -1,23 +1,30 @@
 //! Tests each state of a message with each event, and the decisions that follow from the entries.
 
+mod brokers;
+
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledge, Acknowledgement, Answer, DeferInfo, Limits, Message, Name, NotAdmitted, QoS,
-    Quantity, ReasonCode, StoreError, Timestamp, TopicTemplate, Unanswered,
+    Acknowledge, Acknowledgement, Answer, Backoff, BindingKey, Limits, Message, MessageId, Name,
+    NotAdmitted, QoS, Quantity, Reason, ReasonCode, StoreError, Timestamp, Topic, TopicTemplate,
+    Unanswered,
 };
+use bridge_trail::Trail;
 use prometheus::Registry;
 use tokio::sync::{Notify, Semaphore};
 
-use super::lines::Deferred;
+use super::deferrals::{Deferral, DeferralChange};
+use super::entry::Position;
+use super::scheduler::{Gate, KeyRefusal};
 use super::*;
 use crate::metrics::Metrics;
 use crate::session::Session;
+use crate::tap::Taps;
 use crate::{
-    CatchUp, DeadLetterBounds, DeferralSpec, OnDeadLettersFull, OnExpired, OnFull, OnRemoved,
-    QueueBounds, RetainPolicy, settlement,
+    BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
+    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, settlement,
 };
 
 const UP: Link = Link::Up {
@@ -89,13 +96,12 @@ impl Table {
     fn new(queue: u64) -> Self {
         let metrics = Metrics::register(&Registry::new()).unwrap();
         let key = BindingKey::new(Name::parse("r").unwrap(), Name::parse("b").unwrap());
-        let terms = Terms {
+        let config = LaneConfig {
             metrics: metrics.binding(&key),
             key,
             spec: spec(),
             mode: DeliveryMode::StoreAndForward,
             backoff: Backoff::default(),
-            shares_source: false,
             redelivers: true,
             random: || 0,
             trail: Trail::default(),
@@ -104,7 +110,7 @@ impl Table {
         };
         let share = Arc::new(Session::default()).join(Arc::new(Notify::new()));
         let now = at(1);
-        let lane = Lane::new(Arc::new(terms), share, now, &usage(queue));
+        let lane = Lane::new(Arc::new(config), share, Ages::new(now), &usage(queue));
         let heard = Heard::default();
         Self {
             lane,
@@ -121,21 +127,17 @@ impl Table {
         next
     }
 
-    /// Carries out all effects up to the next offer, and returns its place. The store answers at
+    /// Carries out all effects up to the next offer, and returns its handle. The store answers at
     /// once.
-    fn offer(&mut self) -> Option<Place> {
+    fn offer(&mut self) -> Option<EntryHandle> {
         for _ in 0..1_000 {
             match self.next()? {
-                Effect::Offer(place, _) => return Some(place),
+                Effect::Offer(handle, _) => return Some(handle),
                 Effect::Acknowledge(token) => token.settled(),
-                Effect::Store(place, ..) => {
-                    let seq = match place {
-                        Place::Stored(seq) => seq,
-                        Place::Aside(n) | Place::Arrived(n) => Seq::new(1_000 + n),
-                    };
-                    self.lane.stored(place, Ok(Some(seq)));
+                Effect::Put(handle, ..) | Effect::DeadLetter(handle, ..) => {
+                    happens(&mut self.lane, handle, "stored");
                 }
-                Effect::Note(seq, _) => self.lane.noted(seq, &Ok(())),
+                Effect::Defer(id, _) => self.lane.deferral_saved(&id, &Ok(())),
                 Effect::Read(view, after, limit) => {
                     let last = after.map_or(0, Seq::get);
                     let there = view == View::Queue && last < self.queue;
@@ -143,35 +145,58 @@ impl Table {
                     self.lane.read(Ok(page.take(limit.entries).collect()));
                 }
                 Effect::Retained(_, token) => token.into_iter().for_each(Token::settled),
-                Effect::Leave(_) | Effect::Resume | Effect::Settle(_) => {}
+                Effect::Leave(_) | Effect::Resume | Effect::Settle { .. } => {}
             }
         }
-        panic!("the lane never comes to rest: {:?}", self.lane.index);
+        panic!("the lane never comes to rest: {:?}", self.lane.entries);
     }
 
-    /// The index that is updated step by step has to equal one that is counted anew.
     fn is_consistent(&self) {
-        let mut index = Index::default();
-        for (place, entry) in &self.lane.entries {
-            index.count(*place, entry, true);
-        }
-        assert_eq!(index, self.lane.index);
+        self.lane.entries.assert_consistent();
     }
 
-    fn state(&self, place: Place) -> &'static str {
-        let Some(entry) = self.lane.entries.get(&place) else {
-            return "gone";
+    /// The number in the payload of an entry.
+    fn number(&self, handle: EntryHandle) -> u64 {
+        let payload = &self
+            .lane
+            .entries
+            .get(handle)
+            .unwrap()
+            .message
+            .message
+            .payload;
+        str::from_utf8(payload).unwrap().parse().unwrap()
+    }
+
+    /// Makes the next offer, which has to be the message with this number.
+    #[track_caller]
+    fn offers(&mut self, number: u64) -> EntryHandle {
+        let handle = self.offer().expect("nothing is offered");
+        assert_eq!(self.number(handle), number);
+        handle
+    }
+
+    /// The storage and the delivery of an entry.
+    fn state(&self, handle: EntryHandle) -> String {
+        let Some(entry) = self.lane.entries.get(handle) else {
+            let deferred = self.lane.deferrals.quantity().entries > 0;
+            return if deferred { "deferred" } else { "gone" }.to_owned();
         };
-        match &entry.state {
-            State::Ready => "ready",
-            State::Offered(_) => "offered",
-            State::Accepted => "accepted",
-            State::Leaving { to, .. } => match **to {
-                Placement::Queue => "to the queue",
-                Placement::Deferred(_) => "to be deferred",
-                Placement::DeadLetter(_) => "to the dead letters",
-            },
-        }
+        let storage = match entry.storage {
+            StorageState::Memory(_) => "memory",
+            StorageState::Writing(_) => "writing",
+            StorageState::Stored(_) => "stored",
+        };
+        let delivery = match entry.delivery {
+            DeliveryState::Waiting => "waiting",
+            DeliveryState::Parked => "parked",
+            DeliveryState::InFlight(offer) if offer.path == bridge_core::Path::Live => "live",
+            DeliveryState::InFlight(_) => "replayed",
+            DeliveryState::Retained => "retained",
+            DeliveryState::Done => "done",
+            DeliveryState::GivenUp { .. } => "given up",
+        };
+        format!("{storage}, {delivery}")
     }
 }
 
@@ -226,7 +251,12 @@ fn answer(code: u8) -> Answer {
 
 fn token(heard: &Heard) -> Token {
     let share = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
-    let tokens = settlement::tokens(Box::new(heard.clone()), share, 1);
+    let tokens = settlement::tokens(
+        Box::new(heard.clone()),
+        share,
+        1,
+        &settlement::Urgency::None,
+    );
     tokens.into_iter().next().unwrap()
 }
 
@@ -245,159 +275,194 @@ const EVENTS: [&str; 11] = [
     "nothing",
 ];
 
-fn happens(lane: &mut Lane, place: Place, event: &str) {
-    let seq = match place {
-        Place::Stored(seq) => seq,
-        Place::Aside(n) | Place::Arrived(n) => Seq::new(1_000 + n),
-    };
+fn happens(lane: &mut Lane, handle: EntryHandle, event: &str) {
+    let seq = lane
+        .entries
+        .get(handle)
+        .map(|entry| match entry.position() {
+            Position::Stored(seq) => seq,
+            Position::Memory(n) => Seq::new(1_000 + n),
+        });
     let failure = StoreError::Full { place: "it".into() };
     match event {
-        "accepted" => lane.answered(place, answer(0)),
-        "refused for good" => lane.answered(place, answer(0x90)),
-        "refused by policy" => lane.answered(place, answer(0x87)),
-        "refused for now" => lane.answered(place, answer(0x97)),
+        "accepted" => lane.answered(handle, Ok(answer(0))),
+        "refused for good" => lane.answered(handle, Ok(answer(0x90))),
+        "refused by policy" => lane.answered(handle, Ok(answer(0x87))),
+        "refused for now" => lane.answered(handle, Ok(answer(0x97))),
         "failed" => lane.answered(
-            place,
-            Answer::Failed {
+            handle,
+            Ok(Answer::Failed {
                 reason: Reason::ProcessorFailed,
                 detail: None,
-            },
+            }),
         ),
-        "never sent" => lane.answered(place, Answer::Unanswered(Unanswered::NeverSent)),
-        "maybe sent" => lane.answered(place, Answer::Unanswered(Unanswered::MayHaveBeenSent)),
-        "timed out" => lane.answered(place, Answer::Unanswered(Unanswered::TimedOut)),
-        "not admitted" => lane.not_admitted(place, &NotAdmitted::LinkDown),
-        "stored" => lane.stored(place, Ok(Some(seq))),
-        "store fails" => lane.stored(place, Err(failure)),
+        "never sent" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::NeverSent))),
+        "maybe sent" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::MayHaveBeenSent))),
+        "timed out" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::TimedOut))),
+        "not admitted" => lane.answered(handle, Err(NotAdmitted::LinkDown)),
+        "stored" => lane.stored(handle, &Ok(seq), &|| usage(0)),
+        "store fails" => lane.stored(handle, &Err(failure), &|| usage(0)),
         _ => {}
     }
 }
 
 #[test]
 fn every_state_answers_every_event() {
-    const DEAD: &str = "to the dead letters";
-    const DEFERRED: &str = "to be deferred";
-    const QUEUE: &str = "to the queue";
-    // The columns have the order of the events. An event that cannot happen in a state does not
-    // change it.
-    let table: [(&str, [&str; EVENTS.len()]); 8] = [
-        ("live ready", ["ready"; 11]),
-        (
-            "live offered",
-            [
-                "gone", DEAD, DEAD, "ready", "ready", "ready", "ready", "ready", "offered",
-                "offered", "offered",
-            ],
-        ),
-        (
-            "live to the queue",
-            [
-                QUEUE, QUEUE, QUEUE, QUEUE, QUEUE, QUEUE, QUEUE, QUEUE, "gone", "ready", QUEUE,
-            ],
-        ),
-        (
-            "live to the dead letters",
-            [
-                DEAD, DEAD, DEAD, DEAD, DEAD, DEAD, DEAD, DEAD, "gone", DEAD, DEAD,
-            ],
-        ),
-        ("queued ready", ["ready"; 11]),
-        (
-            "queued offered",
-            [
-                "gone", DEAD, DEFERRED, "ready", "ready", "ready", "ready", "ready", "offered",
-                "offered", "offered",
-            ],
-        ),
-        (
-            "queued to be deferred",
-            [
-                DEFERRED, DEFERRED, DEFERRED, DEFERRED, DEFERRED, DEFERRED, DEFERRED, DEFERRED,
-                "gone", DEFERRED, DEFERRED,
-            ],
-        ),
-        (
-            "queued to the dead letters",
-            [
-                DEAD, DEAD, DEAD, DEAD, DEAD, DEAD, DEAD, DEAD, "gone", DEAD, DEAD,
-            ],
-        ),
+    const NO_VERDICT: [&str; 5] = [
+        "refused for now",
+        "failed",
+        "never sent",
+        "maybe sent",
+        "not admitted",
     ];
-    for (state, row) in table {
-        for (event, expected) in EVENTS.into_iter().zip(row) {
-            let (mut table, place) = in_state(state);
-            happens(&mut table.lane, place, event);
+    const REFUSED: [&str; 2] = ["refused for good", "refused by policy"];
+    // An event that is not listed for a state does not change it.
+    let changes: [(&str, &[&str], &str); 25] = [
+        ("memory, waiting", &[], ""),
+        ("memory, live", &["accepted"], "gone"),
+        ("memory, live", &REFUSED, "memory, given up"),
+        ("memory, live", &NO_VERDICT, "memory, waiting"),
+        ("memory, given up", &["stored"], "gone"),
+        ("writing, waiting", &["stored"], "stored, waiting"),
+        ("writing, waiting", &["store fails"], "memory, waiting"),
+        ("writing, live", &["accepted"], "writing, done"),
+        ("writing, live", &REFUSED, "writing, given up"),
+        ("writing, live", &NO_VERDICT, "writing, waiting"),
+        ("writing, live", &["stored"], "stored, live"),
+        ("writing, live", &["store fails"], "memory, live"),
+        ("writing, done", &["stored", "store fails"], "gone"),
+        ("writing, given up", &["stored"], "stored, given up"),
+        ("writing, given up", &["store fails"], "memory, given up"),
+        ("stored, waiting", &[], ""),
+        ("stored, live", &["accepted"], "gone"),
+        ("stored, live", &REFUSED, "stored, given up"),
+        ("stored, live", &NO_VERDICT, "stored, waiting"),
+        ("stored, replayed", &["accepted"], "gone"),
+        (
+            "stored, replayed",
+            &["refused for good"],
+            "stored, given up",
+        ),
+        ("stored, replayed", &["refused by policy"], "deferred"),
+        ("stored, replayed", &NO_VERDICT, "stored, waiting"),
+        ("stored, given up", &["stored"], "gone"),
+        ("deferred", &[], ""),
+    ];
+    for (state, ..) in changes {
+        for event in EVENTS {
+            let change = changes
+                .iter()
+                .find(|(from, events, _)| *from == state && events.contains(&event));
+            let expected = change.map_or(state, |(.., to)| to);
+            let (mut table, handle) = in_state(state);
+            happens(&mut table.lane, handle, event);
             table.is_consistent();
-            assert_eq!(table.state(place), expected, "{state} × {event}");
+            assert_eq!(table.state(handle), expected, "{state} × {event}");
+            // I07, I31: the source is acknowledged exactly when the message is stored or done.
+            let waits = expected.starts_with("memory")
+                || (expected.starts_with("writing") && expected != "writing, done");
+            assert_eq!(
+                acknowledged(&mut table),
+                usize::from(!waits),
+                "{state} × {event}"
+            );
         }
     }
 }
 
-/// A lane with one message in this state.
-fn in_state(state: &str) -> (Table, Place) {
-    let live = state.starts_with("live");
-    let mut table = Table::new(u64::from(!live));
-    table.lane.link_is(UP);
-    let place = if live {
-        let usage = usage(0);
-        let stored = message(1, "t");
-        let token = token(&table.heard);
-        if state == "live to the queue" {
-            table.lane.link_is(Link::Down);
+/// Carries out the pending acknowledgements, and returns how many the source has got.
+fn acknowledged(table: &mut Table) -> usize {
+    for effect in table.lane.effects.drain(..) {
+        if let Effect::Acknowledge(token) = effect {
+            token.settled();
         }
-        let (place, _) = table.lane.arrive(&stored, token, &|| usage);
-        place
-    } else {
-        let Some(Effect::Read(..)) = table.next() else {
-            panic!("it reads what waits");
-        };
-        table.lane.read(Ok(vec![seated(1)]));
-        Place::Stored(Seq::new(1))
-    };
-    let refusal = match state.split_once(' ').unwrap().1 {
-        "offered" => None,
-        "to be deferred" => Some(0x87),
-        "to the dead letters" => Some(0x90),
-        _ => return (table, place),
-    };
-    assert_eq!(table.offer(), Some(place), "{state}");
-    if let Some(code) = refusal {
-        table.lane.answered(place, answer(code));
-        assert!(matches!(table.next(), Some(Effect::Store(..))), "{state}");
     }
-    (table, place)
+    table.heard.0.load(Ordering::Relaxed)
+}
+
+/// A lane with one message in this state.
+fn in_state(state: &str) -> (Table, EntryHandle) {
+    let steps: &[&str] = match state {
+        "memory, waiting" => &[],
+        "memory, live" => &["offer"],
+        "memory, given up" => &["offer", "refused for good", "write"],
+        "writing, waiting" => &["write"],
+        "writing, live" => &["offer", "write"],
+        "writing, done" => &["offer", "write", "accepted"],
+        "writing, given up" => &["offer", "write", "refused for good"],
+        "stored, waiting" => &["write", "stored"],
+        "stored, live" => &["offer", "write", "stored"],
+        "stored, replayed" => &["write", "stored", "offer"],
+        "stored, given up" => &["write", "stored", "offer", "refused for good", "write"],
+        _ => &["write", "stored", "offer", "refused by policy"],
+    };
+    let mut table = Table::new(0);
+    table.lane.set_link(UP);
+    let (handle, _) = table
+        .lane
+        .arrive(&message(1, "t"), token(&table.heard), &|| usage(0));
+    for step in steps {
+        match *step {
+            "offer" => assert_eq!(table.offer(), Some(handle), "{state}"),
+            "write" => {
+                table.lane.pass(at(2));
+                let write = table.lane.next(false, &|| usage(0));
+                assert!(
+                    matches!(write, Some(Effect::Put(..) | Effect::DeadLetter(..))),
+                    "{state}"
+                );
+            }
+            event => happens(&mut table.lane, handle, event),
+        }
+    }
+    assert_eq!(table.state(handle), state);
+    (table, handle)
+}
+
+#[test]
+fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
+    let (mut table, handle) = in_state("writing, live");
+    table.lane.redriven(0, Some(Seq::new(7)));
+    assert!(matches!(table.next(), Some(Effect::Read(..))));
+    let written = bridge_core::Seated {
+        seq: Seq::new(1_001),
+        ..seated(1)
+    };
+    table.lane.read(Ok(vec![seated(7), written]));
+    happens(&mut table.lane, handle, "stored");
+    table.offers(7);
+    assert_eq!(table.offer(), None);
 }
 
 #[test]
 fn i08_what_is_in_the_store_goes_before_what_has_arrived_and_a_lost_message_before_both() {
     let mut table = Table::new(2);
-    table.lane.link_is(UP);
+    table.lane.set_link(UP);
     let no_queue = usage(0);
     let (heard, stored) = (table.heard.clone(), message(9, "t"));
-    let (arrived, is_stored) = table.lane.arrive(&stored, token(&heard), &|| no_queue);
+    let (_, is_stored) = table.lane.arrive(&stored, token(&heard), &|| no_queue);
     assert!(!is_stored, "the queue is short");
-    let places = [1, 2].map(|n| Place::Stored(Seq::new(n)));
-    let offers: Vec<Place> = std::iter::from_fn(|| table.offer()).collect();
-    assert_eq!(offers, [places[0], places[1], arrived]);
-    for place in offers {
-        table.lane.not_admitted(place, &NotAdmitted::LinkDown);
+    for _ in 0..2 {
+        let offers = [1, 2, 9].map(|number| table.offers(number));
+        assert_eq!(table.offer(), None);
+        for handle in offers {
+            happens(&mut table.lane, handle, "not admitted");
+        }
     }
-    let offers: Vec<Place> = std::iter::from_fn(|| table.offer()).collect();
-    assert_eq!(offers, [places[0], places[1], arrived]);
 }
 
 #[test]
 fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set_back_adds_nothing()
 {
     let mut table = Table::new(2);
-    let metrics = table.lane.terms.metrics.clone();
+    let metrics = table.lane.config.metrics.clone();
     let sum = |of: &prometheus::Histogram| Duration::from_secs_f64(of.get_sample_sum()).as_secs();
     let sums = || [&metrics.delivery_duration, &metrics.queue_wait].map(sum);
-    table.lane.link_is(UP);
+    table.lane.set_link(UP);
     table.lane.pass(at(5));
-    let places = [(); 2].map(|()| table.offer().unwrap());
+    let handles = [(); 2].map(|()| table.offer().unwrap());
     table.lane.pass(at(6));
-    table.lane.answered(places[0], answer(0));
+    table.lane.answered(handles[0], Ok(answer(0)));
     assert_eq!(
         sums(),
         [5, 4],
@@ -407,9 +472,12 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
         wall: Timestamp::from_millis(0),
         ..at(7)
     });
-    let took = table.lane.took(places[1], &table.lane.entries[&places[1]]);
+    let (took, _) = reporter::durations(
+        table.lane.entries.get(handles[1]).unwrap(),
+        &table.lane.time,
+    );
     assert_eq!(took, Duration::from_secs(6), "the trail has the same time");
-    table.lane.answered(places[1], answer(0));
+    table.lane.answered(handles[1], Ok(answer(0)));
     assert_eq!(sums(), [5 + 6, 4 + 4]);
     assert_eq!(metrics.queue_wait.get_sample_count(), 2);
 }
@@ -417,15 +485,15 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
 #[tokio::test]
 async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() {
     let mut table = Table::new(1);
-    let mut tap = table.lane.terms.taps.ends(1).unwrap();
-    table.lane.link_is(UP);
-    let place = table.offer().unwrap();
+    let mut tap = table.lane.config.taps.ends(1).unwrap();
+    table.lane.set_link(UP);
+    let handle = table.offer().unwrap();
     let written = Answer::Answered {
         by: Acknowledgement::Written,
         code: ReasonCode::SUCCESS,
         reason_string: None,
     };
-    table.lane.answered(place, written);
+    table.lane.answered(handle, Ok(written));
     let passed = tap.next().await.unwrap();
     assert_eq!(passed.event.to_string(), "sent");
 }
@@ -435,15 +503,15 @@ async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() 
 fn suspicious(seated: fn(u64) -> bridge_core::Seated) -> Table {
     let mut table = Table::new(603);
     table.seated = seated;
-    let first = Place::Stored(Seq::new(1));
+
     for epoch in 1..=2 {
         reconnect(&mut table, epoch);
-        assert_eq!(table.offer(), Some(first));
-        let under_way: Vec<_> = std::iter::once(first)
+        let first = table.offers(1);
+        let in_flight: Vec<_> = std::iter::once(first)
             .chain(std::iter::from_fn(|| table.offer()))
             .collect();
-        for place in under_way {
-            happens(&mut table.lane, place, "maybe sent");
+        for handle in in_flight {
+            happens(&mut table.lane, handle, "maybe sent");
         }
     }
     reconnect(&mut table, 3);
@@ -451,9 +519,9 @@ fn suspicious(seated: fn(u64) -> bridge_core::Seated) -> Table {
 }
 
 fn reconnect(table: &mut Table, epoch: u64) {
-    table.lane.link_is(Link::Down);
+    table.lane.set_link(Link::Down);
     let Link::Up { limits, .. } = UP else { return };
-    table.lane.link_is(Link::Up {
+    table.lane.set_link(Link::Up {
         epoch,
         after_refusal: false,
         limits,
@@ -466,7 +534,7 @@ fn i11_a_look_for_others_goes_on_behind_one_that_has_expired() {
         let mut seated = seated(n);
         let mut other = (*message(n, "other")).clone();
         if n == 601 {
-            other.received = Timestamp::from_millis(0);
+            other.received = at(0).wall;
             other.message.properties.message_expiry = Some(1);
         }
         if n > 600 {
@@ -474,7 +542,7 @@ fn i11_a_look_for_others_goes_on_behind_one_that_has_expired() {
         }
         seated
     });
-    assert_eq!(table.offer(), Some(Place::Stored(Seq::new(602))));
+    table.offers(602);
 }
 
 #[test]
@@ -486,12 +554,11 @@ fn i08_what_was_found_goes_before_what_follows_of_its_topic_also_when_it_comes_b
         }
         seated
     });
-    let found = Place::Stored(Seq::new(601));
-    assert_eq!(table.offer(), Some(found));
+    let found = table.offers(601);
     assert_eq!(table.offer(), None, "one at a time");
     happens(&mut table.lane, found, "not admitted");
     reconnect(&mut table, 4);
-    assert_eq!(table.offer(), Some(found));
+    table.offers(601);
 }
 
 /// Two messages of the queue end the connection, each sent alone, and there is no third topic to
@@ -505,8 +572,7 @@ fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
         }
         seated
     });
-    let second = Place::Stored(Seq::new(2));
-    assert_eq!(table.offer(), Some(second));
+    let second = table.offers(2);
     assert_eq!(table.offer(), None, "one at a time");
     happens(&mut table.lane, second, "maybe sent");
     reconnect(&mut table, 4);
@@ -523,7 +589,7 @@ fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
         let first = table.offer().unwrap();
         happens(&mut table.lane, first, "maybe sent");
     }
-    table.lane.link_is(Link::Down);
+    table.lane.set_link(Link::Down);
     let (heard, waits) = (table.heard.clone(), usage(1));
     let arrive = |table: &mut Table, n| {
         let message = message(n, "other");
@@ -532,13 +598,11 @@ fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
     let (older, is_asked) = arrive(&mut table, 2);
     assert!(is_asked, "the store has it in hand");
     reconnect(&mut table, 3);
-    let (newer, _) = arrive(&mut table, 3);
-    assert_eq!(table.offer(), None);
+    arrive(&mut table, 3);
     happens(&mut table.lane, older, "store fails");
-    table.lane.pass(at(60));
     assert_eq!(table.offer(), Some(older));
+    assert_eq!(table.offer(), None);
     happens(&mut table.lane, older, "accepted");
-    assert_eq!(table.state(newer), "ready");
 }
 
 /// A retained message never gets an answer, and the source sends nothing more until the newer one
@@ -555,109 +619,141 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
         message: Ok(retained(n)),
         ..seated(n)
     };
-    table.lane.link_is(UP);
+    table.lane.set_link(UP);
     let old = table.offer().unwrap();
     let (heard, no_queue) = (table.heard.clone(), usage(0));
     let (newer, _) = table.lane.arrive(&retained(2), token(&heard), &|| no_queue);
     assert_eq!(table.offer(), Some(newer));
     happens(&mut table.lane, newer, "accepted");
+    assert_eq!(table.offer(), None);
+    assert_eq!(
+        heard.0.load(Ordering::Relaxed),
+        1,
+        "the newer one is stored"
+    );
     for epoch in 2..=3 {
-        assert_eq!(heard.0.load(Ordering::Relaxed), 0, "the older one is open");
+        assert_eq!(
+            table.state(newer),
+            "stored, retained",
+            "the older one is open"
+        );
         happens(&mut table.lane, old, "timed out");
         reconnect(&mut table, epoch);
         table.lane.pass(at(60 * epoch));
         table.offer();
     }
-    assert_eq!(heard.0.load(Ordering::Relaxed), 1, "{}", table.state(old));
+    assert_eq!(table.state(newer), "gone", "{}", table.state(old));
+}
+
+#[test]
+fn i08_the_retry_of_an_old_value_waits_for_the_answer_to_a_newer_one() {
+    let mut table = Table::new(1);
+    Arc::make_mut(&mut table.lane.config).spec.retain = RetainPolicy::Always;
+    table.lane.set_link(UP);
+    let old = table.offers(1);
+    happens(&mut table.lane, old, "refused by policy");
+    assert_eq!(table.offer(), None);
+    table
+        .lane
+        .arrive(&message(2, "t"), token(&table.heard), &|| usage(0));
+    let newer = table.offers(2);
+    table.lane.try_now(Seq::new(1), &message(1, "t"));
+    assert!(matches!(
+        table.next(),
+        Some(Effect::Read(View::Deferred, ..))
+    ));
+    table.lane.read(Ok(vec![seated(1)]));
+    assert_eq!(table.offer(), None);
+    happens(&mut table.lane, newer, "accepted");
+    assert!(matches!(table.next(), Some(Effect::Offer(_, old)) if !old.message.retain));
+}
+
+#[test]
+fn a_test_message_that_is_being_written_survives_a_restart_of_the_lane() {
+    let (mut table, _) = in_state("stored, waiting");
+    let handle = table.lane.add(&message(2, "t"), token(&table.heard), None);
+    let session = Arc::new(Session::default()).join(Arc::default());
+    table
+        .lane
+        .restart(table.lane.config.clone(), session, &usage(0));
+    happens(&mut table.lane, handle, "stored");
+    assert_eq!(table.state(handle), "stored, waiting");
+    assert!(table.lane.writer.is_idle());
 }
 
 #[test]
 fn i12_the_head_is_blocked_also_when_an_older_message_was_accepted_after_its_refusal() {
     let mut table = Table::new(2);
-    table.lane.link_is(UP);
-    let places: Vec<Place> = std::iter::from_fn(|| table.offer()).collect();
-    happens(&mut table.lane, places[1], "refused for now");
-    happens(&mut table.lane, places[0], "accepted");
-    assert!(table.lane.standing().head_failed);
+    table.lane.set_link(UP);
+    let handles: Vec<EntryHandle> = std::iter::from_fn(|| table.offer()).collect();
+    happens(&mut table.lane, handles[1], "refused for now");
+    happens(&mut table.lane, handles[0], "accepted");
+    assert!(table.lane.status().head_failed);
     table.lane.pass(at(60));
-    assert_eq!(table.offer(), Some(places[1]));
-    happens(&mut table.lane, places[1], "accepted");
-    assert!(!table.lane.standing().head_failed);
+    assert_eq!(table.offer(), Some(handles[1]));
+    happens(&mut table.lane, handles[1], "accepted");
+    assert!(!table.lane.status().head_failed);
 }
 
 #[test]
 fn a_redrive_has_its_topic_tried_at_once_also_where_that_may_cost_the_connection() {
     let (topic, now) = (Topic::parse("t").unwrap(), Duration::from_secs(5));
-    let lines = &mut Table::new(0).lane.lines;
+    let mut scheduler = Scheduler::default();
     let reason = Reason::Broker(ReasonCode::NOT_AUTHORIZED);
-    lines.close_on(&topic, reason, now);
-    let waiting = Deferred {
-        size: 1,
-        info: lines.lining_up(&topic, at(5).wall).unwrap(),
-        at_rest: true,
-        past: None,
-    };
-    lines.add(&topic, Seq::new(1), waiting, now);
-    assert_eq!(lines.next(now), None);
-    lines.retry_now(&topic);
-    assert!(lines.next(now).is_some_and(|due| due.costly));
+    scheduler.refuse(
+        &topic,
+        KeyRefusal {
+            reason,
+            closes: true,
+        },
+        now * 2,
+    );
+    scheduler.park_deferred(&topic, Seq::new(1), reason, true);
+    assert!(scheduler.first(KeyClass::Closing).unwrap().at > now);
+    scheduler.retry_by(&topic, Duration::ZERO);
+    assert!(scheduler.first(KeyClass::Closing).unwrap().at <= now);
 }
 
-/// The first attempt with message 1 failed without a verdict, so it joins the line after newer
+/// The first attempt with message 1 failed without a verdict, so it is deferred after newer
 /// messages of its topic.
 #[test]
-fn i11_a_message_that_joins_its_line_late_is_offered() {
-    let (topic, now) = (Topic::parse("t").unwrap(), Duration::from_secs(5));
-    let lines = &mut Table::new(0).lane.lines;
-    let denied = DeferInfo {
-        reason: Reason::Broker(ReasonCode::NOT_AUTHORIZED),
-        first_refusal: at(5).wall,
-        last_refusal: at(5).wall,
-        attempts: 0,
-        overtaken: false,
-    };
-    let join = |lines: &mut Lines, seq| {
-        let message = Deferred {
-            size: 1,
-            info: denied.clone(),
-            at_rest: true,
-            past: None,
-        };
-        lines.add(&topic, Seq::new(seq), message, now);
-    };
+fn i11_a_message_that_joins_its_key_late_is_offered() {
+    let (topic, mut scheduler) = (Topic::parse("t").unwrap(), Scheduler::default());
+    let reason = Reason::Broker(ReasonCode::NOT_AUTHORIZED);
+    let position = |seq| Position::Stored(Seq::new(seq));
     for seq in [2, 3, 4] {
-        join(lines, seq);
+        scheduler.park_deferred(&topic, Seq::new(seq), reason, true);
     }
+    scheduler.set_gate(&topic, Gate::Open);
     let mut offered = Vec::new();
-    while let Some(due) = lines.next(now) {
-        lines.offered(&due, false, now);
-        lines.accepted(&topic, due.seq);
-        offered.push(due.seq.get());
-        if due.seq.get() == 3 {
-            join(lines, 1);
+    while let Some(next) = scheduler.first(KeyClass::Safe) {
+        scheduler.remove(&topic, next.position);
+        offered.push(next.position);
+        if next.position == position(3) {
+            scheduler.park_deferred(&topic, Seq::new(1), reason, true);
         }
     }
-    assert_eq!(offered, [2, 3, 1, 4]);
+    assert_eq!(offered, [2, 3, 1, 4].map(position));
+    assert!(scheduler.is_empty());
 }
 
 #[test]
 fn a_redrive_finds_room_while_others_leave_the_queue() {
     let mut table = Table::new(2);
-    table.lane.link_is(UP);
-    for place in std::iter::from_fn(|| table.offer()).collect::<Vec<_>>() {
-        happens(&mut table.lane, place, "refused by policy");
+    table.lane.set_link(UP);
+    for handle in std::iter::from_fn(|| table.offer()).collect::<Vec<_>>() {
+        happens(&mut table.lane, handle, "refused by policy");
     }
-    assert!(!table.lane.index.leaving.is_empty());
-    assert!(table.lane.takes_by_hand(1, &|| usage(2)));
-    assert!(!table.lane.takes_by_hand(1, &|| usage(1_000)));
+    assert!(table.lane.deferrals.pending() > 0);
+    assert!(table.lane.has_room_for_operator(1, &|| usage(2)));
+    assert!(!table.lane.has_room_for_operator(1, &|| usage(1_000)));
 }
 
 #[test]
 fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
     let mut table = Table::new(0);
-    let terms = Arc::make_mut(&mut table.lane.terms);
-    terms.shares_source = true;
-    terms.mode = DeliveryMode::DirectHold {
+    let config = Arc::make_mut(&mut table.lane.config);
+    config.mode = DeliveryMode::DirectHold {
         send_retry_budget: Duration::from_secs(8),
     };
     let (heard, no_queue) = (table.heard.clone(), usage(0));
@@ -667,7 +763,7 @@ fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
     for (now, next) in [(1, 2), (2, 9)] {
         table.lane.pass(at(now));
         assert!(table.next().is_none());
-        let wakes_at = table.lane.wakes_at(at(now).monotonic);
+        let wakes_at = table.lane.wakes_at();
         assert_eq!(wakes_at, at(next).monotonic);
     }
     table.lane.pass(at(9));
@@ -676,16 +772,16 @@ fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
 
 #[test]
 fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_slow() {
-    let (mut table, place) = in_state("live to the dead letters");
+    let (mut table, handle) = in_state("memory, given up");
     table.lane.pass(at(60));
     let held = |table: &Table| {
-        let standing = table.lane.standing();
-        (standing.unburied, standing.unburied_since.is_some())
+        let status = table.lane.status();
+        (status.unburied, status.unburied_since.is_some())
     };
     assert_eq!(held(&table), (0, false), "the disk is slow");
-    happens(&mut table.lane, place, "store fails");
+    happens(&mut table.lane, handle, "store fails");
     assert_eq!(held(&table), (1, true));
-    let (mut table, _) = in_state("live to the dead letters");
+    let (mut table, _) = in_state("memory, given up");
     table.lane.pass(at(120));
     assert_eq!(held(&table), (1, true), "the disk hangs");
 }
@@ -695,9 +791,9 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
 #[test]
 fn i07_a_stop_does_not_wait_for_room_that_nobody_makes() {
     let mut table = Table::new(1_000);
-    table.lane.link_is(UP);
-    while let Some(place) = table.offer() {
-        happens(&mut table.lane, place, "refused for now");
+    table.lane.set_link(UP);
+    while let Some(handle) = table.offer() {
+        happens(&mut table.lane, handle, "refused for now");
     }
     let (heard, usage) = (table.heard.clone(), usage(1_000));
     for n in 0..3 {
@@ -707,58 +803,76 @@ fn i07_a_stop_does_not_wait_for_room_that_nobody_makes() {
     }
     assert_eq!(table.offer(), None);
     assert!(!table.lane.has_ended());
-    table.lane.stop();
+    table.lane.lifecycle().stop(at(1).monotonic);
     assert_eq!(table.offer(), None);
     assert!(table.lane.has_ended());
-    assert_eq!(table.lane.terms.metrics.left.get(), 3);
+    assert_eq!(table.lane.config.metrics.left.get(), 3);
     assert_eq!(heard.0.load(Ordering::Relaxed), 0, "the source keeps them");
+}
+
+#[test]
+fn i31_a_stop_waits_only_a_moment_for_the_answer_to_a_stored_message() {
+    let (mut table, _) = in_state("stored, waiting");
+    table.lane.lifecycle().stop(at(2).monotonic);
+    table.offers(1);
+    assert!(!table.lane.has_ended());
+    assert_eq!(table.lane.wakes_at(), at(4).monotonic);
+    table.lane.pass(at(4));
+    assert!(table.lane.has_ended());
 }
 
 #[test]
 fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
     let mut table = Table::new(1_000);
-    table.lane.link_is(UP);
+    table.lane.set_link(UP);
     let refused = table.offer().unwrap();
     happens(&mut table.lane, refused, "refused by policy");
+    table.lane.pass(at(10));
     let (heard, full) = (table.heard.clone(), usage(1_000));
     let (arrived, _) = table
         .lane
         .arrive(&message(2_000, "u"), token(&heard), &|| full);
-    table.lane.stop();
-    let Some(Effect::Store(place, ..)) = table.next() else {
+    table.lane.lifecycle().stop(at(10).monotonic);
+    let Some(Effect::Defer(id, _)) = table.next() else {
         panic!("the refused message is deferred first");
     };
-    assert_eq!(place, refused);
-    happens(&mut table.lane, place, "stored");
+    assert_eq!(id.1, Seq::new(1));
+    table.lane.deferral_saved(&id, &Ok(()));
     table.queue = 999;
-    assert!(matches!(table.next(), Some(Effect::Store(place, ..)) if place == arrived));
-    assert_eq!(table.lane.terms.metrics.left.get(), 0);
+    assert!(matches!(table.next(), Some(Effect::Put(handle, ..)) if handle == arrived));
+    assert_eq!(table.lane.config.metrics.left.get(), 0);
 }
 
 #[test]
 fn i20_nothing_is_known_of_a_message_that_has_ended() {
     let mut table = Table::new(3);
-    table.lane.link_is(UP);
+    table.lane.set_link(UP);
     for code in [0x97, 0x97, 0x00, 0x90, 0x87, 0x00] {
-        table.lane.pass(at(table.lane.now.monotonic.as_secs() + 60));
-        if let Some(place) = table.offer() {
-            table.lane.answered(place, answer(code));
+        table.lane.pass(at(table.lane.now().as_secs() + 60));
+        if let Some(handle) = table.offer() {
+            table.lane.answered(handle, Ok(answer(code)));
         }
     }
     for minutes in 1..30 {
         table.lane.pass(at(3_600 + minutes * 60));
-        while let Some(place) = table.offer() {
-            table.lane.answered(place, answer(0));
+        while let Some(handle) = table.offer() {
+            table.lane.answered(handle, Ok(answer(0)));
         }
     }
-    assert!(table.lane.entries.is_empty() && table.lane.notes.is_empty());
-    assert_eq!(table.lane.index, Index::default());
-    assert!(table.lane.blocked.is_none());
-    assert_eq!(table.lane.standing().counted, 0);
+    assert!(table.lane.entries.all().next().is_none() && table.lane.scheduler.is_empty());
+    assert_eq!(
+        (
+            table.lane.deferrals.quantity(),
+            table.lane.deferrals.pending()
+        ),
+        (Quantity::default(), 0)
+    );
+    assert!(table.lane.head.held().is_none());
+    assert_eq!(table.lane.status().counted, 0);
 }
 
 #[test]
-fn i13_a_lane_notes_nothing_twice() {
+fn i13_a_deferral_is_saved_once_and_again_after_a_failure() {
     let info = DeferInfo {
         reason: Reason::Broker(ReasonCode::NOT_AUTHORIZED),
         first_refusal: at(1).wall,
@@ -768,13 +882,25 @@ fn i13_a_lane_notes_nothing_twice() {
     };
     let mut table = Table::new(0);
     let topic = Topic::parse("t").unwrap();
-    table.lane.notes.add(Seq::new(1), &topic, info);
-    assert!(matches!(table.next(), Some(Effect::Note(..))));
+    let deferral = Deferral {
+        size: 1,
+        info,
+        failures: None,
+    };
+    table.lane.deferrals.insert(
+        &topic,
+        Seq::new(1),
+        deferral,
+        Some(DeferralChange::Overtaken),
+    );
+    assert!(matches!(table.next(), Some(Effect::Defer(..))));
     assert!(table.next().is_none());
     let failure = StoreError::Full { place: "it".into() };
-    table.lane.noted(Seq::new(1), &Err(failure));
+    table
+        .lane
+        .deferral_saved(&(topic, Seq::new(1)), &Err(failure));
     assert!(matches!(table.next(), Some(Effect::Resume)));
     assert!(table.next().is_none(), "the store rests");
     table.lane.pass(at(100));
-    assert!(matches!(table.next(), Some(Effect::Note(..))));
+    assert!(matches!(table.next(), Some(Effect::Defer(..))));
 }

@@ -1,632 +1,664 @@
 //! Processes the answers of the destination. Only this file counts attempts and gives messages up
 //! (I19).
 
-use std::sync::Arc;
+use std::time::Duration;
 
 use bridge_core::{
-    Acknowledgement, Answer, DeadLetterInfo, Disposition, NotAdmitted, Path, Placement, Reason,
-    Topic, Unanswered, Usage, Verdict,
+    Acknowledgement, Answer, DeadLetterInfo, DeferInfo, Disposition, NotAdmitted, Reason, Topic,
+    Unanswered, Verdict,
 };
 use bridge_trail::{DropPolicy, Outcome};
-use tracing::{info, warn};
 
-use super::doubt::{Doubt, Finding, Stood};
-use super::entry::{Entry, Offer, State};
-use super::lines::Deferred;
-use super::{Blocked, Effect, Fate, Lane, Place, Terms};
-use crate::held::HeadHeld;
-use crate::settlement::Token;
-use crate::{DeliveryMode, OnExpired};
+use super::deferrals::{Deferral, DeferralChange};
+use super::entries::{EntryHandle, Group};
+use super::entry::{
+    DeliveryState, Entry, FailedAttempts, Offer, OfferKind, Position, Provenance, StorageState,
+};
+use super::scheduler::{Gate, KeyRefusal};
+use super::{Effect, Lane};
+use crate::OnExpired;
+use crate::poison::{Culprit, Strike, StrikeKind};
+
+/// A message that is refused for now holds up the other keys for about this long. Then only its own
+/// key waits, because the quota may be one for its topic.
+const MAX_HEAD_OF_LINE_WAIT: Duration = Duration::from_secs(3);
+
+/// An offer that has ended.
+struct Attempt {
+    handle: EntryHandle,
+    key: Topic,
+    offer: Offer,
+}
 
 impl Lane {
-    /// Processes the answer of the destination to an offer.
-    pub(crate) fn answered(&mut self, place: Place, answer: Answer) {
-        let Some(entry) = self.entries.get(&place) else {
+    /// Processes the answer of the destination to an offer, or the reason why the offer did not
+    /// reach it.
+    pub(crate) fn answered(&mut self, handle: EntryHandle, answer: Result<Answer, NotAdmitted>) {
+        let entry = self.entries.get(handle);
+        let Some((key, offer)) =
+            entry.and_then(|entry| Some((entry.key().clone(), entry.offer()?)))
+        else {
             return;
         };
-        let State::Offered(offer) = entry.state else {
-            return;
-        };
-        self.alone.take_if(|(alone, _)| *alone == place);
-        let size = entry.message.message.size();
-        let (verdict, reason, words) = match answer {
-            Answer::Accepted => return self.accepted(place, size, Outcome::Delivered),
-            Answer::Answered {
+        let attempt = Attempt { handle, key, offer };
+        match answer {
+            Ok(Answer::Accepted) => self.accepted(&attempt, Outcome::Delivered),
+            Ok(Answer::Answered {
                 by: Acknowledgement::Written,
                 ..
-            } => return self.accepted(place, size, Outcome::Sent),
-            Answer::Answered {
+            }) => self.accepted(&attempt, Outcome::Sent),
+            Ok(Answer::Answered {
                 by,
                 code,
                 reason_string,
-            } => (Verdict::of(by, code), Reason::Broker(code), reason_string),
-            Answer::Refused(refusal, words) => {
-                (refusal.into(), Reason::Refused(refusal), Some(words))
+            }) => {
+                self.apply_verdict(
+                    &attempt,
+                    Verdict::of(by, code),
+                    Reason::Broker(code),
+                    reason_string,
+                );
             }
-            Answer::Unanswered(how) => return self.unanswered(place, offer, how),
-            Answer::Failed { reason, detail } => {
-                self.share.end(None);
-                return self.failed(place, offer, reason, detail);
+            Ok(Answer::Refused(refusal, reason_string)) => {
+                self.apply_verdict(
+                    &attempt,
+                    refusal.into(),
+                    Reason::Refused(refusal),
+                    Some(reason_string),
+                );
             }
-        };
-        if verdict == Verdict::Accepted {
-            return self.accepted(place, size, Outcome::Delivered);
+            Ok(Answer::Failed { reason, detail }) => self.failed(&attempt, reason, detail),
+            Ok(Answer::Unanswered(how)) => self.unanswered(&attempt, how),
+            Err(NotAdmitted::LinkDown) => self.unanswered(&attempt, Unanswered::NeverSent),
+            Err(NotAdmitted::Refused(why)) => {
+                self.give_up(handle, why.reason(), Some(why.to_string()));
+            }
         }
-        self.share.end(None);
-        let path = match place {
-            Place::Stored(_) => Path::Replay,
-            Place::Aside(_) | Place::Arrived(_) => Path::Live,
-        };
-        if let Some(past) = self.entries.get_mut(&place).and_then(|e| e.past.as_mut()) {
-            past.doubt = None;
-        }
-        if verdict != Verdict::RefusedForNow {
-            self.refused = self
-                .topic_at(place)
-                .map(|topic| (topic, reason, self.now.monotonic));
-        }
-        match verdict.disposition(path) {
-            // Accepted messages are handled above.
-            Disposition::Delivered => {}
-            Disposition::DeadLetter => self.give_up(place, reason, words),
-            Disposition::Defer => self.refused_by_policy(place, reason, words),
-            Disposition::Keep => self.refused_for_now(place, offer, reason, words),
-        }
+        self.scheduler.answered(&attempt.key, handle, false);
+        self.session.end(offer.alone && offer.kind.is_probe());
     }
 
-    /// An offer did not reach the destination.
-    pub(crate) fn not_admitted(&mut self, place: Place, why: &NotAdmitted) {
-        self.share.end(None);
-        self.alone.take_if(|(alone, _)| *alone == place);
-        match why {
-            NotAdmitted::LinkDown => {
-                self.head_failed = true;
-                self.put_back(place);
-            }
-            NotAdmitted::Refused(refusal) => {
-                self.give_up(place, refusal.reason(), Some(refusal.to_string()));
-            }
+    fn apply_verdict(
+        &mut self,
+        attempt: &Attempt,
+        verdict: Verdict,
+        reason: Reason,
+        reason_string: Option<String>,
+    ) {
+        let disposition = verdict.disposition(attempt.offer.path);
+        if disposition != Disposition::Delivered {
+            // The broker has answered, so the message is no suspect any more.
+            self.entries
+                .update(attempt.handle, |entry| entry.evidence = None);
+        }
+        match disposition {
+            Disposition::Delivered => return self.accepted(attempt, Outcome::Delivered),
+            Disposition::Keep => return self.refused_for_now(attempt, reason, reason_string),
+            Disposition::DeadLetter => self.give_up(attempt.handle, reason, reason_string),
+            Disposition::Defer => self.refused_by_policy(attempt, reason, reason_string),
+        }
+        self.link
+            .set_refusal(Some((attempt.key.clone(), reason, self.now())));
+        if attempt.offer.kind.is_probe() {
+            self.session
+                .detector(|detector| detector.probe_answered(false));
         }
     }
 
     // === accepted ===
 
-    fn accepted(&mut self, place: Place, size: u64, outcome: Outcome) {
-        self.share.end(Some(size));
-        self.refused = None;
-        self.head_is_done(place);
-        let Some(entry) = self.entries.get(&place) else {
+    fn accepted(&mut self, attempt: &Attempt, outcome: Outcome) {
+        let (
+            &Attempt {
+                handle,
+                ref key,
+                offer,
+            },
+            now,
+        ) = (attempt, self.now());
+        self.withdraw(handle);
+        let Some(entry) = self.entries.get(handle) else {
             return;
         };
-        let metrics = &self.terms.metrics;
-        let age = self.ages.age(entry.message.id.given_at());
-        metrics.delivered(age, self.queued(place, entry));
-        match place {
-            Place::Stored(_) if entry.deferred => metrics.deferred_recovered.inc(),
-            Place::Stored(_) => metrics.replayed.inc(),
-            Place::Aside(_) | Place::Arrived(_) => metrics.published.inc(),
+        self.session
+            .accepted((outcome == Outcome::Delivered).then(|| (key, entry.size())));
+        self.link.set_refusal(None);
+        self.window
+            .accepted(offer.round, self.config.spec.max_in_flight, now);
+        if self
+            .entries
+            .first(Group::Unwritten)
+            .is_some_and(|(first, _)| first == handle)
+        {
+            self.writer.progress(now);
         }
-        self.record(place, entry, outcome, None);
-        self.watchers.tell(entry.message.id, Fate::Delivered);
-        let now = self.now.monotonic;
-        self.announced.accepted(&entry.message.message.topic, now);
-        let topic = entry.topic.clone();
-        if let (true, Some(topic), Place::Stored(seq)) = (entry.deferred, &topic, place) {
-            self.lines.accepted(topic, seq);
+        self.reporter.delivered(entry, outcome, &self.time);
+        match (offer.kind, &entry.evidence) {
+            (OfferKind::SizeProbe, Some(evidence)) => self.scheduler.suspect(key, evidence.clone()),
+            (OfferKind::Probe, evidence) => self
+                .session
+                .detector(|detector| detector.probe_answered(evidence.is_some())),
+            _ => {}
         }
-        match topic {
-            Some(topic) if entry.retained && !entry.overtaken => self.is_retained(place, &topic),
-            _ => self.end(place),
-        }
-    }
-
-    /// The destination has a new retained message of `topic`. Older ones that have not settled are
-    /// sent later without their retain flag. The new message settles after them, so that after a
-    /// crash all are sent again in their order (I08).
-    fn is_retained(&mut self, place: Place, topic: &Topic) {
-        let by = match place {
-            Place::Stored(seq) => Some(seq),
-            Place::Aside(_) | Place::Arrived(_) => None,
-        };
-        for (seq, info) in self.lines.overtake(topic, by) {
-            self.notes.add(seq, topic, info);
-        }
-        for (_, older) in self.entries.range_mut(..place) {
-            older.overtaken |= older.retained && older.topic.as_ref() == Some(topic);
-        }
-        self.turn_to(place, State::Accepted);
-        if !self.has_an_older_value(place, topic) {
-            self.end(place);
+        self.scheduler.answered(key, handle, true);
+        if entry.retain.offered && !entry.retain.overtaken {
+            self.retained(handle);
+        } else {
+            self.settle(handle);
         }
     }
 
-    fn has_an_older_value(&self, place: Place, topic: &Topic) -> bool {
-        let same = |entry: &Entry| {
-            let open = !matches!(entry.state, State::Accepted);
-            open && entry.retained && entry.topic.as_ref() == Some(topic)
-        };
-        self.notes.has(topic) || self.entries.range(..place).any(|(_, entry)| same(entry))
-    }
-
-    /// Settles accepted messages that do not have to wait for an older retained message any more.
-    pub(super) fn settle_accepted(&mut self) {
-        if self.index.accepted == 0 {
+    /// The destination has a new retained value. Older messages of its key are sent without their
+    /// retain flag from now on (I08).
+    fn retained(&mut self, handle: EntryHandle) {
+        self.entries.set_delivery(handle, DeliveryState::Retained);
+        let Some(entry) = self.entries.get(handle) else {
             return;
-        }
-        let accepted = |(place, entry): (&Place, &Entry)| {
-            let is = matches!(entry.state, State::Accepted);
-            is.then(|| Some((*place, entry.topic.clone()?)))?
         };
-        for (place, topic) in self.entries.iter().filter_map(accepted).collect::<Vec<_>>() {
-            if !self.has_an_older_value(place, &topic) {
-                self.end(place);
-            } else if self.stopping && self.index.offered == 0 {
-                // The message stays with its source or in the queue, and is sent again after the
-                // older one.
-                if self.is_left_behind() && !matches!(place, Place::Stored(_)) {
-                    self.turn_to(place, State::leaving(Placement::Queue));
-                } else {
-                    drop(self.remove(place));
-                }
+        self.deferrals.overtake(entry.key(), entry.position());
+        self.scheduler.overtake(entry.key(), entry.position());
+        let older = self.entries.older_retained(entry).rev();
+        let older = older.take_while(|(_, older)| !older.retain.overtaken);
+        for older in older.map(|(handle, _)| handle).collect::<Vec<_>>() {
+            let was_retained = self.entries.update(older, |older| {
+                older.retain.overtaken = true;
+                matches!(older.delivery, DeliveryState::Retained)
+            });
+            if was_retained == Some(true) {
+                // After a crash, only the newest value has to be sent again.
+                self.settle(older);
             }
         }
+    }
+
+    /// Settles the retained messages that no older value could replace after a crash.
+    pub(super) fn settle_retained(&mut self) {
+        let ends = self.lifecycle.is_stopping() && !self.lifecycle.is_retired();
+        let ends = ends && !self.entries.has(Group::InFlight) && self.writer.is_idle();
+        let retained = self.entries.of(Group::Retained).map(|(handle, entry)| {
+            let waits =
+                matches!(entry.storage, StorageState::Writing(_)) || self.has_older_value(entry);
+            (handle, waits)
+        });
+        for (handle, waits) in retained.collect::<Vec<_>>() {
+            if !waits {
+                self.settle(handle);
+            } else if ends {
+                // It stays with its source or in the queue, and is sent again after the older one.
+                self.entries.remove(handle);
+            }
+        }
+    }
+
+    pub(super) fn has_older_value(&self, entry: &Entry) -> bool {
+        self.deferrals.is_pending(entry.key(), None)
+            || self.entries.older_retained(entry).next().is_some()
     }
 
     // === no verdict ===
 
-    fn unanswered(&mut self, place: Place, offer: Offer, how: Unanswered) {
+    fn unanswered(&mut self, attempt: &Attempt, how: Unanswered) {
+        let Some(entry) = self.entries.get(attempt.handle) else {
+            return;
+        };
         if how != Unanswered::NeverSent {
-            self.terms.metrics.unanswered.inc();
+            self.config.metrics.unanswered.inc();
         }
-        self.head_failed = true;
-        let unexplained = how == Unanswered::MayHaveBeenSent;
-        if unexplained {
-            self.share.be_careful();
+        if entry.provenance != Provenance::Deferred {
+            self.head.set_failed(true);
         }
-        self.share.end(None);
-        let entry = self.entries.get(&place);
-        let doubted = entry.and_then(Entry::doubt).is_some();
-        let is_old_value = entry.is_some_and(|entry| entry.overtaken && !entry.deferred);
-        let holds_up_the_newer = matches!(place, Place::Stored(_)) && is_old_value;
-        if how == Unanswered::TimedOut && doubted && holds_up_the_newer {
-            // The destination has accepted a newer message, but its source is not acknowledged
-            // until this message has settled. If the source waits for that, it sends nothing else.
-            // So no other message can show that this one is at fault.
-            let why =
-                "the broker accepts a newer message of this topic, but does not answer this one";
-            return self.refused_by_policy(place, Reason::SuspectedRefusal, Some(why.to_owned()));
+        let Offer { alone, kind, .. } = attempt.offer;
+        let closed = how == Unanswered::MayHaveBeenSent;
+        if closed && !(alone && kind.is_probe()) {
+            self.session.slow_start();
         }
-        if (unexplained && offer.alone) || (how == Unanswered::TimedOut && doubted) {
-            return self.ended_the_connection(place, offer);
-        }
-        if how == Unanswered::TimedOut
-            && let Some(entry) = self.entries.get_mut(&place)
-        {
-            // The message keeps its place, and is sent alone next time.
-            entry.past().doubt = Some(Doubt::default());
-        }
-        self.put_back(place);
-    }
-
-    /// The connection ended while this message was sent alone, or because it was never answered.
-    fn ended_the_connection(&mut self, place: Place, offer: Offer) {
-        let now = self.now.monotonic;
-        let accepted = self.share.accepted();
-        self.last_strike = (accepted, now);
-        let Some(entry) = self.entries.get_mut(&place) else {
-            return;
-        };
-        let oversized = self.share.is_oversized(entry.message.message.size());
-        let (deferred, topic) = (entry.deferred, entry.topic.clone());
-        let costly = deferred && topic.is_some_and(|topic| self.lines.ends_connection(&topic, now));
-        let stood = Stood {
-            before: offer.at.saturating_sub(self.connected),
-            after: now.saturating_sub(offer.at),
-        };
-        let interval = self.terms.spec.deferral.retry_interval;
-        let stood = oversized || stood.until_offered(interval);
-        let doubt: &mut Doubt = entry.past().doubt.get_or_insert_default();
-        let finding = doubt.ended(accepted, stood);
-        let Terms {
-            backoff, random, ..
-        } = &*self.terms;
-        doubt.rest(now, interval, |tries| backoff.delay(tries, random()));
-        match finding {
-            Finding::Guilty if oversized => {
-                // The message is at fault, not its topic. So later messages of the topic do not
-                // have to wait behind it.
-                let why = "the connection ends whenever this message is sent; it is far larger \
-                           than any message that the broker has accepted";
-                self.give_up(place, Reason::SuspectedRefusal, Some(why.to_owned()));
+        let timed_out = how == Unanswered::TimedOut;
+        let is_known = self
+            .scheduler
+            .refusal(&attempt.key)
+            .is_some_and(|known| known.closes);
+        let strike = match kind {
+            _ if !(timed_out || (closed && alone)) => return self.put_back(attempt.handle),
+            OfferKind::SizeProbe => StrikeKind::SizeProbe,
+            OfferKind::Probe if is_known => StrikeKind::KnownTopic,
+            OfferKind::Probe if timed_out => StrikeKind::TimedOut,
+            OfferKind::Probe => StrikeKind::Probe,
+            _ if timed_out => {
+                // The first timeout is no strike. The message is sent alone next time.
+                self.entries.update(attempt.handle, |entry| {
+                    entry.evidence = Some(Box::default());
+                });
+                return self.put_back(attempt.handle);
             }
-            Finding::Strike if !costly => self.put_back(place),
-            Finding::Nothing => self.put_back(place),
-            Finding::Guilty | Finding::Strike => {
-                let why = "the connection ends whenever this message is sent";
-                self.refused_by_policy(place, Reason::SuspectedRefusal, Some(why.to_owned()));
+            _ => StrikeKind::Unplanned,
+        };
+        self.strike(attempt, strike);
+    }
+
+    fn strike(&mut self, attempt: &Attempt, kind: StrikeKind) {
+        let (now, config) = (self.now(), &self.config);
+        let culprit = self.entries.update(attempt.handle, |entry| {
+            if kind == StrikeKind::TimedOut && entry.retain.overtaken {
+                return Some(Culprit::Message);
             }
-        }
-    }
-
-    /// Puts a message back into its place, so that it is offered again, unless something else has
-    /// become of it.
-    pub(super) fn put_back(&mut self, place: Place) {
-        // Messages that the search has found behind this one may have to wait for it now.
-        self.reading.stop_search();
-        let Some(entry) = self.entries.get(&place) else {
-            return;
-        };
-        if !matches!(entry.state, State::Ready | State::Offered(_)) {
-            return;
-        }
-        if !entry.deferred {
-            return self.turn_to(place, State::Ready);
-        }
-        if let (Some(entry), Place::Stored(seq)) = (self.remove(place), place)
-            && let Some(topic) = &entry.topic
-        {
-            self.lines
-                .unanswered(topic, seq, entry.past, self.now.monotonic);
-        }
-    }
-
-    /// The destination failed on a message without a verdict. The message is offered again, in its
-    /// place, as often as `max_attempts` allows.
-    fn failed(&mut self, place: Place, offer: Offer, reason: Reason, detail: Option<String>) {
-        let wall = self.now.wall;
-        let Some(entry) = self.entries.get_mut(&place) else {
-            return;
-        };
-        let deferred = entry.deferred;
-        let past = entry.past();
-        if past.failures == 0 {
-            past.first_failure = wall;
-        }
-        past.failures = past.failures.saturating_add(1);
-        let failures = past.failures;
-        if failures >= self.terms.spec.max_attempts.get() {
-            let last = detail.map_or_else(|| reason.to_string(), |d| format!("{reason}: {d}"));
-            return self.give_up(place, Reason::RetriesExhausted, Some(last));
-        }
-        let topic = &entry.message.message.topic;
-        if let Some(unnamed) = self.announced.refused(topic, reason, self.now.monotonic) {
-            warn!(
-                event = "attempt_failed",
-                binding = %self.terms.key,
-                %topic,
-                unnamed = (unnamed > 0).then_some(unnamed),
-                reason_string = detail,
-                max_attempts = self.terms.spec.max_attempts,
-                "the destination has failed on a message; retrying, and later messages wait"
-            );
-        }
-        if !deferred {
-            self.block(place, offer, failures, reason, detail);
-        }
-        self.put_back(place);
-    }
-
-    fn refused_for_now(
-        &mut self,
-        place: Place,
-        offer: Offer,
-        reason: Reason,
-        words: Option<String>,
-    ) {
-        let Some(entry) = self.entries.get(&place) else {
-            return;
-        };
-        let topic = &entry.message.message.topic;
-        if let Some(unnamed) = self.announced.refused(topic, reason, self.now.monotonic) {
-            warn!(
-                event = "refused_for_now",
-                binding = %self.terms.key,
-                %topic,
-                reason = %reason,
-                unnamed = (unnamed > 0).then_some(unnamed),
-                "the broker refuses a message for now; retrying"
-            );
-        }
-        // If a deferred message exceeds a quota, the first message of the queue does not have to
-        // wait for that.
-        if !entry.deferred {
-            let held = self.blocked.as_ref();
-            let times = held.map_or(0, |blocked| blocked.held.times);
-            self.block(place, offer, times.saturating_add(1), reason, words);
-        }
-        self.put_back(place);
-    }
-
-    /// Keeps the message, and offers nothing before the back-off for this number of failures is
-    /// over. Refusals of other messages that were sent at the same time do not count, because those
-    /// messages were not sent again.
-    fn block(
-        &mut self,
-        place: Place,
-        offer: Offer,
-        failures: u32,
-        reason: Reason,
-        words: Option<String>,
-    ) {
-        self.head_failed = true;
-        let Some(entry) = self.entries.get(&place) else {
-            return;
-        };
-        if offer.round != self.round && self.blocked.is_some() {
-            return;
-        }
-        self.round = self.round.wrapping_add(1);
-        let id = entry.message.id;
-        let delay = self.back_off(failures);
-        let now = self.now;
-        let before = self.blocked.take();
-        let before = before.as_ref().map(|blocked| &*blocked.held);
-        let next = now.wall.after(delay);
-        let held = HeadHeld::with_refusal(before, reason, words, now.wall, next);
-        self.blocked = Some(Blocked {
-            id,
-            held: Arc::new(held),
-            until: now.monotonic + delay,
+            let strike = Strike {
+                topic: &attempt.key,
+                size: entry.size(),
+                kind,
+                holds_source: config.is_direct_hold(),
+                connected_at: self.link.offered_on_since(),
+                sent_at: attempt.offer.at,
+                now,
+                retry_interval: config.spec.deferral.retry_interval,
+            };
+            let evidence = entry.evidence.get_or_insert_default();
+            self.session
+                .detector(|detector| detector.strike(evidence, &strike, |n| config.delay(n)))
         });
+        if self.link.get().is_up() && !self.link.is_unchanged() {
+            // The lane has seen the next connection before this answer.
+            self.session
+                .detector(|detector| detector.reconnected(self.link.up_since()));
+        }
+        let why = match culprit.flatten() {
+            None => return self.put_back(attempt.handle),
+            Some(Culprit::Topic) => {
+                let why = "the connection ends whenever this message is sent".to_owned();
+                return self.refused_by_policy(attempt, Reason::SuspectedRefusal, Some(why));
+            }
+            Some(Culprit::Size) => {
+                "the connection ends whenever this message is sent; it is larger than any message \
+                 that the broker has accepted"
+            }
+            Some(Culprit::Message) => {
+                "the broker accepts later messages of this topic, but never answers this one"
+            }
+        };
+        // A deferred message would hold up its topic, which the broker accepts.
+        self.give_up(
+            attempt.handle,
+            Reason::SuspectedRefusal,
+            Some(why.to_owned()),
+        );
     }
 
-    /// A message that is not deferred has left its place. If it was the first message, nothing is
-    /// blocked any more.
-    pub(super) fn head_is_done(&mut self, place: Place) {
-        if !self.head_failed && self.blocked.is_none() {
-            return;
-        }
-        let Some(entry) = self.entries.get(&place).filter(|entry| !entry.deferred) else {
+    /// Lets a message wait for another offer, in its old position.
+    fn put_back(&mut self, handle: EntryHandle) {
+        self.join_queue(handle);
+        let Some((key, deferred, evidence)) = self.entries.update(handle, |entry| {
+            (entry.delivery, entry.live_first) = (DeliveryState::Waiting, false);
+            (
+                entry.key().clone(),
+                entry.deferred_seq().is_some(),
+                entry.evidence.take(),
+            )
+        }) else {
             return;
         };
-        let id = entry.message.id;
-        if self
-            .blocked
-            .as_ref()
-            .is_some_and(|blocked| blocked.id == id)
-        {
-            self.blocked = None;
+        if deferred || evidence.is_some() || self.scheduler.gate(&key).is_some() {
+            self.park(handle);
         }
-        let open = |entry: &Entry| {
-            let waits = matches!(entry.state, State::Ready | State::Offered(_));
-            waits && !entry.deferred
+        if deferred {
+            // A new connection makes it due earlier.
+            self.scheduler
+                .set_gate(&key, Gate::Until(self.next_retry()));
+        }
+        if let Some(evidence) = evidence {
+            self.scheduler.suspect(&key, evidence);
+        }
+    }
+
+    /// The destination failed on a message without a verdict. The message is offered again as often
+    /// as `max_attempts` allows.
+    fn failed(&mut self, attempt: &Attempt, reason: Reason, detail: Option<String>) {
+        let now = self.time.now();
+        let count = self.entries.update(attempt.handle, |entry| {
+            let first = now.wall;
+            let failures = entry
+                .failures
+                .get_or_insert(FailedAttempts { count: 0, first });
+            failures.count = failures.count.saturating_add(1);
+            failures.count
+        });
+        let Some((count, entry)) = count.zip(self.entries.get(attempt.handle)) else {
+            return;
         };
-        if !self.entries.range(..place).any(|(_, older)| open(older)) {
-            self.head_failed = self.blocked.is_some();
+        if count >= self.config.spec.max_attempts.get() {
+            let last = detail.map_or_else(|| reason.to_string(), |d| format!("{reason}: {d}"));
+            return self.give_up(attempt.handle, Reason::RetriesExhausted, Some(last));
         }
+        self.reporter
+            .attempt_failed(entry, reason, detail.as_deref(), &self.time);
+        if entry.provenance != Provenance::Deferred && attempt.offer.round == self.window.round() {
+            let retry_at = now.monotonic + self.config.delay(count);
+            self.window.pause(retry_at);
+            self.head
+                .refused(entry.message.id, reason, detail, now, retry_at);
+        }
+        self.put_back(attempt.handle);
     }
 
     // === refused ===
 
-    pub(super) fn expired(&mut self, place: Place) {
-        if self.terms.spec.on_expired == OnExpired::DeadLetter {
-            return self.give_up(place, Reason::Expired, None);
-        }
-        self.leaves_its_line(place);
-        self.drop_message(place, DropPolicy::Expired);
-    }
-
-    fn leaves_its_line(&mut self, place: Place) -> Option<Deferred> {
-        let entry = self.entries.get(&place).filter(|entry| entry.deferred)?;
-        match (&entry.topic, place) {
-            (Some(topic), Place::Stored(seq)) => self.lines.remove(topic, seq),
-            _ => None,
-        }
-    }
-
-    /// The broker refused the message because of its access rules, or closed the connection on it.
-    /// A queued message is deferred, or given up if its window is over. A message on the live path
-    /// is given up.
-    fn refused_by_policy(&mut self, place: Place, reason: Reason, words: Option<String>) {
-        let now = self.now;
-        let Some(entry) = self.entries.get_mut(&place) else {
+    fn refused_for_now(
+        &mut self,
+        attempt: &Attempt,
+        reason: Reason,
+        reason_string: Option<String>,
+    ) {
+        let &Attempt {
+            handle,
+            ref key,
+            offer,
+        } = attempt;
+        let Some(entry) = self.entries.get(handle) else {
             return;
         };
-        let Place::Stored(seq) = place else {
-            if reason == Reason::SuspectedRefusal {
-                // Each further message of the topic would end as many connections.
-                if let Some(topic) = self.topic_at(place) {
-                    self.lines.close_on(&topic, reason, now.monotonic);
-                }
-            }
-            return self.give_up(place, reason, words);
-        };
-        if entry.deferred {
-            let Some(topic) = entry.topic.clone() else {
-                return;
-            };
-            let first = self
-                .lines
-                .get(&topic, seq)
-                .map(|known| known.info.first_refusal);
-            if first.is_none_or(|first| self.is_over(first)) {
-                return self.give_up(place, reason, words);
-            }
-            let past = self
-                .entries
-                .get_mut(&place)
-                .and_then(|entry| entry.past.take());
-            let said = (reason, now.wall);
-            self.watchers.refused(&topic);
-            if let Some(info) = self.lines.refused(&topic, seq, said, past, now.monotonic) {
-                self.turn_to(place, State::to_deferred(info));
-            }
+        let (now, id, provenance) = (self.now(), entry.message.id, entry.provenance);
+        self.reporter.refused_for_now(entry, reason, &self.time);
+        // The retry of a key that already waits says nothing about the other keys.
+        let only_the_key = offer.kind != OfferKind::Pipelined;
+        let refusals = (!only_the_key && offer.round == self.window.round())
+            .then(|| self.window.shrink(key, now));
+        // If another key already waits, the keys have no common order any more.
+        let has_waited = self.window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT
+            || self.scheduler.oldest_stored().is_some();
+        let steps_aside = offer.was_parked || (has_waited && !self.config.is_direct_hold());
+        let mut retry_at =
+            refusals.map(|n| now + self.config.overload_delay(if steps_aside { 1 } else { n }));
+        if let Some(at) = retry_at {
+            self.window.pause(at);
+        }
+        if steps_aside {
+            self.join_queue(handle);
+            self.park(handle);
+            let at = self
+                .scheduler
+                .back_off(key, now, |n| self.config.overload_delay(n));
+            retry_at = retry_at.max(Some(at));
+        } else {
+            self.put_back(handle);
+        }
+        if let Some(at) = retry_at.filter(|_| provenance != Provenance::Deferred) {
+            self.head
+                .refused(id, reason, reason_string, self.time.now(), at);
+        }
+    }
+
+    /// The broker refused the message because of its access rules, or closes the connection on its
+    /// topic. The message gets a second chance until its window is over (I10).
+    fn refused_by_policy(
+        &mut self,
+        attempt: &Attempt,
+        reason: Reason,
+        reason_string: Option<String>,
+    ) {
+        let (
+            &Attempt {
+                handle, ref key, ..
+            },
+            now,
+        ) = (attempt, self.now());
+        let Some(entry) = self.entries.get(handle) else {
             return;
+        };
+        let suspected = reason == Reason::SuspectedRefusal;
+        let evidence = entry.evidence.clone();
+        if self.was_overdue(entry, now) {
+            self.give_up(handle, reason, reason_string);
+            // If the broker has accepted the topic before, only this message may be at fault.
+            if self
+                .scheduler
+                .refusal(key)
+                .is_some_and(|known| known.closes)
+                && !(suspected && self.session.detector(|detector| detector.forget(key)))
+            {
+                self.scheduler.set_gate(key, Gate::GiveUp(now));
+            }
+        } else {
+            if entry.seq().is_some() {
+                self.defer(handle, reason, reason_string);
+            } else if self.config.is_direct_hold() {
+                self.give_up(handle, reason, reason_string);
+            } else {
+                // It is deferred as soon as it is stored.
+                self.put_back(handle);
+            }
+            self.refuse_key(key, reason, suspected);
         }
-        let size = entry.message.message.size();
-        if !self.lines.have_room(size) {
-            self.terms.metrics.deferred_overflow.inc();
-            return self.give_up(place, reason, words);
+        if let Some(evidence) = evidence {
+            self.scheduler.suspect(key, evidence);
         }
-        let past = entry.past.take();
-        let info = bridge_core::DeferInfo {
+    }
+
+    /// Lets a key wait for its next retry. Its messages from the queue are deferred meanwhile.
+    pub(super) fn refuse_key(&mut self, key: &Topic, reason: Reason, closes: bool) {
+        for position in self
+            .scheduler
+            .refuse(key, KeyRefusal { reason, closes }, self.next_retry())
+        {
+            if let Some(handle) = self.entries.find(Group::Parked, position) {
+                self.entries.set_delivery(handle, DeliveryState::Waiting);
+            }
+        }
+    }
+
+    /// Whether an entry is deferred, and its window was over at the monotonic time `at`.
+    pub(super) fn was_overdue(&self, entry: &Entry, at: Duration) -> bool {
+        self.deferrals.of(entry).is_some_and(|(_, deferral)| {
+            let age = self.time.age_of_refusal(deferral.info.first_refusal);
+            age.saturating_sub(self.now().saturating_sub(at)) >= self.config.spec.deferral.window
+        })
+    }
+
+    /// Defers a message of the queue behind older ones of its key, without an offer.
+    pub(super) fn defer_behind(&mut self, handle: EntryHandle, reason: Reason) {
+        let Some(entry) = self.entries.get(handle) else {
+            return;
+        };
+        let (key, redriven) = (entry.key().clone(), entry.message.cause.is_some());
+        self.reporter
+            .watchers()
+            .defer_behind(entry.message.id, &key);
+        let why = "older messages of its topic are deferred, and there is no room for more";
+        self.defer(handle, reason, Some(why.to_owned()));
+        if redriven {
+            // The operator expects the key to work now.
+            self.scheduler.retry_by(&key, Duration::ZERO);
+        }
+    }
+
+    /// Moves a stored message to the deferred ones, or records another refusal of it. Without room
+    /// there, it becomes a dead letter with `reason_string`.
+    fn defer(&mut self, handle: EntryHandle, reason: Reason, reason_string: Option<String>) {
+        let Some((entry, seq)) = self
+            .entries
+            .get(handle)
+            .and_then(|entry| Some((entry, entry.seq()?)))
+        else {
+            return;
+        };
+        let before = self
+            .deferrals
+            .of(entry)
+            .map(|(_, deferral)| deferral.info.clone());
+        let (size, wall) = (entry.size(), self.time.now().wall);
+        if before.is_none()
+            && !self
+                .config
+                .spec
+                .deferral
+                .have_room(&self.deferrals.quantity(), size)
+        {
+            self.config.metrics.deferred_overflow.inc();
+            return self.give_up(handle, reason, reason_string);
+        }
+        self.scheduler
+            .park_deferred(entry.key(), seq, reason, before.is_some());
+        self.join_queue(handle);
+        self.leave_queue(handle);
+        let Some(entry) = self.entries.remove(handle) else {
+            return;
+        };
+        let offered = entry.offer().is_some();
+        let mut info = before.clone().unwrap_or(DeferInfo {
             reason,
-            first_refusal: now.wall,
-            last_refusal: now.wall,
-            attempts: past.map_or(0, |past| past.failures).saturating_add(1),
-            overtaken: entry.overtaken,
+            first_refusal: wall,
+            last_refusal: wall,
+            attempts: 0,
+            overtaken: entry.retain.overtaken,
+        });
+        (info.reason, info.last_refusal) = (reason, wall);
+        info.attempts = info.attempts.saturating_add(offered.into());
+        let change = if before.is_some() {
+            self.reporter.watchers().refused(entry.key());
+            DeferralChange::Refused(entry.message.clone())
+        } else {
+            if offered {
+                self.reporter
+                    .deferring(&entry, reason, reason_string.as_deref(), &self.time);
+            }
+            DeferralChange::New(entry.message.clone())
         };
-        let (id, source_topic) = (entry.message.id, entry.message.message.topic.clone());
-        let Some(topic) = self.topic_at(place) else {
-            return;
-        };
-        if let Some(unnamed) = self.announced.refused(&source_topic, reason, now.monotonic) {
-            warn!(
-                event = "deferred",
-                binding = %self.terms.key,
-                topic = %source_topic,
-                reason = %reason,
-                unnamed = (unnamed > 0).then_some(unnamed),
-                reason_string = words,
-                message_id = %id,
-                window = ?self.terms.spec.deferral.window,
-                "a message was refused; the bridge retries it until its window is over, and later \
-                 messages of its topic wait behind it; further refusals of this topic with the \
-                 same reason are only counted"
-            );
+        let failures = entry.failures;
+        self.deferrals.insert(
+            entry.key(),
+            seq,
+            Deferral {
+                size,
+                info,
+                failures,
+            },
+            Some(change),
+        );
+    }
+
+    // === the end of a message ===
+
+    pub(super) fn expire(&mut self, handle: EntryHandle) {
+        match self.config.spec.on_expired {
+            OnExpired::DeadLetter => self.give_up(handle, Reason::Expired, None),
+            OnExpired::Drop => self.drop_message(handle, DropPolicy::Expired),
         }
-        self.head_is_done(place);
-        let message = Deferred {
-            size,
-            info: info.clone(),
-            at_rest: false,
-            past: None,
-        };
-        self.lines.add(&topic, seq, message, now.monotonic);
-        if let Some(entry) = self.entries.get_mut(&place) {
-            entry.topic = Some(topic);
-        }
-        self.turn_to(place, State::to_deferred(info));
+    }
+
+    pub(super) fn give_up_unsent(&mut self, handle: EntryHandle, reason: Reason) {
+        let why = "not sent: the broker closes the connection on messages of this topic";
+        self.give_up(handle, reason, Some(why.to_owned()));
     }
 
     /// Gives up a message: it becomes a dead letter, and the messages behind it are sent (I02).
-    pub(super) fn give_up(&mut self, place: Place, reason: Reason, words: Option<String>) {
-        let now = self.now.wall;
-        self.head_is_done(place);
-        let deferred = self.leaves_its_line(place).map(|known| known.info);
-        let Some(entry) = self.entries.get_mut(&place) else {
+    pub(super) fn give_up(
+        &mut self,
+        handle: EntryHandle,
+        reason: Reason,
+        reason_string: Option<String>,
+    ) {
+        let deferred = self.withdraw(handle).map(|deferral| deferral.info);
+        let now = self.time.now().wall;
+        self.entries.update(handle, |entry| {
+            let failures = entry.failures.take();
+            // The last failure is already counted, but a refusal is not.
+            let this = u32::from(entry.offer().is_some() && reason != Reason::RetriesExhausted);
+            let earlier = deferred.as_ref().map_or(0, |info| info.attempts);
+            let first = deferred
+                .map(|info| info.first_refusal)
+                .or(failures.map(|failures| failures.first));
+            let info = Box::new(DeadLetterInfo {
+                reason,
+                reason_string,
+                first_refusal: first.unwrap_or(now),
+                last_refusal: now,
+                attempts: failures
+                    .map_or(0, |failures| failures.count)
+                    .saturating_add(earlier)
+                    .saturating_add(this),
+            });
+            self.reporter.given_up(entry, &info, &self.time);
+            let requested = false;
+            entry.delivery = DeliveryState::GivenUp { info, requested };
+        });
+    }
+
+    /// Drops a message because of a policy.
+    pub(super) fn drop_message(&mut self, handle: EntryHandle, policy: DropPolicy) {
+        self.withdraw(handle);
+        if let Some(entry) = self.entries.get(handle) {
+            self.reporter.dropped(entry, policy, &self.time);
+        }
+        self.settle(handle);
+    }
+
+    /// A message is not offered again. Returns its deferral, if it had one.
+    pub(super) fn withdraw(&mut self, handle: EntryHandle) -> Option<Deferral> {
+        self.leave_queue(handle);
+        let entry = self.entries.get(handle)?;
+        if let DeliveryState::Parked = entry.delivery {
+            self.scheduler.remove(entry.key(), entry.position());
+        }
+        self.deferrals.remove(entry.key(), entry.deferred_seq()?)
+    }
+
+    /// If a message that leaves the queue was its first one, the queue is not blocked any more.
+    fn leave_queue(&mut self, handle: EntryHandle) {
+        let entry = self.entries.get(handle).filter(|_| self.head.has_failed());
+        let Some(entry) = entry.filter(|entry| entry.provenance != Provenance::Deferred) else {
             return;
         };
-        let past = entry.past.take().filter(|past| past.failures > 0);
-        let failures = past.as_ref().map_or(0, |past| past.failures);
-        let earlier = deferred.as_ref().map_or(0, |info| info.attempts);
-        // The last failure is already counted, but a refusal is not.
-        let offered = matches!(entry.state, State::Offered(_));
-        let this = u32::from(offered && reason != Reason::RetriesExhausted);
-        let first = deferred.map(|info| info.first_refusal);
-        let info = DeadLetterInfo {
-            reason,
-            reason_string: words,
-            first_refusal: first.or(past.map(|past| past.first_failure)).unwrap_or(now),
-            last_refusal: now,
-            attempts: failures.saturating_add(earlier).saturating_add(this),
-        };
-        let message = &entry.message.message;
-        if reason == Reason::GivenUpByOperator {
-            info!(
-                event = "given_up",
-                binding = %self.terms.key,
-                topic = %message.topic,
-                message_id = %entry.message.id,
-                "an operator has given up a waiting message; it is now a dead letter"
-            );
-        } else if let Some(unnamed) =
-            self.announced
-                .refused(&message.topic, reason, self.now.monotonic)
+        if self.head.left(entry.message.id) {
+            self.window.resume();
+        }
+        let active = self
+            .entries
+            .oldest_active()
+            .filter(|oldest| oldest.provenance != Provenance::Deferred);
+        let parked = self
+            .scheduler
+            .oldest_stored()
+            .map(|(seq, _)| Position::Stored(seq));
+        if active
+            .map(Entry::position)
+            .into_iter()
+            .chain(parked)
+            .all(|oldest| oldest >= entry.position())
         {
-            warn!(
-                event = "refused",
-                binding = %self.terms.key,
-                topic = %message.topic,
-                reason = %info.reason,
-                unnamed = (unnamed > 0).then_some(unnamed),
-                reason_string = info.reason_string,
-                message_id = %entry.message.id,
-                "a message cannot be delivered and is kept as a dead letter; further messages of \
-                 this topic with the same reason are only counted"
-            );
+            self.head.set_failed(false);
         }
-        if !matches!(place, Place::Stored(_)) {
-            self.terms.metrics.refused.inc();
-        }
-        self.turn_to(place, State::leaving(Placement::DeadLetter(info)));
     }
 
-    // === left with the source ===
-
-    /// Leaves messages with their source if the binding never queues and has held them as long as
-    /// it may. During a stop, it leaves those that cannot be sent.
-    pub(super) fn leave_held_messages(&mut self) {
-        while let Some(place) = self.next_in_memory() {
-            let token = self
-                .entries
-                .get(&place)
-                .and_then(|entry| entry.token.as_ref());
-            if !token.is_some_and(Token::is_left_behind) {
-                break;
-            }
-            self.leave(place);
+    /// Ends a message that was delivered or dropped: acknowledges it, and removes it from the store.
+    pub(super) fn settle(&mut self, handle: EntryHandle) {
+        if let Some(StorageState::Writing(_)) = self.entries.get(handle).map(|entry| entry.storage)
+        {
+            self.entries.update(handle, |entry| {
+                entry.delivery = DeliveryState::Done;
+                self.effects
+                    .extend(entry.token.take().map(Effect::Acknowledge));
+            });
+            return;
         }
-        let DeliveryMode::DirectHold { send_retry_budget } = self.terms.mode else {
+        let Some(entry) = self.entries.remove(handle) else {
             return;
         };
-        let cannot_go = !self.link.is_up() || self.paused.is_some();
-        let at_a_stop = self.stopping && !self.is_left_behind() && cannot_go;
-        // Later messages are left together with an earlier one. Otherwise they would overtake it.
-        let mut over = false;
-        while let Some(place) = self.next_in_memory() {
-            let Some(entry) = self.entries.get(&place) else {
-                return;
-            };
-            let shared = entry.token.as_ref().is_some_and(Token::is_shared);
-            let waited = self.now.monotonic.saturating_sub(entry.given);
-            // The source would not deliver the message to a removed binding again.
-            let redelivers = self.terms.redelivers && self.removed.is_none();
-            over |= waited >= send_retry_budget && redelivers;
-            over &= cannot_go || self.is_blocked();
-            // A message that may end the connection is not left, because the evidence against it
-            // would be lost. A message that has failed is not left either, because it would never
-            // reach `max_attempts`.
-            let may_leave = !shared && entry.doubt().is_none() && !entry.has_failed();
-            if !(at_a_stop || (over && may_leave)) {
-                return;
+        let seq = entry.seq();
+        if let DeliveryState::Retained = entry.delivery {
+            // This comes before the settle, so that the store learns both together.
+            self.effects
+                .push_back(Effect::Retained(entry.message, entry.token));
+        } else {
+            self.effects.extend(entry.token.map(Effect::Acknowledge));
+        }
+        let Some(seq) = seq else { return };
+        self.prefetcher.removed(seq);
+        match self.effects.back_mut() {
+            Some(Effect::Settle { done, retained }) => {
+                done.push(seq);
+                *retained |= entry.retain.offered;
             }
-            let token = self.leave(place);
-            // During a stop, the source is about to be closed. It keeps every message that is not
-            // acknowledged.
-            if let Some(token) = token.filter(|_| !at_a_stop) {
-                self.effects.push_back(Effect::Leave(token));
-            }
+            _ => self.effects.push_back(Effect::Settle {
+                done: vec![seq],
+                retained: entry.retain.offered,
+            }),
         }
-    }
-
-    /// Leaves messages that wait for room in the queue, beginning with the first one that has no
-    /// room. The ones behind it are left too, because they would overtake it.
-    pub(super) fn leave_without_room(&mut self, usage: &dyn Fn() -> Usage) {
-        let leaving = self.index.leaving.range(Place::Aside(0)..);
-        let ready = self.index.ready.range(Place::Arrived(0)..);
-        let waiting: Vec<Place> = leaving.chain(ready).copied().collect();
-        let has_room = |place: &&Place| self.has_room_for(**place, usage);
-        let goes = waiting.iter().take_while(has_room).count();
-        for place in waiting.into_iter().skip(goes) {
-            self.leave(place);
-        }
-    }
-
-    /// During a stop, nobody makes room for dead letters. The ones that are only in memory are left
-    /// with their source.
-    pub(super) fn leave_dead_letters(&mut self) {
-        let waits = self.index.dead_ready.range(Place::Aside(0)..);
-        for place in waits.copied().collect::<Vec<_>>() {
-            self.leave(place);
-        }
-    }
-
-    /// Removes a message that is only in memory, without settling it.
-    fn leave(&mut self, place: Place) -> Option<Token> {
-        self.head_is_done(place);
-        let entry = self.remove(place)?;
-        self.terms.metrics.left.inc();
-        entry.token
     }
 }

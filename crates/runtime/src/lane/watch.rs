@@ -29,7 +29,7 @@ pub(crate) type Watched = oneshot::Receiver<Fate>;
 struct Watcher {
     tell: Vec<oneshot::Sender<Fate>>,
     /// The topic of the deferred messages that the message waits behind.
-    line: Option<Topic>,
+    behind: Option<Topic>,
 }
 
 impl Watcher {
@@ -80,26 +80,26 @@ impl Watchers {
     }
 
     /// The message waits behind the deferred messages of `topic`, so their result decides.
-    pub(super) fn line_up(&mut self, id: MessageId, topic: &Topic) {
+    pub(super) fn defer_behind(&mut self, id: MessageId, topic: &Topic) {
         if let Some(watcher) = self.by_id.get_mut(&id) {
-            watcher.line = Some(topic.clone());
+            watcher.behind = Some(topic.clone());
         }
     }
 
     /// The message is deferred now.
-    pub(super) fn rests(&mut self, id: MessageId, came: Fate) {
+    pub(super) fn deferred(&mut self, id: MessageId) {
         if self
             .by_id
             .get(&id)
-            .is_some_and(|watcher| watcher.line.is_none())
+            .is_some_and(|watcher| watcher.behind.is_none())
         {
-            self.tell(id, came);
+            self.tell(id, Fate::Deferred);
         }
     }
 
     /// A deferred message of `topic` was refused again.
     pub(super) fn refused(&mut self, topic: &Topic) {
-        let behind = |watcher: &Watcher| watcher.line.as_ref() == Some(topic);
+        let behind = |watcher: &Watcher| watcher.behind.as_ref() == Some(topic);
         for (_, watcher) in self.by_id.extract_if(|_, watcher| behind(watcher)) {
             watcher.tell(Fate::Deferred);
         }

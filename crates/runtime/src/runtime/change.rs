@@ -17,7 +17,8 @@ use tokio_util::sync::CancellationToken;
 use super::{Inlet, Runtime, StartError};
 use crate::binding::Binding;
 use crate::intake::{Intake, Router, UNSETTLED_KIB};
-use crate::lane::Terms;
+use crate::lane::LaneConfig;
+use crate::pressure::SourcePressure;
 use crate::serving::Served;
 use crate::{BindingSpec, RouteSpec, worker};
 
@@ -58,8 +59,8 @@ impl Runtime {
         for route in &routes {
             for spec in &route.bindings {
                 if let Some(sink) = sinks.get(&spec.sink) {
-                    let terms = self.terms(&routes, route, spec, sources);
-                    let binding = self.binding(&before, &Arc::new(terms), sink);
+                    let config = self.config(route, spec, sources);
+                    let binding = self.binding(&before, &Arc::new(config), sink);
                     served.bindings.insert(binding.key.clone(), binding);
                 }
             }
@@ -149,7 +150,7 @@ impl Runtime {
     pub fn read_again(&self) {
         let served = self.overview.serving.now();
         for binding in served.bindings.values() {
-            let name = &binding.terms().spec.sink;
+            let name = &binding.config().spec.sink;
             if let Some((session, sink)) = self.destinations.get(name).zip(served.sinks.get(name)) {
                 let share = session.join(binding.wake.clone());
                 binding.read_again(session.outlet(sink), share);
@@ -157,23 +158,16 @@ impl Runtime {
         }
     }
 
-    fn terms(
-        &self,
-        routes: &[RouteSpec],
-        route: &RouteSpec,
-        spec: &BindingSpec,
-        sources: &Sources,
-    ) -> Terms {
+    fn config(&self, route: &RouteSpec, spec: &BindingSpec, sources: &Sources) -> LaneConfig {
         let key = BindingKey::new(route.name.clone(), spec.name.clone());
-        let beside = routes.iter().filter(|other| other.source == route.source);
+
         let source = sources.get(&route.source);
-        Terms {
+        LaneConfig {
             metrics: self.overview.metrics.binding(&key),
             key,
             spec: spec.clone(),
             mode: route.mode,
             backoff: self.backoff,
-            shares_source: beside.map(|route| route.bindings.len()).sum::<usize>() > 1,
             redelivers: source.is_none_or(|source| source.redelivers()),
             random: rand::random,
             trail: self.control.trail.clone(),
@@ -186,18 +180,18 @@ impl Runtime {
     fn binding(
         &mut self,
         before: &Served,
-        terms: &Arc<Terms>,
+        config: &Arc<LaneConfig>,
         sink: &Arc<dyn Sink>,
     ) -> Arc<Binding> {
         let session = self
             .destinations
-            .entry(terms.spec.sink.clone())
+            .entry(config.spec.sink.clone())
             .or_default();
-        let removed = || before.removed.iter().find(|known| known.key == terms.key);
-        let known = before.bindings.get(&terms.key).or_else(removed);
+        let removed = || before.removed.iter().find(|known| known.key == config.key);
+        let known = before.bindings.get(&config.key).or_else(removed);
         let known = known.filter(|known| {
             let share = session.join(known.wake.clone());
-            known.apply_settings(terms, session.outlet(sink), share)
+            known.apply_settings(config, session.outlet(sink), share)
         });
         if let Some(known) = known {
             return known.clone();
@@ -206,11 +200,11 @@ impl Runtime {
         let (outlet, share) = (session.outlet(sink), session.join(wake.clone()));
         let (store, clock) = (self.store.clone(), self.overview.clock.clone());
         // A removed binding with this key may just have deleted the metrics.
-        let terms = Terms {
-            metrics: self.overview.metrics.binding(&terms.key),
-            ..(**terms).clone()
+        let config = LaneConfig {
+            metrics: self.overview.metrics.binding(&config.key),
+            ..(**config).clone()
         };
-        let binding = Binding::new(Arc::new(terms), outlet, share, wake, store, clock.clone());
+        let binding = Binding::new(Arc::new(config), outlet, share, wake, store, clock.clone());
         let binding = Arc::new(binding);
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
@@ -243,6 +237,7 @@ impl Runtime {
             backoff: self.backoff,
             metrics: self.overview.metrics.source(name),
             unsettled: room.clone(),
+            pressure: SourcePressure::new(self.overview.clock.clone()),
             _ended: ended.clone().drop_guard(),
         };
         let work = process_task(self.overview.clock.clone(), intake.run(stop.clone()));
@@ -260,7 +255,7 @@ impl Runtime {
     /// new session.
     fn move_removed_bindings(&mut self, removed: &[Arc<Binding>], sinks: &Sinks) {
         for binding in removed {
-            let name = &binding.terms().spec.sink;
+            let name = &binding.config().spec.sink;
             let both = sinks.get(name).zip(binding.sink());
             if let Some((sink, now)) = both
                 && !Arc::ptr_eq(sink, &now)

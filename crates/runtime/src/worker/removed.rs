@@ -77,7 +77,7 @@ async fn some(
         })
     });
     let done = join_all(moves).await;
-    let terms = binding.terms();
+    let config = binding.config();
     let mut failure = None;
     for (seated, moved) in page.iter().zip(done) {
         match moved {
@@ -89,15 +89,15 @@ async fn some(
                 continue;
             }
         }
-        terms.metrics.dead_lettered(Reason::BindingRemoved);
+        config.metrics.dead_lettered(Reason::BindingRemoved);
         if let Ok(stored) = &seated.message {
             let outcome = Outcome::DeadLetter(Reason::BindingRemoved);
             let end = (outcome, Some(seated.seq), now);
             let took = now.since(stored.id.given_at());
-            if terms.taps.are_open() {
-                terms.show(stored, now, (took, Some(took)), Passage::Ended(outcome));
+            if config.taps.are_open() {
+                config.show(stored, now, (took, Some(took)), Passage::Ended(outcome));
             }
-            terms.record(stored, None, end, took);
+            config.record(stored, None, end, took);
         }
     }
     match failure {

@@ -106,7 +106,9 @@ async fn i10_of_an_upgrade_that_is_granted_four_minutes_later_all_283_messages_a
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i10_later_messages_of_a_deferred_topic_line_up_from_the_queue_and_live_ones_never_do() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .stopped_clock()
+        .start();
     let denied = deny(&fixture);
     fixture.source.arrive("denied");
     fixture.source.arrive_many(100, "open");
@@ -140,7 +142,9 @@ async fn i10_later_messages_of_a_deferred_topic_line_up_from_the_queue_and_live_
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i08_a_live_value_that_is_accepted_before_older_deferred_ones_stays_the_retained_one() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .stopped_clock()
+        .start();
     let denied = deny(&fixture);
     let state = || {
         fixture
@@ -292,6 +296,7 @@ async fn i08_after_a_recovery_the_retained_value_is_the_newest_payload() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i13_what_the_deferred_have_no_room_for_is_a_dead_letter_at_once_and_counted() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .stopped_clock()
         .adjust(|spec| spec.deferral.max_entries = 3)
         .start();
     deny(&fixture);
@@ -449,7 +454,7 @@ async fn a_sweep_that_is_due_waits_for_room_in_the_window_and_does_not_spin() {
     wait_until("the window is full", || fixture.sink().held() == 50).await;
     clock.clock.advance(MINUTE * 2);
     fixture.source.arrive("t");
-    wait_until("it was rung", || fixture.binding(0).open == 51).await;
+    fixture.acknowledges(52).await;
     let before = clock.looks.load(Ordering::SeqCst);
     // Nothing should happen, so the test can only wait for a while.
     tokio::time::sleep(Duration::from_millis(100)).await;

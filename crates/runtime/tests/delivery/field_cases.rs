@@ -78,7 +78,7 @@ async fn case_48_messages_that_are_refused_for_now_together_are_one_attempt() {
     wait_until("under way", || fixture.sink().held() == 50).await;
     fixture.sink().policy(|_| Reply::Hold);
     fixture.sink().refuse_held(0x97);
-    wait_until("offered again", || fixture.sink().held() == 50).await;
+    wait_until("offered again", || fixture.sink().held() == 1).await;
     let held = fixture.binding(0).held.expect("the first one is held up");
     assert_eq!(held.times, 1);
     fixture.sink().policy(|_| Reply::Accept);

@@ -166,13 +166,14 @@ async fn i30_a_search_goes_on_where_it_ended_and_shows_each_message_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
-    let fixture = Setup::new(MODE).start();
+    let fixture = Setup::new(MODE).stopped_clock().start();
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
     fixture.sink().policy(|_| Reply::Refuse(0x99));
     fixture.source.arrive_many(60, "t");
     fixture.waits(0, (0, 0, 60)).await;
+    fixture.ledger_balances(0).await;
     let control = fixture.runtime.control();
     let page = control.find(&of("t"), 10, None).await.unwrap();
     assert_eq!(page.messages.len(), 10);

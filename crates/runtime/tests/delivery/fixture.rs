@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, Name, QoS, ReadLimit, Seated, Sink, Source, Store, Subscription,
-    SystemClock, TopicFilter, TopicTemplate, View,
+    Backoff, BindingKey, Clock, ManualClock, Name, QoS, ReadLimit, Seated, Sink, Source, Store,
+    Subscription, SystemClock, TopicFilter, TopicTemplate, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
@@ -98,6 +98,11 @@ impl Setup {
     pub(crate) fn clock<C: Clock + 'static>(mut self, clock: &Arc<C>) -> Self {
         self.clock = clock.clone();
         self
+    }
+
+    /// Uses a clock that stands still, so that no message is written only because the machine is busy.
+    pub(crate) fn stopped_clock(self) -> Self {
+        self.clock(&Arc::new(ManualClock::new(SystemClock::new().wall())))
     }
 
     /// The source loses unsettled messages when it is closed.

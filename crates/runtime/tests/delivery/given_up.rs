@@ -91,6 +91,7 @@ async fn i13_dead_letters_that_must_all_be_kept_are_held_until_there_is_room() {
                 spec.dead_letters.max_entries = 2;
                 spec.dead_letters.on_full = OnDeadLettersFull::Hold;
             })
+            .stopped_clock()
             .start();
         refuse_bad(&fixture);
         if queued {
@@ -176,6 +177,7 @@ async fn a_stop_does_not_wait_for_room_among_the_dead_letters() {
                 spec.dead_letters.max_entries = 1;
                 spec.dead_letters.on_full = OnDeadLettersFull::Hold;
             })
+            .stopped_clock()
             .start();
         refuse_bad(&fixture);
         if !queued {

@@ -15,7 +15,11 @@ use crate::fixture::{Fixture, NOT_WAITED, Reply, Setup, key, wait_until};
 
 /// A binding that has refused `count` messages, and whose destination now accepts everything.
 pub(crate) async fn refused(count: usize) -> Fixture {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    refused_by(Setup::new(DeliveryMode::StoreAndForward), count).await
+}
+
+async fn refused_by(setup: Setup, count: usize) -> Fixture {
+    let fixture = setup.start();
     fixture.sink().policy(|_| Reply::Refuse(0x99));
     // They are refused from the queue, so they keep the numbers of their arrival.
     fixture.source.arrive_many(count, "t");
@@ -343,7 +347,11 @@ async fn a_stop_does_not_wait_for_a_job_that_is_held_up() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_arrives_beside_a_job_does_not_go_through_the_queue_and_keeps_its_order() {
-    let fixture = refused(500).await;
+    let fixture = refused_by(
+        Setup::new(DeliveryMode::StoreAndForward).stopped_clock(),
+        500,
+    )
+    .await;
     let job = begin(&fixture, JobKind::Redrive);
     let mut arrived = Vec::new();
     while now(&fixture, &job).state == JobState::Running {

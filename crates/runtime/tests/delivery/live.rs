@@ -1,16 +1,10 @@
-use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{ManualClock, Timestamp, View};
+use bridge_core::View;
 use bridge_runtime::{DeliveryMode, OnExpired, RetainPolicy};
 use futures_util::FutureExt;
 
 use crate::fixture::{Fixture, Reply, Setup, key, wait_until};
-
-/// The clock stands still, so that no message waits long enough to be queued.
-fn stopped_clock() -> Arc<ManualClock> {
-    Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)))
-}
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
@@ -18,7 +12,9 @@ fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_arrives_is_delivered_in_order_and_acknowledged() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .stopped_clock()
+        .start();
     fixture.go_live().await;
     fixture.source.arrive_many(2_000, "t");
     fixture.acknowledges(2_000).await;
@@ -35,7 +31,7 @@ async fn what_arrives_is_delivered_in_order_and_acknowledged() {
 async fn i07_nothing_is_acknowledged_before_it_has_settled() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
-        .clock(&stopped_clock())
+        .stopped_clock()
         .start();
     fixture.go_live().await;
     fixture.sinks[1].policy(|_| Reply::Hold);
@@ -51,7 +47,9 @@ async fn i07_nothing_is_acknowledged_before_it_has_settled() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i04_a_refusal_on_the_live_path_is_a_dead_letter_at_once() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .stopped_clock()
+        .start();
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
@@ -114,7 +112,7 @@ async fn a_refusal_for_now_on_the_live_path_is_queued_and_offered_again() {
 async fn case_25_each_binding_of_a_fan_out_has_its_own_pace() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(4)
-        .clock(&stopped_clock())
+        .stopped_clock()
         .start();
     for sink in &fixture.sinks[..2] {
         sink.connect();
@@ -191,7 +189,9 @@ async fn case_14_equal_payloads_are_never_taken_for_a_loop() {
 
 #[tokio::test]
 async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
-    let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
+    let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .stopped_clock()
+        .start();
     fixture.go_live().await;
     fixture.sink().policy(|message| match &*message.payload {
         b"0" => Reply::Hold,
@@ -200,7 +200,7 @@ async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
     fixture.source.arrive_many(2, "t");
     fixture.is_in(0, "recalling").await;
     fixture.source.arrive_many(2, "t");
-    wait_until("they wait", || fixture.binding(0).open == 4).await;
+    fixture.acknowledges(4).await;
 
     let Fixture {
         runtime,

@@ -28,3 +28,4 @@ mod suspicion;
 mod suspicion_alone;
 mod transfer;
 mod winding_down;
+mod write_behind;

@@ -180,7 +180,9 @@ async fn i13_a_test_message_finds_no_room_at_one_binding_and_is_at_none() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() {
+    let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
+        .clock(&clock)
         .adjust(|spec| spec.max_in_flight = 3.try_into().unwrap())
         .start();
     fixture.go_live().await;
@@ -206,12 +208,13 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
     fixture.sink().cut();
     fixture.is_in(0, "link_down").await;
     fixture.store.fail(false);
+    clock.advance(Duration::from_secs(1));
     fixture.acknowledges(5).await;
     assert!(by_hand.await.unwrap().unwrap().stored);
     fixture.sink().policy(|_| Reply::Accept);
     fixture.sink().connect();
     fixture.waits(0, (0, 0, 0)).await;
-    assert_eq!(fixture.sink().accepted(), [100, 0, 1, 2, 3, 4]);
+    assert_eq!(fixture.sink().accepted(), [0, 1, 2, 3, 4, 100]);
     fixture.ledger_balances(0).await;
 }
 

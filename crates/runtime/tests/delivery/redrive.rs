@@ -522,6 +522,10 @@ async fn a_list_takes_what_its_filter_says() {
             .arrive_with(topic, |message| message.qos = QoS::ExactlyOnce);
     }
     fixture.acknowledges(5).await;
+    fixture.ledger_balances(0).await;
+    fixture.ledger_balances(1).await;
+    fixture.waits(0, (0, 0, 4)).await;
+    fixture.waits(1, (0, 0, 4)).await;
     let control = fixture.runtime.control();
     let of = async |filter: DeadLetterFilter| {
         let mut topics = Vec::new();

@@ -200,10 +200,9 @@ async fn i06_a_suspected_message_is_tried_once_an_interval_until_its_window_is_o
     let closing = close_on_bad(&fixture);
     fixture.source.arrive_many(5, "good");
     fixture.source.arrive("bad");
-    fixture.source.arrive("bad");
     fixture.source.arrive_many(5, "good");
-    fixture.acknowledges(12).await;
-    reconnecting_until(&fixture, "found out", || fixture.waiting(0) == (0, 2, 0)).await;
+    fixture.acknowledges(11).await;
+    reconnecting_until(&fixture, "found out", || fixture.waiting(0) == (0, 1, 0)).await;
     reconnecting_until(&fixture, "live", || fixture.binding(0).state == "live").await;
     let tries = || {
         let offers = fixture.sink().offers();
@@ -225,8 +224,10 @@ async fn i06_a_suspected_message_is_tried_once_an_interval_until_its_window_is_o
         reconnecting_until(&fixture, "tried", || tries() == before + round).await;
         reconnecting_until(&fixture, "live", || fixture.binding(0).state == "live").await;
     }
-    assert_eq!(fixture.waiting(0).1, 2);
-    after(Duration::from_secs(900)).await;
+    // The window of this message is not over when the first one is given up.
+    fixture.source.arrive("bad");
+    fixture.waits(0, (0, 2, 0)).await;
+    after(Duration::from_secs(600)).await;
     reconnecting_until(&fixture, "given up", || fixture.waiting(0).2 == 1).await;
     let dead = fixture.view(0, View::DeadLetters).await;
     let info = dead[0].dead_letter.as_ref().unwrap();

@@ -31,9 +31,8 @@ impl Alone {
         let closing = close_on_bad(&fixture);
         fixture.source.arrive_many(5, "good");
         fixture.source.arrive("bad");
-        // Two messages show that the connection works. The third is sent after `bad` was found out.
-        fixture.source.arrive_many(3, "good");
-        fixture.acknowledges(9).await;
+        fixture.source.arrive_many(2, "good");
+        fixture.acknowledges(8).await;
         let alone = Self {
             fixture,
             clock,
@@ -41,6 +40,8 @@ impl Alone {
         };
         alone.comes_to("found out", (0, 1, 0)).await;
         alone.is_live_again().await;
+        alone.fixture.source.arrive("good");
+        alone.fixture.acknowledges(9).await;
         // Other messages were accepted before the first attempt, and none after it.
         alone.is_tried_after(INTERVAL).await;
         alone

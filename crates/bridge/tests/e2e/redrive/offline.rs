@@ -15,7 +15,9 @@ const KEPT: u64 = 3;
 async fn i21_what_was_redriven_while_no_bridge_ran_is_sent_once_when_one_runs_and_nothing_else() {
     let source = Mosquitto::start().await;
     let destination = Mosquitto::builder().acl("topic read #\n").start().await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    // A part of a burst may go through the queue, and is deferred first.
+    let config = BridgeConfig::between(source.url(), destination.url())
+        .binding("deferred: { window: 1s, retry_interval: 1s }");
     let installation = Installation::new(&config);
     let mut bridge = installation.bridge(BRIDGE).start().await;
     until_live(&bridge, "all/out", 1).await;

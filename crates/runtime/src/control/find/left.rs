@@ -1,6 +1,6 @@
 //! Searching messages that have left the bridge: the records of the trail.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use bridge_core::{Timestamp, View};
 use bridge_trail::{Found, Gap, Position, Query, Record};
@@ -64,7 +64,7 @@ impl Shared {
             },
             ..filter.which.clone()
         };
-        let began = Instant::now();
+        let began = self.clock.monotonic();
         loop {
             let found = match self
                 .search_trail(query.clone(), enough.saturating_mul(2))
@@ -91,7 +91,10 @@ impl Shared {
                 batch.found.extend(message.map(|message| (message, at)));
             }
             query.before = found.next;
-            if found.next.is_none() || batch.found.len() >= enough || began.elapsed() >= BUDGET {
+            if found.next.is_none()
+                || batch.found.len() >= enough
+                || self.clock.monotonic() >= began + BUDGET
+            {
                 return Ok(batch);
             }
         }

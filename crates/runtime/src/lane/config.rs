@@ -1,0 +1,125 @@
+//! The settings of a lane.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Backoff, BindingKey, Seq, StoredMessage, Timestamp, Topic};
+use bridge_trail::{Digest, Outcome, Record, Trail, Way};
+
+use crate::metrics::BindingMetrics;
+use crate::tap::{Passage, Passed, Taps};
+use crate::{Annotate, BindingSpec, DeliveryMode};
+
+/// The first delay after a refusal for now. Most quotas are counted per second.
+const FIRST_OVERLOAD_DELAY: Duration = Duration::from_millis(100);
+
+/// The settings, metrics and back-off of a lane.
+#[derive(Debug, Clone)]
+pub(crate) struct LaneConfig {
+    pub(crate) key: BindingKey,
+    pub(crate) spec: BindingSpec,
+    pub(crate) mode: DeliveryMode,
+    pub(crate) metrics: BindingMetrics,
+    /// The delays between retries.
+    pub(crate) backoff: Backoff,
+    /// Whether the source redelivers messages that are not acknowledged.
+    pub(crate) redelivers: bool,
+    /// The random numbers for the delays.
+    pub(crate) random: fn() -> u32,
+    /// Records what became of each message.
+    pub(crate) trail: Trail,
+    /// The open taps, which show messages as they pass.
+    pub(crate) taps: Taps,
+    /// Changes the user properties of each message that is sent.
+    pub(crate) annotate: Option<Annotate>,
+}
+
+impl LaneConfig {
+    /// The topic of a message at the destination, if it is valid.
+    pub(super) fn destination_topic(&self, message: &StoredMessage) -> Option<Topic> {
+        crate::mapping::topic(message, &self.key.route, &self.spec)
+    }
+
+    /// The key of a message: its topic at the destination, or else its own.
+    pub(super) fn key_of(&self, message: &StoredMessage) -> Topic {
+        self.destination_topic(message)
+            .unwrap_or_else(|| message.message.topic.clone())
+    }
+
+    pub(super) const fn is_direct_hold(&self) -> bool {
+        self.send_retry_budget().is_some()
+    }
+
+    /// Set for `direct_hold`: how long a message is held before it is left with the source.
+    pub(super) const fn send_retry_budget(&self) -> Option<Duration> {
+        match self.mode {
+            DeliveryMode::DirectHold { send_retry_budget } => Some(send_retry_budget),
+            DeliveryMode::StoreAndForward | DeliveryMode::Outbox => None,
+        }
+    }
+
+    /// The back-off after this many failures in a row.
+    pub(super) fn delay(&self, failures: u32) -> Duration {
+        self.backoff.delay(failures, (self.random)())
+    }
+
+    /// The back-off after this many refusals for now in a row.
+    pub(super) fn overload_delay(&self, refusals: u32) -> Duration {
+        let shorter = Backoff::try_new(FIRST_OVERLOAD_DELAY, self.backoff.longest());
+        shorter
+            .unwrap_or(self.backoff)
+            .delay(refusals, (self.random)())
+    }
+
+    /// Shows a message to the open taps. `queued` is the time that it waited in the queue.
+    pub(crate) fn show(
+        &self,
+        stored: &Arc<StoredMessage>,
+        at: Timestamp,
+        (took, queued): (Duration, Option<Duration>),
+        event: Passage,
+    ) {
+        self.taps.show(&Passed {
+            at,
+            stored: stored.clone(),
+            binding: self.key.clone(),
+            sent_to: self.key_of(stored),
+            size: stored.message.payload.len() as u64,
+            took,
+            queued,
+            event,
+            left_out: 0,
+        });
+    }
+
+    /// Records what became of a message, when, and how long the binding had it. `sent_to` is the
+    /// topic at the destination, if the message was offered.
+    pub(crate) fn record(
+        &self,
+        stored: &StoredMessage,
+        sent_to: Option<Topic>,
+        (outcome, entry, ended): (Outcome, Option<Seq>, Timestamp),
+        took: Duration,
+    ) {
+        self.trail.record(&stored.message.payload, || {
+            let way = Way {
+                binding: self.key.clone(),
+                session: stored.session.clone(),
+                topic: stored.message.topic.clone(),
+                sent_to: sent_to.unwrap_or_else(|| self.key_of(stored)),
+            };
+            Record {
+                id: stored.id,
+                cause: stored.cause.map(|cause| cause.id),
+                way,
+                ended,
+                took,
+                outcome,
+                entry,
+                size: stored.message.payload.len() as u64,
+                // The writer of the trail computes the digest.
+                digest: Digest::default(),
+            }
+        });
+    }
+}

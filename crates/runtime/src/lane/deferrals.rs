@@ -1,0 +1,171 @@
+//! What is known about the deferred messages, and which changes the store still has to save.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use bridge_core::{DeferInfo, Quantity, Seq, StoredMessage, Topic};
+
+use super::entry::{Entry, FailedAttempts, Position};
+
+/// How many changes the store saves at a time.
+const MAX_SAVING: usize = 1_024;
+
+/// Names a deferred message: its key and its sequence number.
+pub(crate) type DeferralId = (Topic, Seq);
+
+/// A deferred message without its payload.
+#[derive(Debug)]
+pub(super) struct Deferral {
+    pub(super) size: u64,
+    pub(super) info: DeferInfo,
+    pub(super) failures: Option<FailedAttempts>,
+}
+
+/// Why the store has to save a deferral.
+#[derive(Debug)]
+pub(super) enum DeferralChange {
+    /// The message leaves the queue.
+    New(Arc<StoredMessage>),
+    /// The destination has refused the message again.
+    Refused(Arc<StoredMessage>),
+    /// The destination has retained a newer message.
+    Overtaken,
+}
+
+/// The deferred messages of a lane.
+#[derive(Debug, Default)]
+pub(super) struct Deferrals {
+    all: BTreeMap<DeferralId, Deferral>,
+    bytes: u64,
+    unsaved: BTreeMap<DeferralId, DeferralChange>,
+    saving: BTreeMap<DeferralId, DeferralChange>,
+}
+
+impl Deferrals {
+    pub(super) fn quantity(&self) -> Quantity {
+        Quantity {
+            entries: self.all.len() as u64,
+            bytes: self.bytes,
+        }
+    }
+
+    pub(super) fn get(&self, key: &Topic, seq: Seq) -> Option<&Deferral> {
+        self.all.get(&(key.clone(), seq))
+    }
+
+    /// The deferral of an entry, if the entry is deferred.
+    pub(super) fn of(&self, entry: &Entry) -> Option<(Seq, &Deferral)> {
+        let seq = entry.deferred_seq()?;
+        Some((seq, self.get(entry.key(), seq)?))
+    }
+
+    /// How many messages have failed without a verdict.
+    pub(super) fn failed(&self) -> usize {
+        let all = self.all.values();
+        all.filter(|deferral| deferral.failures.is_some()).count()
+    }
+
+    /// Adds or replaces a message. `change` is `None` if the store has it like this.
+    pub(super) fn insert(
+        &mut self,
+        key: &Topic,
+        seq: Seq,
+        deferral: Deferral,
+        change: Option<DeferralChange>,
+    ) {
+        // The messages of a key share one copy of its text.
+        let neighbour = self.all.range(all_of(key)).next();
+        let id = (neighbour.map_or(key, |((known, _), _)| known).clone(), seq);
+        self.unsaved
+            .extend(change.map(|change| (id.clone(), change)));
+        self.bytes += deferral.size;
+        if let Some(before) = self.all.insert(id, deferral) {
+            self.bytes -= before.size;
+        }
+    }
+
+    pub(super) fn set_failures(&mut self, key: &Topic, seq: Seq, failures: Option<FailedAttempts>) {
+        if let Some(deferral) = self.all.get_mut(&(key.clone(), seq)) {
+            deferral.failures = failures;
+        }
+    }
+
+    pub(super) fn remove(&mut self, key: &Topic, seq: Seq) -> Option<Deferral> {
+        let id = (key.clone(), seq);
+        let deferral = self.all.remove(&id)?;
+        self.unsaved.remove(&id);
+        self.bytes -= deferral.size;
+        Some(deferral)
+    }
+
+    /// The destination has retained the message at `position`. The older ones of its key are sent
+    /// without their retain flag, after a restart too.
+    pub(super) fn overtake(&mut self, key: &Topic, position: Position) {
+        let last = match position {
+            Position::Stored(seq) => seq,
+            Position::Memory(_) => Seq::new(u64::MAX),
+        };
+        let older = self
+            .all
+            .range_mut((key.clone(), Seq::new(0))..(key.clone(), last));
+        for (id, older) in older.rev().take_while(|(_, older)| !older.info.overtaken) {
+            older.info.overtaken = true;
+            self.unsaved
+                .entry(id.clone())
+                .or_insert(DeferralChange::Overtaken);
+        }
+    }
+
+    // === saving ===
+
+    /// How many changes are not saved yet.
+    pub(super) fn pending(&self) -> u64 {
+        (self.unsaved.len() + self.saving.len()) as u64
+    }
+
+    /// Whether a change of this message, or with `None` of any message of the key, is not saved yet.
+    pub(super) fn is_pending(&self, key: &Topic, seq: Option<Seq>) -> bool {
+        let ids = seq.map_or_else(
+            || all_of(key),
+            |seq| (key.clone(), seq)..=(key.clone(), seq),
+        );
+        self.unsaved
+            .range(ids.clone())
+            .chain(self.saving.range(ids))
+            .next()
+            .is_some()
+    }
+
+    /// Takes the next change for the store.
+    pub(super) fn begin_save(&mut self) -> Option<(DeferralId, DeferInfo)> {
+        let first = self.unsaved.first_entry()?;
+        if self.saving.len() >= MAX_SAVING || self.saving.contains_key(first.key()) {
+            return None;
+        }
+        let (id, change) = first.remove_entry();
+        let info = self.all.get(&id)?.info.clone();
+        self.saving.insert(id.clone(), change);
+        Some((id, info))
+    }
+
+    /// The store has saved a change.
+    pub(super) fn saved(&mut self, id: &DeferralId) -> Option<DeferralChange> {
+        self.saving.remove(id)
+    }
+
+    /// The store has failed, so the change is saved again.
+    pub(super) fn not_saved(&mut self, id: &DeferralId) {
+        match self.saving.remove(id).filter(|_| self.all.contains_key(id)) {
+            // A later change saves this fact too.
+            Some(DeferralChange::Overtaken) if self.unsaved.contains_key(id) => {}
+            change => self
+                .unsaved
+                .extend(change.map(|change| (id.clone(), change))),
+        }
+    }
+}
+
+fn all_of(key: &Topic) -> RangeInclusive<DeferralId> {
+    (key.clone(), Seq::new(0))..=(key.clone(), Seq::new(u64::MAX))
+}

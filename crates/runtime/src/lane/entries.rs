@@ -1,0 +1,319 @@
+//! The messages that a lane has in memory, with an ordered index for each state.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Bound::{Excluded, Included};
+
+use bridge_core::{MessageId, Quantity, Seq, Topic};
+use slab::Slab;
+
+use super::entry::{DeliveryState, Entry, Position, Provenance, StorageState};
+
+/// Names an entry while it is in the lane. An entry stays while an answer for it is missing.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct EntryHandle(usize);
+
+/// A set of entries that is indexed. [`Membership::of`] says which entries are in it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Group {
+    /// Only in memory, and could be written to the queue.
+    Unwritten,
+    Writing,
+    Stored,
+    /// Waiting, and stored.
+    Prefetched,
+    /// Waiting, and not stored.
+    Arrived,
+    /// Waiting, and sent before the queue.
+    LiveFirst,
+    Parked,
+    InFlight,
+    /// Deferred and in flight, unless it is a probe. The queue waits for these (I08).
+    Retrying,
+    Retained,
+    Done,
+    /// The store can be asked to write the dead letter.
+    GivenUp,
+
+    /// The store moves the entry to the dead letters. Its usage may not count the dead letter yet.
+    DeadLetterMove,
+}
+
+const GROUPS: usize = Group::DeadLetterMove as usize + 1;
+
+/// The entries of a lane.
+#[derive(Debug, Default)]
+pub(super) struct Entries {
+    all: Slab<Entry>,
+    index: EntryIndex,
+    arrivals: u64,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+struct EntryIndex {
+    /// The members of each group, and their bytes.
+    groups: [(BTreeMap<Position, EntryHandle>, u64); GROUPS],
+    /// The entries that were offered as retained messages.
+    retained: BTreeMap<(Topic, Position), EntryHandle>,
+    writing: BTreeSet<MessageId>,
+}
+
+/// Everything that the index knows about an entry.
+#[derive(Debug, Clone, Copy)]
+struct Membership {
+    /// One bit for each group, and [`Self::RETAIN_OFFERED`].
+    bits: u16,
+    position: Position,
+    size: u64,
+}
+
+// === impl Entries ===
+
+impl Entries {
+    /// The number for a message that has just arrived.
+    pub(super) const fn next_number(&mut self) -> u64 {
+        self.arrivals += 1;
+        self.arrivals
+    }
+
+    pub(super) fn insert(&mut self, entry: Entry) -> EntryHandle {
+        let handle = EntryHandle(self.all.vacant_key());
+        self.index.add(handle, &entry, Membership::of(&entry));
+        self.all.insert(entry);
+        handle
+    }
+
+    pub(super) fn remove(&mut self, handle: EntryHandle) -> Option<Entry> {
+        let entry = self.all.try_remove(handle.0)?;
+        self.index.remove(&entry, Membership::of(&entry));
+        Some(entry)
+    }
+
+    /// Changes an entry, but neither its message nor its topic.
+    pub(super) fn update<T>(
+        &mut self,
+        handle: EntryHandle,
+        change: impl FnOnce(&mut Entry) -> T,
+    ) -> Option<T> {
+        let entry = self.all.get_mut(handle.0)?;
+        let mut before = Membership::of(entry);
+        let result = change(entry);
+        let mut after = Membership::of(entry);
+        if (before.position, before.size) == (after.position, after.size) {
+            (before.bits, after.bits) = (before.bits & !after.bits, after.bits & !before.bits);
+        }
+        self.index.remove(entry, before);
+        self.index.add(handle, entry, after);
+        Some(result)
+    }
+
+    pub(super) fn set_delivery(&mut self, handle: EntryHandle, delivery: DeliveryState) {
+        self.update(handle, |entry| entry.delivery = delivery);
+    }
+
+    /// Changes all entries, and keeps those for which `change` returns true. Their handles stay valid.
+    pub(super) fn retain(&mut self, mut change: impl FnMut(&mut Entry) -> bool) {
+        self.all.retain(|_, entry| change(entry));
+        self.index = self.build_index();
+    }
+
+    fn build_index(&self) -> EntryIndex {
+        let mut index = EntryIndex::default();
+        for (key, entry) in &self.all {
+            index.add(EntryHandle(key), entry, Membership::of(entry));
+        }
+        index
+    }
+
+    pub(super) fn get(&self, handle: EntryHandle) -> Option<&Entry> {
+        self.all.get(handle.0)
+    }
+
+    /// All entries, in no particular order.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Entry> + Clone {
+        self.all.iter().map(|(_, entry)| entry)
+    }
+
+    /// The members of a group, the oldest first.
+    pub(super) fn of(&self, group: Group) -> impl Iterator<Item = (EntryHandle, &Entry)> {
+        let handles = self.group(group).0.values();
+        handles.filter_map(|handle| Some((*handle, self.get(*handle)?)))
+    }
+
+    /// The oldest member of a group.
+    pub(super) fn first(&self, group: Group) -> Option<(EntryHandle, &Entry)> {
+        let (_, handle) = self.group(group).0.first_key_value()?;
+        Some((*handle, self.get(*handle)?))
+    }
+
+    /// The oldest entry that waits for its turn or is in flight.
+    pub(super) fn oldest_active(&self) -> Option<&Entry> {
+        let groups = [
+            Group::InFlight,
+            Group::Prefetched,
+            Group::LiveFirst,
+            Group::Arrived,
+        ];
+        let firsts = groups.into_iter().filter_map(|group| self.first(group));
+        firsts
+            .map(|(_, entry)| entry)
+            .min_by_key(|entry| entry.position())
+    }
+
+    pub(super) fn find(&self, group: Group, position: Position) -> Option<EntryHandle> {
+        self.group(group).0.get(&position).copied()
+    }
+
+    pub(super) fn find_stored(&self, seq: Seq) -> Option<EntryHandle> {
+        self.find(Group::Stored, Position::Stored(seq))
+    }
+
+    pub(super) fn quantity(&self, group: Group) -> Quantity {
+        let (members, bytes) = self.group(group);
+        Quantity {
+            entries: members.len() as u64,
+            bytes: *bytes,
+        }
+    }
+
+    pub(super) fn has(&self, group: Group) -> bool {
+        !self.group(group).0.is_empty()
+    }
+
+    /// Whether the store has every entry.
+    pub(super) fn are_all_stored(&self) -> bool {
+        self.all.len() == self.group(Group::Stored).0.len()
+    }
+
+    /// Whether the store has not answered the write of this message yet.
+    pub(super) fn is_writing(&self, id: MessageId) -> bool {
+        self.index.writing.contains(&id)
+    }
+
+    /// The older entries with the key of `entry` that were offered as retained messages.
+    pub(super) fn older_retained(
+        &self,
+        entry: &Entry,
+    ) -> impl DoubleEndedIterator<Item = (EntryHandle, &Entry)> {
+        let oldest = (entry.key().clone(), Position::Stored(Seq::new(0)));
+        let older = self
+            .index
+            .retained
+            .range(oldest..(entry.key().clone(), entry.position()));
+        older.filter_map(|(_, handle)| Some((*handle, self.get(*handle)?)))
+    }
+
+    /// Like [`Self::older_retained`], for the newer entries.
+    pub(super) fn newer_retained(
+        &self,
+        entry: &Entry,
+    ) -> impl Iterator<Item = (EntryHandle, &Entry)> {
+        let newest = (entry.key().clone(), Position::Memory(u64::MAX));
+        let newer = self.index.retained.range((
+            Excluded((entry.key().clone(), entry.position())),
+            Included(newest),
+        ));
+        newer.filter_map(|(_, handle)| Some((*handle, self.get(*handle)?)))
+    }
+
+    #[expect(
+        clippy::indexing_slicing,
+        reason = "there is an element for each group"
+    )]
+    const fn group(&self, group: Group) -> &(BTreeMap<Position, EntryHandle>, u64) {
+        &self.index.groups[group as usize]
+    }
+
+    /// The index that is updated step by step has to equal one that is built anew.
+    #[cfg(test)]
+    pub(super) fn assert_consistent(&self) {
+        assert_eq!(self.build_index(), self.index);
+    }
+}
+
+// === impl EntryIndex ===
+
+impl EntryIndex {
+    fn add(&mut self, handle: EntryHandle, entry: &Entry, to: Membership) {
+        for bit in to.bits() {
+            if let Some((members, bytes)) = self.groups.get_mut(bit) {
+                members.insert(to.position, handle);
+                *bytes += to.size;
+            }
+            if bit == Group::Writing as usize {
+                self.writing.insert(entry.message.id);
+            } else if bit == Membership::RETAIN_OFFERED {
+                self.retained
+                    .insert((entry.key().clone(), to.position), handle);
+            }
+        }
+    }
+
+    fn remove(&mut self, entry: &Entry, from: Membership) {
+        for bit in from.bits() {
+            if let Some((members, bytes)) = self.groups.get_mut(bit) {
+                members.remove(&from.position);
+                *bytes = bytes.saturating_sub(from.size);
+            }
+            if bit == Group::Writing as usize {
+                self.writing.remove(&entry.message.id);
+            } else if bit == Membership::RETAIN_OFFERED {
+                self.retained.remove(&(entry.key().clone(), from.position));
+            }
+        }
+    }
+}
+
+// === impl Membership ===
+
+impl Membership {
+    const RETAIN_OFFERED: usize = GROUPS;
+
+    fn of(entry: &Entry) -> Self {
+        use DeliveryState::{Done, GivenUp, InFlight, Parked, Retained, Waiting};
+        let bit = |group: Group| 1 << group as u16;
+        let storage = match (entry.storage, &entry.delivery) {
+            (StorageState::Memory(_), GivenUp { .. }) => 0,
+            (StorageState::Memory(_), InFlight(offer)) if offer.unstorable => 0,
+            (StorageState::Memory(_), _) => bit(Group::Unwritten),
+            (StorageState::Writing(_), _) => bit(Group::Writing),
+            (StorageState::Stored(_), _) => bit(Group::Stored),
+        };
+        let deferred = entry.provenance == Provenance::Deferred;
+        let delivery = match (&entry.delivery, entry.storage) {
+            (Waiting, _) if entry.provenance == Provenance::Operator => 0,
+            (Waiting, _) if entry.live_first => bit(Group::LiveFirst),
+            (Waiting, StorageState::Stored(_)) => bit(Group::Prefetched),
+            (Waiting, _) => bit(Group::Arrived),
+            (Parked, _) => bit(Group::Parked),
+            (InFlight(offer), _) if deferred && !offer.kind.is_probe() => {
+                bit(Group::InFlight) | bit(Group::Retrying)
+            }
+            (InFlight(_), _) => bit(Group::InFlight),
+            (Retained, _) => bit(Group::Retained),
+            (Done, _) => bit(Group::Done),
+            (
+                GivenUp {
+                    requested: false, ..
+                },
+                StorageState::Memory(_) | StorageState::Stored(_),
+            ) => bit(Group::GivenUp),
+            (GivenUp { .. }, StorageState::Stored(_)) => bit(Group::DeadLetterMove),
+            (GivenUp { .. }, _) => 0,
+        };
+        Self {
+            bits: storage | delivery | u16::from(entry.retain.offered) << Self::RETAIN_OFFERED,
+            position: entry.position(),
+            size: entry.size(),
+        }
+    }
+
+    /// The numbers of the bits that are set.
+    fn bits(self) -> impl Iterator<Item = usize> {
+        let mut bits = self.bits;
+        std::iter::from_fn(move || {
+            let lowest = bits.trailing_zeros() as usize;
+            bits &= bits.checked_sub(1)?;
+            Some(lowest)
+        })
+    }
+}

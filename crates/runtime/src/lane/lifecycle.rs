@@ -1,0 +1,100 @@
+//! Whether a lane runs, and what operators and reloads want from it.
+
+use std::time::Duration;
+
+use bridge_core::Timestamp;
+
+use crate::OnRemoved;
+
+/// A stop sends stored messages for this long, and waits as long again for their answers. Nothing is
+/// read from the source meanwhile, and a source drops messages that wait too long.
+const STOP_GRACE: Duration = Duration::from_secs(1);
+
+/// The reasons why a lane does not simply run.
+#[derive(Debug, Default)]
+pub(crate) struct LaneLifecycle {
+    /// Since when an operator has paused the binding.
+    paused: Option<Timestamp>,
+    /// Nothing more arrives, and a backlog stays in the store.
+    stopping: bool,
+    /// When the service began to stop, on the monotonic clock.
+    stopped_at: Option<Duration>,
+    /// Set if the binding was removed from the configuration.
+    removed: Option<OnRemoved>,
+    /// Nothing more is begun, because new settings take effect when nothing is in flight.
+    restarting: bool,
+}
+
+impl LaneLifecycle {
+    /// Pauses sending since a time, or resumes it. Returns whether this changes anything.
+    pub(crate) const fn pause(&mut self, since: Option<Timestamp>) -> bool {
+        let is_new = self.paused.is_some() != since.is_some();
+        if is_new {
+            self.paused = since;
+        }
+        is_new
+    }
+
+    /// The service stops. Pending settings take effect at the next start. Messages of removed
+    /// bindings stay in the store.
+    pub(crate) fn stop(&mut self, now: Duration) {
+        self.stopped_at.get_or_insert(now);
+        (self.stopping, self.restarting) = (true, false);
+        self.removed = self.removed.map(|_| OnRemoved::Keep);
+    }
+
+    /// The binding was removed from the configuration, and nothing more arrives.
+    pub(crate) fn mark_removed(&mut self, then: OnRemoved) {
+        self.removed = Some(then);
+        self.stopping = then != OnRemoved::Drain;
+        // An operator cannot resume a binding that is not in the configuration.
+        self.paused = None;
+    }
+
+    /// The configuration has the binding. Returns whether it was removed before.
+    pub(crate) const fn mark_configured(&mut self) -> bool {
+        let returns = self.removed.take().is_some();
+        if returns {
+            self.stopping = false;
+        }
+        returns
+    }
+
+    pub(crate) const fn set_restarting(&mut self, restarting: bool) {
+        self.restarting = restarting;
+    }
+
+    /// Set if the binding was removed: what to do with its waiting messages.
+    pub(crate) const fn removed(&self) -> Option<OnRemoved> {
+        self.removed
+    }
+
+    pub(super) const fn paused(&self) -> Option<Timestamp> {
+        self.paused
+    }
+
+    pub(super) const fn is_stopping(&self) -> bool {
+        self.stopping
+    }
+
+    /// Whether a stop has begun so recently that it still sends stored messages.
+    pub(super) fn is_in_grace(&self, now: Duration) -> bool {
+        self.stopped_at.is_some_and(|at| now < at + STOP_GRACE)
+    }
+
+    /// Until when a stop waits for the answers to stored messages.
+    pub(super) fn stop_deadline(&self) -> Option<Duration> {
+        self.stopped_at.map(|at| at + 2 * STOP_GRACE)
+    }
+
+    pub(super) const fn is_restarting(&self) -> bool {
+        self.restarting
+    }
+
+    /// Whether the binding was removed and sends nothing more. Then all messages in memory are
+    /// stored, also beyond the bounds, because the source would not deliver them to this binding
+    /// again.
+    pub(super) const fn is_retired(&self) -> bool {
+        self.stopping && self.removed.is_some()
+    }
+}

@@ -1,0 +1,87 @@
+//! What a lane knows about the connection to its destination.
+
+use std::time::Duration;
+
+use bridge_core::{Link, Reason, Topic};
+
+/// If the connection ends within this time after a refusal, the refusal is taken as the reason.
+const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
+
+/// A refusal with a reason code: the key, the reason and the monotonic time.
+pub(super) type RecentRefusal = (Topic, Reason, Duration);
+
+/// The link of a lane.
+#[derive(Debug)]
+pub(super) struct LinkTracker {
+    link: Link,
+    /// When the latest connection began, on the monotonic clock.
+    up_since: Duration,
+    /// The connection of the latest offer, and when it began.
+    offered_on: (Link, Duration),
+    /// The latest refusal, if no message was accepted since.
+    refusal: Option<RecentRefusal>,
+}
+
+/// Why there is a new connection.
+#[derive(Debug)]
+pub(super) enum Reconnected {
+    AfterOutage,
+    /// The broker has closed the connection because of a refusal; maybe this one.
+    AfterRefusal(Option<RecentRefusal>),
+}
+
+impl LinkTracker {
+    pub(super) const fn new() -> Self {
+        Self {
+            link: Link::Down,
+            up_since: Duration::ZERO,
+            offered_on: (Link::Down, Duration::ZERO),
+            refusal: None,
+        }
+    }
+
+    pub(super) const fn get(&self) -> Link {
+        self.link
+    }
+
+    pub(super) const fn up_since(&self) -> Duration {
+        self.up_since
+    }
+
+    /// Whether the latest offer was made on the present connection.
+    pub(super) fn is_unchanged(&self) -> bool {
+        self.offered_on.0 == self.link
+    }
+
+    /// When the connection of the latest offer began.
+    pub(super) const fn offered_on_since(&self) -> Duration {
+        self.offered_on.1
+    }
+
+    pub(super) const fn offered(&mut self) {
+        self.offered_on = (self.link, self.up_since);
+    }
+
+    pub(super) fn set_refusal(&mut self, refusal: Option<RecentRefusal>) {
+        self.refusal = refusal;
+    }
+
+    /// The link has changed. Returns `None` unless there is a new connection.
+    pub(super) fn changed(&mut self, link: Link, now: Duration) -> Option<Reconnected> {
+        let before = std::mem::replace(&mut self.link, link);
+        if before.is_up() {
+            self.refusal
+                .take_if(|(.., at)| now.saturating_sub(*at) >= AFTER_A_REFUSAL);
+        }
+        let Link::Up { after_refusal, .. } = link else {
+            return None;
+        };
+        self.up_since = now;
+        let refusal = self.refusal.take();
+        match before {
+            Link::Overloaded => None,
+            _ if after_refusal => Some(Reconnected::AfterRefusal(refusal)),
+            _ => Some(Reconnected::AfterOutage),
+        }
+    }
+}

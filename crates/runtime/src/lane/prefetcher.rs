@@ -1,0 +1,211 @@
+//! What a lane has read from the store.
+//!
+//! The queue is read once, in order, a little ahead of the offers. The payload of a parked message is
+//! read again when the message is due.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Quantity, ReadLimit, Seated, Seq, StoredMessage, Topic, Usage, View};
+
+/// How much of the queue is kept in memory ahead of the offers, and how much is read at once.
+pub(super) const READ_AHEAD: ReadLimit = ReadLimit {
+    entries: 512,
+    bytes: 4 << 20,
+};
+/// Half of [`READ_AHEAD`]. The next read begins below this.
+pub(super) const LOW_WATER: ReadLimit = ReadLimit {
+    entries: READ_AHEAD.entries / 2,
+    bytes: READ_AHEAD.bytes / 2,
+};
+/// How much of the parked messages is kept in memory, and how much is read at once.
+pub(super) const PARKED_PAGE: ReadLimit = ReadLimit {
+    entries: 256,
+    bytes: 1 << 20,
+};
+
+/// The purpose of a read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum ReadPurpose {
+    /// The deferred messages of earlier runs.
+    Deferrals,
+    /// The next part of the queue.
+    Queue,
+    /// The payload of this parked message, and of the entries after it.
+    Parked(View, Topic, Seq),
+}
+
+/// The progress of reading.
+#[derive(Debug)]
+pub(super) struct Prefetcher {
+    queue: ReadCursor,
+    deferred: ReadCursor,
+    running: Option<RunningRead>,
+    /// After a failure, no read begins before this monotonic time.
+    retry_at: Duration,
+    /// The latest page that was read for a parked message.
+    cache: BTreeMap<Seq, Arc<StoredMessage>>,
+}
+
+#[derive(Debug)]
+struct ReadCursor {
+    /// The lane knows all entries up to this one.
+    read_to: Option<Seq>,
+    unread: Unread,
+}
+
+/// Which entries after the cursor the lane may not know.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Unread {
+    None,
+    UpTo(Seq),
+    /// All entries of an earlier run.
+    All,
+}
+
+#[derive(Debug)]
+struct RunningRead {
+    purpose: ReadPurpose,
+    /// The result may lack entries that were stored meanwhile.
+    grown: bool,
+    /// The result may still contain these entries.
+    removed: BTreeSet<Seq>,
+}
+
+/// Whether `quantity` has not reached either part of `limit`.
+pub(super) const fn is_below(quantity: Quantity, limit: ReadLimit) -> bool {
+    quantity.entries < limit.entries as u64 && quantity.bytes < limit.bytes
+}
+
+impl Prefetcher {
+    pub(super) fn new(usage: &Usage) -> Self {
+        let cursor = |stored: Quantity| ReadCursor {
+            read_to: None,
+            unread: if stored.entries > 0 {
+                Unread::All
+            } else {
+                Unread::None
+            },
+        };
+        Self {
+            queue: cursor(usage.queue),
+            deferred: cursor(usage.deferred),
+            running: None,
+            retry_at: Duration::ZERO,
+            cache: BTreeMap::new(),
+        }
+    }
+
+    /// Whether all deferred messages are known. Before that, nothing may be offered.
+    pub(super) fn knows_deferrals(&self) -> bool {
+        self.deferred.unread == Unread::None
+    }
+
+    /// Whether the queue may have entries that the lane does not know.
+    pub(super) fn is_behind(&self) -> bool {
+        self.queue.unread != Unread::None
+    }
+
+    /// Whether no further read of the queue returns this entry.
+    pub(super) fn has_read(&self, seq: Seq) -> bool {
+        Some(seq) <= self.queue.read_to
+    }
+
+    /// Whether the lane knows all older entries of the queue. `None` is a message that is not stored.
+    pub(super) fn reaches(&self, seq: Option<Seq>) -> bool {
+        !self.is_behind() || seq.is_some_and(|seq| self.has_read(seq))
+    }
+
+    pub(super) const fn is_reading(&self) -> bool {
+        self.running.is_some()
+    }
+
+    pub(super) fn may_read(&self, now: Duration) -> bool {
+        self.running.is_none() && self.retry_at <= now
+    }
+
+    pub(super) const fn retry_at(&self) -> Duration {
+        self.retry_at
+    }
+
+    /// The queue has a new entry. Unless the lane keeps it `in_memory`, a later read returns it.
+    pub(super) fn appended(&mut self, seq: Seq, in_memory: bool) {
+        if self.has_read(seq) {
+            return;
+        }
+        let queue = &mut self.queue;
+        match (queue.unread, in_memory) {
+            (Unread::None, true) => queue.read_to = Some(seq),
+            (Unread::UpTo(_), true) => {}
+            (Unread::UpTo(last), false) => queue.unread = Unread::UpTo(last.max(seq)),
+            (Unread::None | Unread::All, _) => queue.unread = Unread::UpTo(seq),
+        }
+        if let Some(running) = &mut self.running {
+            running.grown |= !in_memory;
+        }
+    }
+
+    /// An entry has left the queue or the deferred messages.
+    pub(super) fn removed(&mut self, seq: Seq) {
+        if let Some(running) = &mut self.running {
+            running.removed.insert(seq);
+        }
+    }
+
+    /// Begins a read. Returns the arguments for the store.
+    pub(super) fn begin(&mut self, purpose: ReadPurpose) -> (View, Option<Seq>, ReadLimit) {
+        let request = match &purpose {
+            ReadPurpose::Deferrals => (View::Deferred, self.deferred.read_to, PARKED_PAGE),
+            ReadPurpose::Queue => (View::Queue, self.queue.read_to, READ_AHEAD),
+            ReadPurpose::Parked(view, _, seq) => {
+                (*view, seq.get().checked_sub(1).map(Seq::new), PARKED_PAGE)
+            }
+        };
+        self.running = Some(RunningRead {
+            purpose,
+            grown: false,
+            removed: BTreeSet::new(),
+        });
+        request
+    }
+
+    pub(super) fn failed(&mut self, retry_at: Duration) {
+        (self.running, self.retry_at) = (None, retry_at);
+    }
+
+    /// Ends the read, and removes the entries from `page` that have left meanwhile.
+    pub(super) fn finish(&mut self, page: &mut Vec<Seated>) -> Option<ReadPurpose> {
+        let running = self.running.take()?;
+        let last = page.last().map(|seated| seated.seq);
+        page.retain(|seated| !running.removed.contains(&seated.seq));
+        match running.purpose {
+            ReadPurpose::Deferrals => self.deferred.advance(last),
+            ReadPurpose::Queue if last.is_none() && running.grown => {}
+            ReadPurpose::Queue => self.queue.advance(last),
+            ReadPurpose::Parked(..) => {
+                let readable = |seated: &Seated| Some((seated.seq, seated.message.clone().ok()?));
+                self.cache = page.iter().filter_map(readable).collect();
+            }
+        }
+        Some(running.purpose)
+    }
+
+    pub(super) fn cached(&self, seq: Seq) -> Option<&Arc<StoredMessage>> {
+        self.cache.get(&seq)
+    }
+
+    pub(super) fn clear_cache(&mut self) {
+        self.cache.clear();
+    }
+}
+
+impl ReadCursor {
+    /// A page has ended with the entry `last`, or was empty.
+    fn advance(&mut self, last: Option<Seq>) {
+        self.read_to = self.read_to.max(last);
+        if last.is_none() || matches!(self.unread, Unread::UpTo(end) if Some(end) <= last) {
+            self.unread = Unread::None;
+        }
+    }
+}

@@ -1,0 +1,425 @@
+//! Tells the counters, the log, the trail, the taps and waiting callers what happens in a lane.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{DeadLetterInfo, Reason, Seq, StoreError, StoredMessage, Timestamp, Usage};
+use bridge_trail::{DropPolicy, Outcome};
+use tracing::{debug, error, info, warn};
+
+use super::config::LaneConfig;
+use super::entry::{DeliveryState, Entry, Provenance};
+use super::watch::{Fate, Watchers};
+use crate::ages::Ages;
+use crate::announce::Announced;
+use crate::tap::Passage;
+
+/// What a binding currently does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Phase {
+    /// There is no connection. New messages are queued.
+    LinkDown,
+    /// The destination accepts no messages for now. New messages are queued.
+    Overloaded,
+    /// The binding sends messages from the queue.
+    Replaying,
+    /// The queue is empty. New messages are sent as soon as they arrive.
+    Live,
+    /// The binding stops sending, and waits for the answers to messages that it has sent.
+    Recalling,
+    /// The first message of the queue was refused for now, and waits for its retry.
+    Blocked,
+    /// An operator has paused the binding. New messages are queued.
+    Paused,
+}
+
+impl Phase {
+    /// The name of the phase in the API and in logs.
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::LinkDown => "link_down",
+            Self::Overloaded => "overloaded",
+            Self::Replaying => "replaying",
+            Self::Live => "live",
+            Self::Recalling => "recalling",
+            Self::Blocked => "blocked",
+            Self::Paused => "paused",
+        }
+    }
+
+    /// Whether messages of the queue are being sent.
+    pub(crate) const fn sends(self) -> bool {
+        matches!(self, Self::Replaying | Self::Live)
+    }
+}
+
+/// Reports for one lane, and remembers what the log has said.
+#[derive(Debug)]
+pub(super) struct Reporter {
+    config: Arc<LaneConfig>,
+    watchers: Watchers,
+    announced: Announced,
+    phase: Phase,
+    /// What the log has said since the binding was last live.
+    logged_held: bool,
+    logged_slow: bool,
+    store_fails: bool,
+    /// Set while the dead letters are full: how many of the waiting ones were counted.
+    overflow: Option<u64>,
+}
+
+/// Logs a warning about a message, once for each topic and reason (I26).
+macro_rules! warn_once {
+    ($self:ident, $entry:ident, $reason:expr, $time:ident, event = $event:literal, $($rest:tt)+) => {
+        let topic = &$entry.message.message.topic;
+        if let Some(unnamed) = $self.announced.refused(topic, $reason, $time.now().monotonic) {
+            warn!(
+                event = $event,
+                binding = %$self.config.key,
+                %topic,
+                reason = %$reason,
+                unnamed = (unnamed > 0).then_some(unnamed),
+                $($rest)+
+            );
+        }
+    };
+}
+
+impl Reporter {
+    pub(super) fn new(config: Arc<LaneConfig>) -> Self {
+        Self {
+            config,
+            watchers: Watchers::default(),
+            announced: Announced::default(),
+            phase: Phase::LinkDown,
+            logged_held: true,
+            logged_slow: false,
+            store_fails: false,
+            overflow: None,
+        }
+    }
+
+    pub(super) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
+        self.config = config;
+    }
+
+    pub(super) const fn watchers(&mut self) -> &mut Watchers {
+        &mut self.watchers
+    }
+
+    // === messages ===
+
+    pub(super) fn queued(&self, entry: &Entry, time: &Ages) {
+        if entry.provenance == Provenance::Source {
+            self.config.metrics.queued.inc();
+        }
+        self.show(entry, Passage::Queued, time);
+    }
+
+    pub(super) fn delivered(&mut self, entry: &Entry, outcome: Outcome, time: &Ages) {
+        let metrics = &self.config.metrics;
+        metrics.delivered(
+            time.age(entry.message.id.given_at()),
+            durations(entry, time).1,
+        );
+        match entry.provenance {
+            Provenance::Source => metrics.published.inc(),
+            Provenance::Operator | Provenance::Queue => metrics.replayed.inc(),
+            Provenance::Deferred => metrics.deferred_recovered.inc(),
+        }
+        self.record(entry, (outcome, None, time.now().wall), time);
+        self.watchers.tell(entry.message.id, Fate::Delivered);
+        self.announced
+            .accepted(&entry.message.message.topic, time.now().monotonic);
+    }
+
+    pub(super) fn dropped(&mut self, entry: &Entry, policy: DropPolicy, time: &Ages) {
+        if entry.provenance == Provenance::Source && entry.is_unsent() {
+            self.config.metrics.dropped_live(policy);
+        } else {
+            self.config.metrics.dropped_queued(policy);
+        }
+        if policy == DropPolicy::DeadLettersFull {
+            self.overflow = self.overflow.map(|counted| counted.saturating_sub(1));
+        } else if policy == DropPolicy::Expired {
+            warn_once!(
+                self, entry, Reason::Expired, time,
+                event = "expired",
+                message_id = %entry.message.id,
+                "a message has expired and is dropped; `on_expired: dead_letter` keeps such \
+                 messages; further ones of this topic are only counted"
+            );
+        }
+        self.record(
+            entry,
+            (Outcome::Dropped(policy), None, time.now().wall),
+            time,
+        );
+        self.watchers.tell(entry.message.id, Fate::Dropped(policy));
+    }
+
+    pub(super) fn attempt_failed(
+        &mut self,
+        entry: &Entry,
+        reason: Reason,
+        detail: Option<&str>,
+        time: &Ages,
+    ) {
+        warn_once!(
+            self,
+            entry,
+            reason,
+            time,
+            event = "attempt_failed",
+            reason_string = detail,
+            max_attempts = self.config.spec.max_attempts,
+            "the destination has failed on a message; retrying, and later messages wait"
+        );
+    }
+
+    pub(super) fn refused_for_now(&mut self, entry: &Entry, reason: Reason, time: &Ages) {
+        warn_once!(
+            self,
+            entry,
+            reason,
+            time,
+            event = "refused_for_now",
+            "the broker refuses a message for now; retrying"
+        );
+    }
+
+    /// A message was refused, and is about to be deferred.
+    pub(super) fn deferring(
+        &mut self,
+        entry: &Entry,
+        reason: Reason,
+        reason_string: Option<&str>,
+        time: &Ages,
+    ) {
+        warn_once!(
+            self, entry, reason, time,
+            event = "deferred",
+            reason_string = reason_string,
+            message_id = %entry.message.id,
+            window = ?self.config.spec.deferral.window,
+            "a message was refused; the bridge retries it until its window is over, and later \
+             messages of its topic wait behind it; further refusals of this topic with the same \
+             reason are only counted"
+        );
+    }
+
+    /// The store has moved a message to the deferred ones.
+    pub(super) fn deferred(&mut self, message: &Arc<StoredMessage>, reason: Reason, time: &Ages) {
+        self.config.metrics.deferred.inc();
+        if self.config.taps.are_open() {
+            let age = time.age(message.id.given_at());
+            self.config.show(
+                message,
+                time.now().wall,
+                (age, Some(age)),
+                Passage::Deferred(reason),
+            );
+        }
+        self.watchers.deferred(message.id);
+    }
+
+    /// A message is about to become a dead letter.
+    pub(super) fn given_up(&mut self, entry: &Entry, info: &DeadLetterInfo, time: &Ages) {
+        if entry.provenance == Provenance::Source {
+            self.config.metrics.refused.inc();
+        }
+        if info.reason == Reason::GivenUpByOperator {
+            return info!(
+                event = "given_up",
+                binding = %self.config.key,
+                topic = %entry.message.message.topic,
+                message_id = %entry.message.id,
+                "an operator has given up a waiting message; it is now a dead letter"
+            );
+        }
+        warn_once!(
+            self, entry, info.reason, time,
+            event = "refused",
+            reason_string = info.reason_string,
+            message_id = %entry.message.id,
+            "a message cannot be delivered and is kept as a dead letter; further messages of this \
+             topic with the same reason are only counted"
+        );
+    }
+
+    /// The store has written the dead letter `seq`; `None` if another call had removed the message.
+    pub(super) fn dead_lettered(&mut self, entry: &Entry, seq: Option<Seq>, time: &Ages) {
+        let (Some(seq), DeliveryState::GivenUp { info, .. }) = (seq, &entry.delivery) else {
+            return self.watchers.forget(entry.message.id);
+        };
+        if entry.provenance != Provenance::Operator {
+            self.config.metrics.dead_lettered(info.reason);
+        }
+        self.record(
+            entry,
+            (
+                Outcome::DeadLetter(info.reason),
+                Some(seq),
+                info.last_refusal,
+            ),
+            time,
+        );
+        self.watchers
+            .tell(entry.message.id, Fate::Dead(seq, info.reason));
+    }
+
+    fn record(&self, entry: &Entry, end: (Outcome, Option<Seq>, Timestamp), time: &Ages) {
+        self.show(entry, Passage::Ended(end.0), time);
+        let (took, _) = durations(entry, time);
+        self.config
+            .record(&entry.message, Some(entry.key().clone()), end, took);
+    }
+
+    fn show(&self, entry: &Entry, event: Passage, time: &Ages) {
+        if self.config.taps.are_open() {
+            self.config.show(
+                &entry.message,
+                time.now().wall,
+                durations(entry, time),
+                event,
+            );
+        }
+    }
+
+    // === the store ===
+
+    pub(super) const fn are_dead_letters_full(&self) -> bool {
+        self.overflow.is_some()
+    }
+
+    /// There is no room for these dead letters. Each is counted once.
+    pub(super) fn dead_letters_full(&mut self, waiting: u64) {
+        let policy = self.config.spec.dead_letters.on_full;
+        let counted = self.overflow.replace(waiting);
+        for _ in counted.unwrap_or(0)..waiting {
+            self.config.metrics.dead_letter_overflow(policy);
+        }
+        if counted.is_none() {
+            error!(
+                event = "dead_letters_full",
+                binding = %self.config.key,
+                policy = ?policy,
+                "the dead letters are full: raise the bounds in `dead_letters`; further messages \
+                 without room are only counted"
+            );
+        }
+    }
+
+    pub(super) fn dead_letter_fits(&mut self) {
+        self.overflow = self
+            .overflow
+            .filter(|counted| *counted > 1)
+            .map(|counted| counted - 1);
+    }
+
+    pub(super) fn store_failed(&mut self, failure: &StoreError) {
+        self.config.metrics.store_failures.inc();
+        if *failure != StoreError::Behind && !std::mem::replace(&mut self.store_fails, true) {
+            error!(
+                event = "store_failed",
+                binding = %self.config.key,
+                error = %failure,
+                "cannot store messages: retrying; until then they stay in memory, and the source \
+                 is not acknowledged"
+            );
+        }
+    }
+
+    pub(super) fn store_works(&mut self) {
+        if std::mem::take(&mut self.store_fails) {
+            info!(event = "store_recovered", binding = %self.config.key, "the store works again");
+        }
+    }
+
+    pub(super) fn store_refused(&self, failure: &StoreError) {
+        error!(
+            event = "store_refused",
+            binding = %self.config.key,
+            error = %failure,
+            "the store can never hold this message, so it is dropped"
+        );
+    }
+
+    pub(super) fn read_failed(&self, failure: &StoreError) {
+        warn!(
+            event = "read_failed",
+            binding = %self.config.key,
+            error = %failure,
+            "cannot read the queue; retrying"
+        );
+    }
+
+    pub(super) fn unreadable(&self, seq: Seq, failure: &StoreError) {
+        error!(
+            event = "unreadable",
+            binding = %self.config.key,
+            seq = seq.get(),
+            error = %failure,
+            "cannot read a waiting message; it stays in the store, and the others are sent"
+        );
+    }
+
+    // === the binding ===
+
+    /// Messages wait in the queue although the binding sends.
+    pub(super) fn slow(&mut self) {
+        self.phase = Phase::Replaying;
+        if !std::mem::replace(&mut self.logged_slow, true) {
+            info!(
+                event = "binding_slow",
+                binding = %self.config.key,
+                "the destination is behind the source; the surplus waits in the queue"
+            );
+        }
+    }
+
+    pub(super) fn phase(&mut self, phase: Phase, usage: &dyn Fn() -> Usage) {
+        if std::mem::replace(&mut self.phase, phase) == phase {
+            return;
+        }
+        match phase {
+            Phase::LinkDown | Phase::Blocked | Phase::Paused if !self.logged_held => {
+                self.logged_held = true;
+                info!(
+                    event = "binding_held",
+                    binding = %self.config.key,
+                    state = phase.as_str(),
+                    depth = usage().queue.entries,
+                    "nothing is sent; new messages wait"
+                );
+            }
+            Phase::Live if self.logged_held || self.logged_slow => {
+                (self.logged_held, self.logged_slow) = (false, false);
+                info!(
+                    event = "binding_live",
+                    binding = %self.config.key,
+                    "new messages are sent as soon as they arrive"
+                );
+            }
+            // The session logs an overload, which may return every second.
+            _ => {
+                debug!(event = "binding_state", binding = %self.config.key, state = phase.as_str());
+            }
+        }
+    }
+}
+
+/// How long the binding has had a message, and how long the message waited in the queue before its
+/// latest offer, if it waited there.
+pub(super) fn durations(entry: &Entry, time: &Ages) -> (Duration, Option<Duration>) {
+    let now = time.now().monotonic;
+    if entry.is_new() {
+        return (now.saturating_sub(entry.since), None);
+    }
+    // The message may have arrived before this process started.
+    let age = time.age(entry.message.id.given_at());
+    let in_flight = entry
+        .offer()
+        .map_or(Duration::ZERO, |offer| now.saturating_sub(offer.at));
+    (age, Some(age.saturating_sub(in_flight)))
+}

@@ -1,0 +1,461 @@
+//! The keys that wait while the others go on (I06, I08).
+//!
+//! A key waits if the destination has refused it, if it may end the connection, or if an older
+//! message of it needs its answer first. The messages of such a key are *parked* here, without their
+//! payloads, behind a [`Gate`]. A key that does not wait is not known here and costs nothing.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::time::Duration;
+
+use bridge_core::{Reason, Seq, Topic};
+
+use super::entries::EntryHandle;
+use super::entry::{OfferKind, Position};
+use crate::poison::PoisonEvidence;
+
+/// How many messages of the queue may be parked. Then the rest of the queue waits behind them.
+const MAX_PARKED: usize = 100_000;
+/// The time between two retries of [`KeyClass::Closing`] keys, however many there are.
+const BETWEEN_RETRIES: Duration = Duration::from_secs(5);
+
+/// What the messages of a key wait for. Times are monotonic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) enum Gate {
+    /// Nothing: they are sent in their order, before the queue.
+    #[default]
+    Open,
+    /// This time. Then the first message is offered, and the others wait for its answer.
+    Until(Duration),
+    /// A probe, because nothing shows yet that the broker accepts the first message.
+    Untried,
+    /// The answer to this entry.
+    Answer(EntryHandle),
+    /// The broker has refused the key at this time. Deferred messages that were overdue then become
+    /// dead letters without an offer, because each offer would cost a connection.
+    GiveUp(Duration),
+}
+
+/// Why the messages of a key are deferred.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct KeyRefusal {
+    pub(super) reason: Reason,
+    /// Whether the broker closes the connection when it refuses the key.
+    pub(super) closes: bool,
+}
+
+/// What the next offer of a key risks.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum KeyClass {
+    /// Nothing.
+    Safe,
+    /// The connection has ended on the key, but the key may not be the cause.
+    Suspect,
+    /// See [`Gate::Untried`].
+    Untried,
+    /// The broker is known to close the connection on the key.
+    Closing,
+    /// A closing key without messages. It is remembered until its retry would be due.
+    Empty,
+}
+
+/// The next message of a key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Scheduled {
+    pub(super) key: Topic,
+    pub(super) position: Position,
+    pub(super) class: KeyClass,
+    /// From when it may be offered, on the monotonic clock.
+    pub(super) at: Duration,
+    pub(super) kind: OfferKind,
+}
+
+/// The waiting keys of a lane.
+#[derive(Debug, Default)]
+pub(super) struct Scheduler {
+    keys: HashMap<Topic, KeyQueue>,
+    /// The keys of each class that have a next step, in the order of their turns.
+    ranks: BTreeMap<KeyClass, BTreeSet<(Rank, Topic)>>,
+    /// The parked messages that are not deferred.
+    queued: BTreeMap<Position, Topic>,
+    /// The class of the latest probe. The classes take turns, so that none of them starves.
+    last_probe: Option<KeyClass>,
+    next_closing_retry: Duration,
+}
+
+#[derive(Debug, Default)]
+struct KeyQueue {
+    gate: Gate,
+    refusal: Option<KeyRefusal>,
+    evidence: Option<Box<PoisonEvidence>>,
+    /// How often in a row the key was refused for now.
+    retries: u32,
+    /// The deferred messages, and whether the store has finished moving each.
+    deferred: BTreeMap<Seq, bool>,
+    queued: BTreeMap<Position, ParkedMessage>,
+    /// The place of the key in [`Scheduler::ranks`].
+    turn: Option<(KeyClass, Rank)>,
+}
+
+#[derive(Debug)]
+struct ParkedMessage {
+    size: u64,
+    /// The destination has retained a newer message.
+    overtaken: bool,
+}
+
+/// The order of the keys within a class; the lowest is first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    priority: u64,
+    at: Duration,
+    position: Position,
+}
+
+// === impl Scheduler ===
+
+impl Scheduler {
+    pub(super) fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    pub(super) fn is_full(&self) -> bool {
+        self.queued.len() >= MAX_PARKED
+    }
+
+    /// The gate of a key; `None` if the key does not wait.
+    pub(super) fn gate(&self, key: &Topic) -> Option<Gate> {
+        self.keys.get(key).map(|queue| queue.gate)
+    }
+
+    /// Whether a message has to wait behind its key. A live message passes deferred ones (I10),
+    /// unless it could cost the connection.
+    pub(super) fn holds(&self, key: &Topic, live: bool) -> bool {
+        self.keys.get(key).is_some_and(|queue| {
+            let only_deferred = queue.queued.is_empty() && queue.evidence.is_none();
+            !(live && only_deferred && queue.defers().is_some_and(|refusal| !refusal.closes))
+        })
+    }
+
+    /// Set while messages of the key from the queue are deferred without an offer.
+    pub(super) fn refusal(&self, key: &Topic) -> Option<KeyRefusal> {
+        self.keys.get(key)?.defers()
+    }
+
+    pub(super) fn evidence(&self, key: &Topic) -> Option<&PoisonEvidence> {
+        self.keys.get(key)?.evidence.as_deref()
+    }
+
+    /// Whether this message of the queue is parked.
+    pub(super) fn is_parked(&self, seq: Seq) -> bool {
+        self.queued.contains_key(&Position::Stored(seq))
+    }
+
+    /// The oldest parked message of the queue.
+    pub(super) fn oldest_stored(&self) -> Option<(Seq, &Topic)> {
+        match self.queued.first_key_value()? {
+            (Position::Stored(seq), key) => Some((*seq, key)),
+            (Position::Memory(_), _) => None,
+        }
+    }
+
+    /// The first message of a key that has fewer than `size` bytes, unless the key is deferred.
+    pub(super) fn first_smaller(&self, key: &Topic, size: u64) -> Option<Position> {
+        let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
+        let smaller = queue.queued.iter().find(|(_, parked)| parked.size < size);
+        smaller.map(|(position, _)| *position)
+    }
+
+    /// The next message of a class. It may not be due yet.
+    pub(super) fn first(&self, class: KeyClass) -> Option<Scheduled> {
+        let (rank, key) = self.ranks.get(&class)?.first()?;
+        let kind = match (class, self.gate(key)?) {
+            (KeyClass::Safe, Gate::Open) => OfferKind::Pipelined,
+            (KeyClass::Safe, _) => OfferKind::Retry,
+            _ => OfferKind::Probe,
+        };
+        Some(Scheduled {
+            key: key.clone(),
+            position: rank.position,
+            class,
+            at: self.due_at(class, *rank),
+            kind,
+        })
+    }
+
+    /// The next message of each class that is sent as a probe, in the order of their turns.
+    pub(super) fn probes(&self) -> impl Iterator<Item = Scheduled> {
+        let mut classes = [KeyClass::Suspect, KeyClass::Untried, KeyClass::Closing];
+        classes.sort_by_key(|class| Some(*class) <= self.last_probe);
+        classes.into_iter().filter_map(|class| self.first(class))
+    }
+
+    /// When the first deferred message of a key is retried; `None` if there is none, or if it is in
+    /// flight.
+    pub(super) fn next_retry(&self, key: &Topic) -> Option<Duration> {
+        let queue = self
+            .keys
+            .get(key)
+            .filter(|queue| !queue.deferred.is_empty())?;
+        queue.turn.map(|(class, rank)| self.due_at(class, rank))
+    }
+
+    fn due_at(&self, class: KeyClass, rank: Rank) -> Duration {
+        match class {
+            KeyClass::Closing => rank.at.max(self.next_closing_retry),
+            _ => rank.at,
+        }
+    }
+
+    // === messages ===
+
+    /// Parks a message that is not deferred. The gate of a new key is open.
+    pub(super) fn park(&mut self, key: &Topic, position: Position, size: u64) {
+        self.queued.insert(position, key.clone());
+        let overtaken = false;
+        self.update(key, |queue| {
+            queue
+                .queued
+                .entry(position)
+                .or_insert(ParkedMessage { size, overtaken });
+        });
+    }
+
+    /// A parked message was stored, and so has a new position.
+    pub(super) fn moved(&mut self, key: &Topic, from: Position, to: Position) {
+        self.queued.remove(&from);
+        self.queued.insert(to, key.clone());
+        self.update(key, |queue| {
+            let parked = queue.queued.remove(&from);
+            queue.queued.extend(parked.map(|parked| (to, parked)));
+        });
+    }
+
+    /// Parks a deferred message. It is not offered until it is parked as `saved`.
+    pub(super) fn park_deferred(&mut self, key: &Topic, seq: Seq, reason: Reason, saved: bool) {
+        self.queued.remove(&Position::Stored(seq));
+        self.update(key, |queue| {
+            let closes = false;
+            queue.refusal.get_or_insert(KeyRefusal { reason, closes });
+            queue.queued.remove(&Position::Stored(seq));
+            queue.deferred.insert(seq, saved);
+        });
+    }
+
+    /// Removes a message, and its key if nothing else waits there. Returns whether the message was
+    /// [overtaken](Self::overtake).
+    pub(super) fn remove(&mut self, key: &Topic, position: Position) -> bool {
+        self.queued.remove(&position);
+        self.update(key, |queue| {
+            if let Position::Stored(seq) = position {
+                queue.deferred.remove(&seq);
+            }
+            let parked = queue.queued.remove(&position);
+            if queue.is_empty() && !matches!(queue.gate, Gate::Answer(_)) {
+                queue.gate = Gate::Open;
+            }
+            parked.is_some_and(|parked| parked.overtaken)
+        })
+    }
+
+    /// The destination has retained the message at `position`, before older ones of its key.
+    pub(super) fn overtake(&mut self, key: &Topic, position: Position) {
+        if let Some(queue) = self.keys.get_mut(key) {
+            for (_, older) in queue.queued.range_mut(..position) {
+                older.overtaken = true;
+            }
+        }
+    }
+
+    // === gates ===
+
+    /// Sets the gate of a key that has parked messages, or that waits for an answer.
+    pub(super) fn set_gate(&mut self, key: &Topic, gate: Gate) {
+        self.update(key, |queue| queue.gate = gate);
+    }
+
+    /// The destination has refused a key. It is retried at `retry_at`. Returns its parked messages
+    /// that are not stored, and removes them: only stored messages can be deferred.
+    pub(super) fn refuse(
+        &mut self,
+        key: &Topic,
+        mut refusal: KeyRefusal,
+        retry_at: Duration,
+    ) -> Vec<Position> {
+        let in_memory = self.update(key, |queue| {
+            refusal.closes |= queue.refusal.is_some_and(|before| before.closes);
+            (queue.refusal, queue.gate) = (Some(refusal), Gate::Until(retry_at));
+            queue.queued.split_off(&Position::Memory(0))
+        });
+        for position in in_memory.keys() {
+            self.queued.remove(position);
+        }
+        in_memory.into_keys().collect()
+    }
+
+    /// The next offer of a key is a probe with this evidence.
+    pub(super) fn suspect(&mut self, key: &Topic, evidence: Box<PoisonEvidence>) {
+        self.update(key, |queue| {
+            if queue.defers().is_none_or(|refusal| !refusal.closes) {
+                queue.gate = Gate::Until(evidence.not_before());
+            }
+            queue.evidence = Some(evidence);
+        });
+    }
+
+    /// The destination refuses a key for now. `delay` gives the back-off for a number of refusals
+    /// in a row. Returns the time of the retry.
+    pub(super) fn back_off(
+        &mut self,
+        key: &Topic,
+        now: Duration,
+        delay: impl Fn(u32) -> Duration,
+    ) -> Duration {
+        self.update(key, |queue| match queue.gate {
+            // Another message that was in flight at the same time has set the gate.
+            Gate::Until(at) if at > now => at,
+            _ => {
+                queue.retries = queue.retries.saturating_add(1);
+                let at = now + delay(queue.retries);
+                queue.gate = Gate::Until(at);
+                at
+            }
+        })
+    }
+
+    /// A message is offered as the entry `handle`. Returns the evidence against its key.
+    pub(super) fn offered(
+        &mut self,
+        message: &Scheduled,
+        handle: EntryHandle,
+        now: Duration,
+        retry_interval: Duration,
+    ) -> Option<Box<PoisonEvidence>> {
+        if message.kind.is_probe() {
+            self.last_probe = Some(message.class);
+        }
+        if message.class == KeyClass::Closing {
+            self.next_closing_retry = now + BETWEEN_RETRIES.min(retry_interval);
+        }
+        self.update(&message.key, |queue| {
+            queue.gate = match message.kind {
+                OfferKind::Pipelined => Gate::Open,
+                _ => Gate::Answer(handle),
+            };
+            queue.evidence.take()
+        })
+    }
+
+    /// The offer of an entry has ended. If its key still waits for that, it goes on.
+    pub(super) fn answered(&mut self, key: &Topic, handle: EntryHandle, accepted: bool) {
+        if self.gate(key) == Some(Gate::Answer(handle)) {
+            self.update(key, |queue| {
+                queue.gate = Gate::Until(Duration::ZERO);
+                if accepted {
+                    (queue.gate, queue.refusal, queue.retries) = (Gate::Open, None, 0);
+                }
+            });
+        }
+    }
+
+    /// Retries a key at `at`, if it would wait longer.
+    pub(super) fn retry_by(&mut self, key: &Topic, at: Duration) {
+        if matches!(self.gate(key), Some(Gate::Until(later)) if later > at) {
+            self.set_gate(key, Gate::Until(at));
+        }
+    }
+
+    /// Calls [`Self::retry_by`] for all keys of a class.
+    pub(super) fn retry_all_by(&mut self, class: KeyClass, at: Duration) {
+        for (_, key) in self.ranks.get(&class).cloned().unwrap_or_default() {
+            self.retry_by(&key, at);
+        }
+    }
+
+    /// Forgets the [`KeyClass::Empty`] keys whose time is over.
+    pub(super) fn expire(&mut self, now: Duration) {
+        while let Some(empty) = self.first(KeyClass::Empty).filter(|empty| empty.at <= now) {
+            self.set_gate(&empty.key, Gate::Open);
+        }
+    }
+
+    /// Changes a key, and gives it its new turn. A key that waits for nothing is removed.
+    fn update<T>(&mut self, key: &Topic, change: impl FnOnce(&mut KeyQueue) -> T) -> T {
+        let queue = self.keys.entry(key.clone()).or_default();
+        let result = change(queue);
+        let turn = queue.next_rank();
+        let before = std::mem::replace(&mut queue.turn, turn);
+        if before != turn {
+            if let Some((class, rank)) = before {
+                self.ranks
+                    .entry(class)
+                    .or_default()
+                    .remove(&(rank, key.clone()));
+            }
+            if let Some((class, rank)) = turn {
+                self.ranks
+                    .entry(class)
+                    .or_default()
+                    .insert((rank, key.clone()));
+            }
+        }
+        if turn.is_none() && queue.is_empty() && !matches!(queue.gate, Gate::Answer(_)) {
+            self.keys.remove(key);
+        }
+        result
+    }
+}
+
+// === impl KeyQueue ===
+
+impl KeyQueue {
+    fn is_empty(&self) -> bool {
+        self.deferred.is_empty() && self.queued.is_empty()
+    }
+
+    fn defers(&self) -> Option<KeyRefusal> {
+        self.refusal.filter(|_| self.gate != Gate::Open)
+    }
+
+    fn next_rank(&self) -> Option<(KeyClass, Rank)> {
+        let turn = |class, priority, at, position| {
+            Some((
+                class,
+                Rank {
+                    priority,
+                    at,
+                    position,
+                },
+            ))
+        };
+        let queued = self.queued.keys().next().copied();
+        if let Some(stored @ Position::Stored(_)) = queued
+            && self.defers().is_some()
+        {
+            // The message is moved to the deferred ones, whatever the gate says.
+            return turn(KeyClass::Safe, 0, Duration::ZERO, stored);
+        }
+        let deferred = match self.deferred.first_key_value() {
+            Some((_, false)) => return None,
+            first => first.map(|(seq, _)| Position::Stored(*seq)),
+        };
+        let first = deferred.into_iter().chain(queued).min();
+        let closes = self.refusal.is_some_and(|refusal| refusal.closes);
+        match (self.gate, &self.evidence) {
+            (Gate::Answer(_), _) => None,
+            (Gate::Open | Gate::GiveUp(_), _) => turn(KeyClass::Safe, 0, Duration::ZERO, first?),
+            (Gate::Untried, _) => {
+                // The key with the most messages gains the most from a probe.
+                let priority = self.queued.len().leading_zeros().into();
+                turn(KeyClass::Untried, priority, Duration::ZERO, first?)
+            }
+            (Gate::Until(at), _) if closes => match first {
+                Some(first) => turn(KeyClass::Closing, 0, at, first),
+                None => turn(KeyClass::Empty, 0, at, Position::Memory(0)),
+            },
+            (Gate::Until(at), Some(evidence)) => {
+                turn(KeyClass::Suspect, evidence.priority(), at, first?)
+            }
+            (Gate::Until(at), None) => turn(KeyClass::Safe, 0, at, first?),
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The state of a binding, for status requests and for the log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Link, Timestamp};
+
+use super::entries::Group;
+use super::entry::{DeliveryState, Entry};
+use super::{Lane, Phase, UsageFn};
+use crate::DeliveryMode;
+use crate::held::HeadHeld;
+
+/// If the store has not answered after this time, the disk hangs and is not only slow.
+const SLOWEST_STORE: Duration = Duration::from_secs(60);
+/// The destination is too slow if a message has waited this long for its offer.
+const SLOW: Duration = Duration::from_secs(1);
+
+/// The state of a binding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LaneStatus {
+    pub(crate) phase: Phase,
+    /// Whether the latest attempt to publish the first message of the queue failed (I12).
+    pub(crate) head_failed: bool,
+    /// The refusals, if the first message was refused.
+    pub(crate) held: Option<Arc<HeadHeld>>,
+    /// Messages of the binding that have not settled, and messages of the queue that are being
+    /// sent.
+    pub(crate) open: u64,
+    /// Messages that were given up, but cannot be stored as dead letters yet.
+    pub(crate) unburied: u64,
+    /// When the first of them was given up.
+    pub(crate) unburied_since: Option<Timestamp>,
+    /// Messages that have failed without a verdict.
+    pub(crate) counted: u64,
+    /// Since when an operator has paused the binding.
+    pub(crate) paused: Option<Timestamp>,
+}
+
+impl Lane {
+    pub(crate) fn phase(&self) -> Phase {
+        let halted = match self.link.get() {
+            _ if self.lifecycle.paused().is_some() => Phase::Paused,
+            Link::Overloaded => Phase::Overloaded,
+            Link::Down => Phase::LinkDown,
+            Link::Up { .. } if self.head.is_blocked(self.now()) => Phase::Blocked,
+            Link::Up { .. } => {
+                let replays = self.config.mode == DeliveryMode::Outbox
+                    || self.has_queue()
+                    || self.deferrals.pending() > 0
+                    || !self.prefetcher.knows_deferrals()
+                    || self
+                        .entries
+                        .first(Group::Writing)
+                        .is_some_and(|(_, entry)| entry.is_unsent());
+                return if replays {
+                    Phase::Replaying
+                } else {
+                    Phase::Live
+                };
+            }
+        };
+        if self.entries.has(Group::InFlight) && !self.can_send() {
+            Phase::Recalling
+        } else {
+            halted
+        }
+    }
+
+    pub(crate) fn status(&self) -> LaneStatus {
+        let entries = self.entries.all();
+        let count = |counts: fn(&Entry) -> bool| {
+            entries.clone().filter(|entry| counts(entry)).count() as u64
+        };
+        let given_up = |entry: &Entry| match &entry.delivery {
+            DeliveryState::GivenUp { info, .. } => Some(info.last_refusal),
+            _ => None,
+        };
+        let cannot_write = self.writer.has_failed() || self.reporter.are_dead_letters_full();
+        // A disk that hangs reports no failure.
+        let is_held =
+            |since: &Timestamp| cannot_write || self.time.now().wall.since(*since) > SLOWEST_STORE;
+        let unburied = entries.clone().filter_map(given_up).filter(is_held);
+        LaneStatus {
+            phase: self.phase(),
+            head_failed: self.head.has_failed() || !self.link.get().is_up(),
+            held: self.head.held().cloned(),
+            open: count(|entry| entry.seq().is_none() || !entry.is_unsent())
+                + self.deferrals.pending(),
+            unburied: unburied.clone().count() as u64,
+            unburied_since: unburied.min(),
+            counted: count(|entry| entry.failures.is_some() && entry.deferred_seq().is_none())
+                + self.deferrals.failed() as u64,
+            paused: self.lifecycle.paused(),
+        }
+    }
+
+    /// Logs a change of the phase.
+    pub(crate) fn log_phase(&mut self, usage: UsageFn<'_>) {
+        let next = self.entries.first(Group::Prefetched);
+        let is_slow =
+            next.is_some_and(|(_, entry)| self.time.age(entry.message.id.given_at()) > SLOW);
+        match self.phase() {
+            // A broker at its quota refuses several times a second.
+            Phase::Blocked
+                if self
+                    .head
+                    .held()
+                    .is_some_and(|held| held.next_attempt.since(held.since) < SLOW / 2) => {}
+            // So does a broker that refuses by closing.
+            Phase::LinkDown
+                if !is_slow && self.session.detector(|detector| detector.is_probing()) => {}
+            Phase::Replaying if is_slow => self.reporter.slow(),
+            phase => self.reporter.phase(phase, usage),
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! When a lane may ask the store to write, and when it has to.
+//!
+//! If the store fails, it gets only one request at a time, with a growing delay and without a limit
+//! of attempts (I20).
+
+use std::time::Duration;
+
+use bridge_core::Quantity;
+
+use super::entry::Position;
+
+/// Messages are written when the oldest one has made no progress for this time. A source with a
+/// queue of 1,000 messages survives this pause at up to 20,000 messages per second.
+const MAX_STALL: Duration = Duration::from_millis(50);
+/// Messages are written when the oldest one is this old, whatever progress there is.
+pub(super) const MAX_UNWRITTEN_AGE: Duration = Duration::from_secs(1);
+/// The longest delay before a failed store is tried again. The disk is local, and a source waits.
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(10);
+
+/// The write requests of a lane. Times are monotonic.
+#[derive(Debug, Default)]
+pub(super) struct StoreWriter {
+    in_flight: u64,
+    /// A request has failed, and other requests have no answer yet.
+    failing: bool,
+    /// The number of failures in a row.
+    failures: u32,
+    retry_at: Duration,
+    /// When the oldest unwritten message was last delivered.
+    progress_at: Duration,
+    /// The source waits for the messages up to this arrival.
+    write_through: u64,
+    /// Room in the queue that is reserved for running redrives.
+    reserved: Quantity,
+}
+
+impl StoreWriter {
+    /// Whether the store may get another request.
+    pub(super) fn is_ready(&self, now: Duration) -> bool {
+        !self.failing && (self.failures == 0 || (self.is_idle() && self.retry_at <= now))
+    }
+
+    pub(super) const fn is_idle(&self) -> bool {
+        self.in_flight == 0
+    }
+
+    pub(super) const fn has_failed(&self) -> bool {
+        self.failing || self.failures > 0
+    }
+
+    pub(super) const fn retry_at(&self) -> Duration {
+        self.retry_at
+    }
+
+    /// The source waits, so the messages up to this arrival are written at once.
+    pub(super) const fn write_through(&mut self, arrival: u64) {
+        self.write_through = arrival;
+    }
+
+    /// When the message at `position` is written, if the oldest undelivered one came at `oldest`.
+    pub(super) fn write_behind_at(&self, position: Position, oldest: Duration) -> Duration {
+        if position <= Position::Memory(self.write_through) {
+            return Duration::ZERO;
+        }
+        (oldest.max(self.progress_at) + MAX_STALL).min(oldest + MAX_UNWRITTEN_AGE)
+    }
+
+    /// The destination has accepted the oldest unwritten message, so the source can send another one.
+    pub(super) const fn progress(&mut self, now: Duration) {
+        self.progress_at = now;
+    }
+
+    pub(super) const fn requested(&mut self) {
+        self.in_flight += 1;
+    }
+
+    /// The store has answered a request. `delay` gives the back-off for a number of failures in a
+    /// row. Returns whether the store has to be resumed: all requests of a failure are answered.
+    pub(super) fn answered(
+        &mut self,
+        failed: bool,
+        now: Duration,
+        delay: impl Fn(u32) -> Duration,
+    ) -> bool {
+        self.in_flight = self.in_flight.saturating_sub(1);
+        self.failing |= failed;
+        if !failed {
+            self.failures = 0;
+        }
+        let resumes = self.failing && self.is_idle();
+        if resumes {
+            (self.failing, self.failures) = (false, self.failures.saturating_add(1));
+            self.retry_at = now + delay(self.failures).min(MAX_RETRY_DELAY);
+        }
+        resumes
+    }
+
+    pub(super) const fn reserved(&self) -> Quantity {
+        self.reserved
+    }
+
+    pub(super) fn reserve(&mut self, bytes: u64) {
+        self.reserved += Quantity { entries: 1, bytes };
+    }
+
+    pub(super) const fn release(&mut self, bytes: u64) {
+        self.reserved.entries = self.reserved.entries.saturating_sub(1);
+        self.reserved.bytes = self.reserved.bytes.saturating_sub(bytes);
+    }
+}

@@ -1,0 +1,465 @@
+//! A lane before brokers that close, stay silent or limit the rate, for minutes of virtual time.
+
+use std::collections::BTreeMap;
+
+use bridge_core::{Destination, Move, Store};
+use bridge_testkit::MemoryStore;
+use futures_util::FutureExt;
+
+use super::*;
+
+/// The step of the virtual time. All times in this file are milliseconds.
+const TICK: u64 = 10;
+const ANSWER_TIMEOUT: u64 = 30_000;
+
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Reply {
+    Code(u8),
+    Close,
+    CodeAndClose(u8),
+    Silence,
+}
+
+type Policy = Box<dyn FnMut(&Message, u64) -> Reply>;
+
+struct Scene {
+    table: Table,
+    store: MemoryStore,
+    policy: Policy,
+    round_trip: u64,
+    connects_per_minute: usize,
+    now: u64,
+    /// When each connection began, and when the next one begins.
+    connects: Vec<u64>,
+    reconnect_at: Option<u64>,
+    /// The unanswered messages, with the time at which the lane learns the reply.
+    in_flight: Vec<(u64, EntryHandle, Reply)>,
+    published: Vec<u64>,
+    offers: usize,
+    /// The accepted messages in their order: topic, number and delay.
+    accepted: Vec<(Topic, usize, u64)>,
+}
+
+impl Scene {
+    fn new(round_trip: u64, policy: impl FnMut(&Message, u64) -> Reply + 'static) -> Self {
+        let mut table = Table::new(0);
+        let spec = &mut Arc::make_mut(&mut table.lane.config).spec;
+        (spec.queue.max_entries, spec.queue.max_bytes) = (1 << 20, 1 << 30);
+        Self {
+            table,
+            store: MemoryStore::new(),
+            policy: Box::new(policy),
+            round_trip,
+            connects_per_minute: usize::MAX,
+            now: 0,
+            connects: Vec::new(),
+            reconnect_at: Some(0),
+            in_flight: Vec::new(),
+            published: Vec::new(),
+            offers: 0,
+            accepted: Vec::new(),
+        }
+    }
+
+    fn usage(&self) -> Usage {
+        self.store.usage(&self.table.lane.config.key)
+    }
+
+    fn publish(&mut self, topic: &str, size: usize) {
+        let number = self.published.len() as u64;
+        self.published.push(self.now);
+        let mut stored = (*message(number, topic)).clone();
+        stored.message.payload = format!("{number:size$}").into();
+        let stored = Arc::new(stored);
+        if let (handle, true) = self
+            .table
+            .lane
+            .arrive(&stored, token(&self.table.heard), &|| usage(0))
+        {
+            self.carry_out(Effect::Put(handle, stored, Placement::Queue));
+        }
+    }
+
+    /// Lets time pass. `traffic` is called at each tick.
+    fn run(&mut self, seconds: u64, traffic: impl Fn(&mut Self)) {
+        for _ in 0..seconds * 1_000 / TICK {
+            self.now += TICK;
+            let passed = Duration::from_millis(self.now);
+            let (wall, monotonic) = (at(1).wall.after(passed), at(1).monotonic + passed);
+            self.table.lane.pass(Now { wall, monotonic });
+            self.reply();
+            self.connect();
+            traffic(self);
+            while let Some(effect) = self.table.lane.next(true, &|| usage(0)) {
+                self.carry_out(effect);
+            }
+        }
+        self.table.is_consistent();
+    }
+
+    fn connect(&mut self) {
+        let recent = self
+            .connects
+            .iter()
+            .rev()
+            .take_while(|at| **at + 60_000 > self.now);
+        if self
+            .reconnect_at
+            .take_if(|at| *at <= self.now && recent.count() < self.connects_per_minute)
+            .is_some()
+        {
+            let Link::Up { limits, .. } = UP else { return };
+            self.connects.push(self.now);
+            let epoch = self.connects.len() as u64;
+            self.table.lane.set_link(Link::Up {
+                epoch,
+                after_refusal: epoch > 1,
+                limits,
+            });
+        }
+    }
+
+    fn reply(&mut self) {
+        let lane = &mut self.table.lane;
+        while let Some(due) = self.in_flight.iter().position(|(at, ..)| *at <= self.now) {
+            let (_, handle, reply) = self.in_flight.remove(due);
+            let closed = Answer::Unanswered(Unanswered::MayHaveBeenSent);
+            let bystander = Answer::Unanswered(Unanswered::AfterAnother);
+            let (own, others) = match reply {
+                Reply::Code(code) => (answer(code), None),
+                Reply::Close => (closed.clone(), Some(closed)),
+                Reply::CodeAndClose(code) => (answer(code), Some(bystander)),
+                Reply::Silence => (Answer::Unanswered(Unanswered::TimedOut), Some(bystander)),
+            };
+            lane.answered(handle, Ok(own));
+            if let Some(others) = others {
+                for (_, handle, _) in self.in_flight.drain(..) {
+                    lane.answered(handle, Ok(others.clone()));
+                }
+                lane.set_link(Link::Down);
+                self.reconnect_at = Some(self.now + 2 * self.round_trip + TICK);
+            }
+        }
+    }
+
+    fn carry_out(&mut self, effect: Effect) {
+        let (lane, store) = (&mut self.table.lane, &self.store);
+        let binding = lane.config.key.clone();
+        match effect {
+            Effect::Offer(handle, Outgoing { message, .. }) => {
+                self.offers += 1;
+                let closed = self
+                    .in_flight
+                    .iter()
+                    .any(|(.., reply)| matches!(reply, Reply::Close | Reply::CodeAndClose(_)));
+                let reply = if closed {
+                    Reply::Close
+                } else {
+                    (self.policy)(&message, self.now)
+                };
+                if reply == Reply::Code(0) {
+                    let number: usize = str::from_utf8(&message.payload)
+                        .unwrap()
+                        .trim()
+                        .parse()
+                        .unwrap();
+                    self.accepted
+                        .push((message.topic, number, self.now - self.published[number]));
+                }
+                let delay = if reply == Reply::Silence {
+                    ANSWER_TIMEOUT
+                } else {
+                    self.round_trip
+                };
+                self.in_flight.push((self.now + delay, handle, reply));
+            }
+            Effect::Put(handle, message, placement) => {
+                let seq = store
+                    .put(message, vec![Destination { binding, placement }])
+                    .now_or_never()
+                    .unwrap();
+                lane.stored(handle, &seq.map(Some), &|| usage(1_000));
+            }
+            Effect::DeadLetter(handle, seq, info) => {
+                drop(store.apply(Move::DeadLetter { binding, seq, info }));
+                happens(lane, handle, "stored");
+            }
+            Effect::Defer(id @ (_, seq), info) => {
+                drop(store.apply(Move::Defer { binding, seq, info }));
+                lane.deferral_saved(&id, &Ok(()));
+            }
+            Effect::Read(view, after, limit) => lane.read(
+                store
+                    .read(&binding, view, after, limit)
+                    .now_or_never()
+                    .unwrap(),
+            ),
+            Effect::Settle { done, .. } => store.settle(&binding, &done),
+            Effect::Acknowledge(token) => token.settled(),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    /// The longest delay of the messages that were published after `from`.
+    fn longest_delay(&self, from: u64) -> u64 {
+        let later = self
+            .accepted
+            .iter()
+            .filter(|(_, number, _)| self.published[*number] >= from);
+        later.map(|(.., delay)| *delay).max().unwrap()
+    }
+
+    fn assert_in_order(&self) {
+        let mut newest = BTreeMap::new();
+        for (topic, number, _) in &self.accepted {
+            assert!(
+                newest.insert(topic, number) < Some(number),
+                "{number} is late"
+            );
+        }
+    }
+}
+
+fn denying(refusal: Reply) -> impl FnMut(&Message, u64) -> Reply {
+    move |message, _| {
+        if message.topic.as_str().starts_with("denied") {
+            refusal
+        } else {
+            Reply::Code(0)
+        }
+    }
+}
+
+/// 20 permitted messages per second, and one on one of `denied` topics.
+fn mixed(denied: u64) -> impl Fn(&mut Scene) {
+    move |scene| {
+        if scene.now.is_multiple_of(50) {
+            scene.publish(&format!("permitted/{}", scene.now / 50 % 5), 10);
+        }
+        if denied > 0 && scene.now.is_multiple_of(1_000) {
+            scene.publish(&format!("denied/{}", scene.now / 1_000 % denied), 10);
+        }
+    }
+}
+
+#[test]
+fn case_76_permitted_messages_keep_their_pace_while_each_denied_topic_is_new() {
+    for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
+        let mut scene = Scene::new(100, denying(refusal));
+        scene.run(300, mixed(u64::MAX));
+        scene.publish("permitted/new", 10);
+        scene.run(10, mixed(0));
+        scene.run(1, |_| {});
+        assert_eq!(scene.accepted.len(), 310 * 20 + 1, "{refusal:?}");
+        scene.assert_in_order();
+        scene
+            .accepted
+            .retain(|(topic, ..)| topic.as_str() != "permitted/new");
+        assert!(
+            scene.longest_delay(0) < 2_000 && scene.longest_delay(10_000) < 600,
+            "{}",
+            scene.longest_delay(10_000)
+        );
+        let usage = scene.usage();
+        assert_eq!(
+            usage.deferred.entries + usage.dead_letters.entries,
+            300,
+            "{refusal:?}"
+        );
+    }
+}
+
+#[test]
+fn case_76_probes_stay_within_the_connects_that_the_broker_allows() {
+    for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
+        let mut scene = Scene::new(20, denying(refusal));
+        scene.connects_per_minute = 5;
+        scene.run(480, mixed(10));
+        scene.run(5, |_| {});
+        assert_eq!(scene.accepted.len(), 480 * 20, "{refusal:?}");
+        scene.assert_in_order();
+        assert!(
+            scene.longest_delay(70_000) < 3_000,
+            "{}",
+            scene.longest_delay(70_000)
+        );
+        assert_eq!(
+            scene.usage().queue.entries,
+            0,
+            "every denied topic is found"
+        );
+    }
+}
+
+#[test]
+fn case_77_a_message_that_is_too_large_does_not_hold_up_its_topic() {
+    let beginnings: [&[usize]; 4] = [
+        &[6_000, 20_000],
+        &[20_000],
+        &[15_000, 17_000],
+        &[6_000, 20_000, 30_000, 18_000, 12_000],
+    ];
+    for sizes in beginnings {
+        let mut scene = Scene::new(20, |message, _| {
+            if message.size() > 16_000 {
+                Reply::Close
+            } else {
+                Reply::Code(0)
+            }
+        });
+        for size in sizes.iter().chain(&[10; 20]) {
+            scene.publish("t", *size);
+        }
+        scene.run(10, |_| {});
+        let too_large = sizes.iter().filter(|size| **size > 16_000).count();
+        assert_eq!(
+            scene.accepted.len(),
+            sizes.len() + 20 - too_large,
+            "{sizes:?}"
+        );
+        assert_eq!(
+            scene.usage().dead_letters.entries,
+            too_large as u64,
+            "{sizes:?}"
+        );
+        scene.assert_in_order();
+    }
+}
+
+#[test]
+fn i06_a_broker_that_closes_on_everything_for_minutes_condemns_no_large_message() {
+    let mut scene = Scene::new(20, |_, now| {
+        if (1_000..200_000).contains(&now) {
+            Reply::Close
+        } else {
+            Reply::Code(0)
+        }
+    });
+    scene.publish("t", 10);
+    scene.run(2, |_| {});
+    for size in [20_000, 10, 30_000, 10] {
+        scene.publish("t", size);
+    }
+    scene.run(300, |_| {});
+    assert_eq!(scene.accepted.len(), 5);
+    scene.assert_in_order();
+}
+
+#[test]
+fn case_73_a_message_that_is_never_answered_costs_one_message() {
+    let mut scene = Scene::new(10, |message, _| {
+        if message.payload.len() == 11 {
+            Reply::Silence
+        } else {
+            Reply::Code(0)
+        }
+    });
+    scene.run(1, mixed(0));
+    scene.publish("permitted/0", 11);
+    for _ in 0..150 {
+        scene.run(1, mixed(0));
+        let unacknowledged = scene.published.len() - scene.table.heard.0.load(Ordering::Relaxed);
+        assert!(unacknowledged <= 2, "the source waits at {}", scene.now);
+    }
+    scene.run(1, |_| {});
+    assert!(scene.longest_delay(0) < 3_000);
+    let usage = scene.usage();
+    assert_eq!(
+        [usage.queue, usage.deferred, usage.dead_letters].map(|view| view.entries),
+        [0, 0, 1]
+    );
+}
+
+#[test]
+fn case_78_a_broker_with_a_quota_gets_few_repeats_and_the_right_order() {
+    // The quota of 100 per second is renewed once a second, or continuously.
+    for (round_trip, period) in [(10, 1_000), (10, 10), (100, 1_000), (100, 10)] {
+        let (mut left, mut renewed) = (50, 0);
+        let mut scene = Scene::new(round_trip, move |_, now| {
+            left = (left + (now / period - renewed) * period / 10).min(100);
+            renewed = now / period;
+            let code = if left == 0 { 0x97 } else { 0 };
+            left = left.saturating_sub(1);
+            Reply::Code(code)
+        });
+        for _ in 0..3_000 {
+            scene.publish("t", 10);
+        }
+        scene.run(45, |_| {});
+        assert_eq!(scene.accepted.len(), 3_000, "{round_trip} {period}");
+        assert!(
+            scene.offers < 3_600,
+            "{round_trip} {period}: {}",
+            scene.offers
+        );
+        scene.assert_in_order();
+    }
+}
+
+#[test]
+fn i06_quotas_of_some_topics_hold_up_the_others_only_at_first() {
+    let mut scene = Scene::new(10, denying(Reply::Code(0x97)));
+    scene.run(200, mixed(20));
+    assert!(scene.longest_delay(0) < 7_000, "{}", scene.longest_delay(0));
+    assert!(
+        scene.longest_delay(40_000) < 100,
+        "{}",
+        scene.longest_delay(40_000)
+    );
+    assert!(scene.table.lane.status().held.is_some());
+    scene.policy = Box::new(|_, _| Reply::Code(0));
+    scene.run(60, |_| {});
+    assert_eq!(scene.accepted.len(), scene.published.len());
+    scene.assert_in_order();
+}
+
+#[test]
+fn i06_a_low_rate_for_one_topic_does_not_become_the_rate_of_all() {
+    let mut next_at = 0;
+    let mut scene = Scene::new(10, move |message, now| {
+        if message.topic.as_str().starts_with("denied") {
+            if now < next_at {
+                return Reply::Code(0x97);
+            }
+            next_at = now + 2_000;
+        }
+        Reply::Code(0)
+    });
+    scene.run(200, mixed(1));
+    scene.assert_in_order();
+    scene
+        .accepted
+        .retain(|(topic, ..)| topic.as_str() != "denied/0");
+    assert!(
+        scene.longest_delay(40_000) < 500,
+        "{}",
+        scene.longest_delay(40_000)
+    );
+}
+
+#[test]
+fn case_80_one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic() {
+    for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
+        let mut scene = Scene::new(10, denying(refusal));
+        let traffic = |scene: &mut Scene| {
+            if scene.now.is_multiple_of(1_000) {
+                scene.publish("permitted", 10);
+            }
+        };
+        for _ in 0..100 {
+            scene.publish("denied", 10);
+        }
+        scene.run(890, traffic);
+        scene.publish("denied", 10);
+        let before = scene.connects.len();
+        assert_eq!(scene.usage().dead_letters.entries, 0);
+        scene.run(120, traffic);
+        let usage = scene.usage();
+        assert_eq!(
+            (usage.dead_letters.entries, usage.deferred.entries),
+            (100, 1),
+            "{refusal:?}"
+        );
+        assert_eq!(scene.connects.len(), before + 1);
+    }
+}

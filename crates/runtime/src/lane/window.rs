@@ -1,0 +1,175 @@
+//! How much a lane may have in flight, and how fast it may send.
+//!
+//! The window shrinks when the destination refuses messages for now, and grows with success. A
+//! reduced window is sent in bursts: all at once, and the next burst after the last answer. A broker
+//! at its quota then refuses the end of a burst, and no message passes a refused one.
+
+use std::num::{NonZeroU16, NonZeroU32};
+use std::time::Duration;
+
+use bridge_core::{Quantity, Topic};
+
+/// No further message is offered while this many bytes are in flight.
+const MAX_BYTES: u64 = 16 << 20;
+/// A reduced window grows by a quarter after this time without a refusal.
+const GROWTH_INTERVAL: Duration = Duration::from_millis(250);
+/// Timers fire late. Messages that were due within this time may be sent together, so that the rate
+/// of `catch_up` is reached.
+const TIMER_SLACK: Duration = Duration::from_millis(20);
+
+/// The send window of a lane. Times are monotonic.
+#[derive(Debug, Default)]
+pub(super) struct SendWindow {
+    reduced: Option<ReducedWindow>,
+
+    round: u32,
+    /// Nothing is offered before this time.
+    retry_at: Duration,
+    /// When the rate of `catch_up` allows the next message.
+    paced_until: Duration,
+}
+
+#[derive(Debug)]
+struct ReducedWindow {
+    messages: u64,
+    /// How many rounds were refused since the last accepted message.
+    refusals: u32,
+    /// The key of the latest refusal, and the time for [`SendWindow::refused_for`].
+    key: Topic,
+    since: Duration,
+    /// When the latest burst was sent.
+    burst_at: Option<Duration>,
+    /// Set by the first accepted message after a refusal.
+    grows_at: Option<Duration>,
+}
+
+impl SendWindow {
+    /// Whether one more message may be offered.
+    pub(super) fn has_room(&self, in_flight: Quantity, max: NonZeroU16, now: Duration) -> bool {
+        let fits_burst = |reduced: &ReducedWindow| {
+            in_flight.entries == 0
+                || (reduced.burst_at == Some(now) && in_flight.entries < reduced.messages)
+        };
+        self.retry_at <= now
+            && in_flight.entries < max.get().into()
+            && in_flight.bytes < MAX_BYTES
+            && self.reduced.as_ref().is_none_or(fits_burst)
+    }
+
+    /// Counts the pauses. Messages that were offered in one round count as one refusal.
+    pub(super) const fn round(&self) -> u32 {
+        self.round
+    }
+
+    pub(super) const fn retry_at(&self) -> Duration {
+        self.retry_at
+    }
+
+    /// For how long the destination has refused every message, or again and again the same key.
+    pub(super) fn refused_for(&self, now: Duration) -> Duration {
+        self.reduced
+            .as_ref()
+            .map_or(Duration::ZERO, |reduced| now.saturating_sub(reduced.since))
+    }
+
+    pub(super) const fn offered(&mut self, now: Duration) {
+        if let Some(reduced) = &mut self.reduced {
+            reduced.burst_at = Some(now);
+        }
+    }
+
+    /// The destination has accepted a message that was offered in `round`.
+    pub(super) fn accepted(&mut self, round: u32, max: NonZeroU16, now: Duration) {
+        let Some(reduced) = self.reduced.as_mut().filter(|_| round == self.round) else {
+            return;
+        };
+        reduced.refusals = 0;
+        if *reduced.grows_at.get_or_insert(now + GROWTH_INTERVAL) <= now {
+            reduced.messages += 1 + reduced.messages / 4;
+            reduced.grows_at = Some(now + GROWTH_INTERVAL);
+        }
+        self.reduced
+            .take_if(|reduced| reduced.messages > max.get().into());
+    }
+
+    /// The destination is overloaded. Returns how many rounds in a row it has refused.
+    pub(super) fn shrink(&mut self, key: &Topic, now: Duration) -> u32 {
+        let before = self.reduced.as_ref();
+        let refusals = before.map_or(0, |before| before.refusals).saturating_add(1);
+        let continued = before.filter(|before| before.refusals > 0 || before.key == *key);
+        self.reduced = Some(ReducedWindow {
+            refusals,
+            key: key.clone(),
+            since: continued.map_or(now, |before| before.since),
+            messages: before.map_or(1, |before| (before.messages / 2).max(1)),
+            burst_at: None,
+            grows_at: None,
+        });
+        refusals
+    }
+
+    /// Ends the round. The next one begins at `retry_at`.
+    pub(super) const fn pause(&mut self, retry_at: Duration) {
+        (self.round, self.retry_at) = (self.round.wrapping_add(1), retry_at);
+    }
+
+    pub(super) const fn resume(&mut self) {
+        self.retry_at = Duration::ZERO;
+    }
+
+    pub(super) const fn paced_until(&self) -> Duration {
+        self.paced_until
+    }
+
+    /// Counts a message that is sent at `rate` per second.
+    pub(super) fn pace(&mut self, rate: NonZeroU32, now: Duration) {
+        let earliest = now.saturating_sub(TIMER_SLACK);
+        self.paced_until = self.paced_until.max(earliest) + Duration::from_secs(1) / rate.get();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MAX: NonZeroU16 = NonZeroU16::new(100).unwrap();
+
+    /// Sends as many messages of `size` bytes as the window allows.
+    fn fill(window: &mut SendWindow, size: u64, now: Duration) -> u64 {
+        let mut in_flight = Quantity::default();
+        while window.has_room(in_flight, MAX, now) {
+            window.offered(now);
+            in_flight += Quantity {
+                entries: 1,
+                bytes: size,
+            };
+        }
+        in_flight.entries
+    }
+
+    #[test]
+    fn the_window_counts_messages_and_bytes_and_has_room_for_one_of_any_size() {
+        let fitting = [1, 1 << 20, 1 << 30]
+            .map(|size| fill(&mut SendWindow::default(), size, Duration::ZERO));
+        assert_eq!(fitting, [100, 16, 1]);
+    }
+
+    #[test]
+    fn the_window_shrinks_on_overload_and_grows_with_success() {
+        let (mut window, mut now) = (SendWindow::default(), Duration::ZERO);
+        let mut succeed = |window: &mut SendWindow, intervals| {
+            for _ in 0..intervals {
+                now += GROWTH_INTERVAL;
+                window.accepted(window.round(), MAX, now);
+            }
+            fill(window, 1, now)
+        };
+        let key = Topic::parse("t").unwrap();
+        window.shrink(&key, Duration::ZERO);
+        assert_eq!(succeed(&mut window, 1), 1);
+        assert_eq!(succeed(&mut window, 5), 8);
+        window.shrink(&key, Duration::ZERO);
+        assert_eq!(succeed(&mut window, 0), 4);
+        assert_eq!(succeed(&mut window, 20), 100);
+    }
+}

@@ -1,0 +1,343 @@
+//! Finds the messages on which a broker closes the connection. Some brokers refuse in this way (I06).
+//!
+//! If a connection ends while one message is in flight, this is a *strike* against the message. From
+//! then on, messages like the accepted ones go first. Every other message is a *probe*: it is sent
+//! alone, when the [budget](ProbeBudget) allows the loss of another connection.
+//!
+//! The second strike counts only if the session has accepted a message since the first, which an
+//! outage does not allow. The third is a refusal. If there are no other messages, three connections
+//! that were stable until the probe are a refusal too.
+
+use std::collections::HashMap;
+use std::hash::BuildHasher;
+use std::time::Duration;
+
+use bridge_core::Topic;
+
+/// After this many strikes, the message counts as refused.
+const STRIKES: u8 = 3;
+/// After this many answered probes in a row, unknown messages are sent like all others again.
+const PROBES: u8 = 16;
+/// At least this many of the latest accepted topics are remembered.
+const TOPICS: usize = 14_000;
+/// Brokers accept at least this many bytes, so a little more than usual is no reason below this.
+const SMALL: u64 = 1_024;
+/// The longest pause between probes. Brokers that limit connects allow three in a minute.
+const MAX_PAUSE: Duration = Duration::from_secs(20);
+/// While other messages wait, the pause between probes is this many times longer.
+const BUSY_FACTOR: u32 = 8;
+
+/// What the broker of one session has accepted and refused. Times are monotonic.
+#[derive(Debug, Default)]
+pub(crate) struct PoisonDetector {
+    /// The number of accepted messages.
+    accepted: u64,
+    /// For the hash of each accepted topic, `accepted` at its latest message. When the first map is
+    /// full, it replaces the second.
+    topics: [HashMap<u64, u64>; 2],
+    hasher: std::hash::RandomState,
+    /// The size of the largest accepted message.
+    largest: u64,
+    /// The size of the smallest message that was found too large.
+    too_large: Option<u64>,
+    /// The broker has refused a topic by closing, so one strike is enough for an unknown topic.
+    closes_on_topics: bool,
+    probes_left: u8,
+    /// `accepted` at the latest strike, and its time.
+    last_strike: Option<(u64, Duration)>,
+    budget: ProbeBudget,
+}
+
+/// Limits the connections that probes cost. After a lost probe, the next one waits for as long as
+/// the session could not send. The pause shrinks slowly, because a broker that limits connects makes
+/// only some of them expensive.
+#[derive(Debug, Default)]
+struct ProbeBudget {
+    /// When the lost probe was sent, until there is a new connection.
+    lost_at: Option<Duration>,
+    reconnected_at: Duration,
+    pause: Duration,
+}
+
+/// The evidence against one key. Times are monotonic.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct PoisonEvidence {
+    strikes: u8,
+    /// How many messages the session had accepted at the first and at the latest strike.
+    accepted_at_first: u64,
+    accepted_at_latest: u64,
+    /// The next strike counts even if no further message is accepted.
+    confirming: bool,
+    /// How many probes since the latest strike have proved nothing, and how many of these ended a
+    /// stable connection.
+    inconclusive: u32,
+    stable: u8,
+    /// The size of the smallest message on which a connection has ended.
+    smallest: Option<u64>,
+    /// The time of the first strike.
+    since: Option<Duration>,
+    /// While no message is accepted: the time of the next probe, and the age that the connection
+    /// needs for it.
+    not_before: Duration,
+    min_uptime: Duration,
+}
+
+/// A connection has ended because of a message, or while only this message was in flight.
+#[derive(Debug)]
+pub(crate) struct Strike<'a> {
+    pub(crate) topic: &'a Topic,
+    pub(crate) size: u64,
+    pub(crate) kind: StrikeKind,
+    /// Whether the source waits for the message, and so may send no others.
+    pub(crate) holds_source: bool,
+    /// When the connection began, when the message was sent, and when the connection ended.
+    pub(crate) connected_at: Duration,
+    pub(crate) sent_at: Duration,
+    pub(crate) now: Duration,
+    /// `deferred.retry_interval` of the binding.
+    pub(crate) retry_interval: Duration,
+}
+
+/// How the message of a [`Strike`] was sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StrikeKind {
+    /// As the first message of a slow start.
+    Unplanned,
+    Probe,
+    /// As a probe for [`PoisonDetector::size_to_probe`].
+    SizeProbe,
+    /// As a probe of a topic that is already known to end connections.
+    KnownTopic,
+    /// The broker did not answer it.
+    TimedOut,
+}
+
+/// What the broker refuses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Culprit {
+    /// Every message of the topic.
+    Topic,
+    /// Messages of this size.
+    Size,
+    /// Only this message: the broker has accepted later ones of its topic.
+    Message,
+}
+
+// === impl PoisonDetector ===
+
+impl PoisonDetector {
+    /// The broker has acknowledged a message.
+    pub(crate) fn accepted(&mut self, topic: &Topic, size: u64) {
+        self.accepted += 1;
+        self.largest = self.largest.max(size);
+        self.too_large.take_if(|limit| *limit <= size);
+        let [recent, older] = &mut self.topics;
+        recent.insert(self.hasher.hash_one(topic), self.accepted);
+        if recent.len() >= TOPICS {
+            *older = std::mem::take(recent);
+        }
+    }
+
+    /// The broker has answered a probe. `cleared` says that it has accepted a suspect.
+    pub(crate) fn probe_answered(&mut self, cleared: bool) {
+        self.probes_left = self.probes_left.saturating_sub(1);
+        if cleared {
+            self.budget = ProbeBudget::default();
+        }
+    }
+
+    /// Forgets that the broker has accepted a topic. Returns whether this was known.
+    pub(crate) fn forget(&mut self, topic: &Topic) -> bool {
+        let hash = self.hasher.hash_one(topic);
+        let [recent, older] = &mut self.topics;
+        recent.remove(&hash).or(older.remove(&hash)).is_some()
+    }
+
+    /// Whether messages that are unlike the accepted ones are sent as probes.
+    pub(crate) const fn is_probing(&self) -> bool {
+        self.probes_left > 0
+    }
+
+    /// Whether a message has to be sent as a probe.
+    pub(crate) fn needs_probe(&self, topic: &Topic, size: u64) -> bool {
+        self.is_probing() && (self.last_accepted(topic).is_none() || self.is_large(size, 1))
+    }
+
+    /// Whether a message was accepted since the latest strike.
+    pub(crate) fn connection_works(&self) -> bool {
+        self.last_strike
+            .is_none_or(|(accepted, _)| accepted != self.accepted)
+    }
+
+    /// When the budget allows the next probe. `busy` says whether other messages could be sent.
+    pub(crate) fn next_probe_at(&self, busy: bool) -> Duration {
+        let factor = if busy { BUSY_FACTOR } else { 1 };
+        self.budget.reconnected_at + (self.budget.pause * factor).min(MAX_PAUSE)
+    }
+
+    /// When a topic that is known to end connections may be retried. Without an accepted message, the
+    /// retry proves something only on a stable connection.
+    pub(crate) fn next_retry_at(&self, retry_interval: Duration) -> Duration {
+        let strike = self.last_strike.filter(|_| !self.connection_works());
+        strike.map_or(Duration::ZERO, |(_, at)| at.saturating_add(retry_interval))
+    }
+
+    /// Whether the next strike would count.
+    pub(crate) const fn is_conclusive(&self, evidence: &PoisonEvidence) -> bool {
+        evidence.strikes == 0 || evidence.confirming || evidence.accepted_at_latest != self.accepted
+    }
+
+    /// Set if the size of a suspect may be the cause, and no other key shows that the connection
+    /// works. Then a message of the same key below this size has to show it.
+    pub(crate) fn size_to_probe(&self, evidence: &PoisonEvidence) -> Option<u64> {
+        let is_stuck =
+            (evidence.inconclusive > 0 || evidence.strikes > 1) && !self.is_conclusive(evidence);
+        evidence
+            .smallest
+            .filter(|size| is_stuck && self.is_large(*size, 1))
+    }
+
+    /// The broker has closed the connection on a message that was sent at `sent_at`.
+    pub(crate) const fn connection_spent(&mut self, sent_at: Duration) {
+        (self.probes_left, self.budget.lost_at) = (PROBES, Some(sent_at));
+    }
+
+    pub(crate) fn reconnected(&mut self, at: Duration) {
+        let budget = &mut self.budget;
+        if let Some(lost_at) = budget.lost_at.take() {
+            let cost = at.saturating_sub(lost_at).min(MAX_PAUSE);
+            (budget.reconnected_at, budget.pause) = (at, cost.max(budget.pause * 31 / 32));
+        }
+    }
+
+    /// Adds a strike to the evidence. Returns what the broker refuses, if that is clear now. `delay`
+    /// gives the back-off for a number of probes that have proved nothing.
+    pub(crate) fn strike(
+        &mut self,
+        evidence: &mut PoisonEvidence,
+        strike: &Strike<'_>,
+        delay: impl Fn(u32) -> Duration,
+    ) -> Option<Culprit> {
+        let worked = self.connection_works() && self.accepted > 0;
+        let counts = match strike.kind {
+            StrikeKind::KnownTopic => worked,
+            StrikeKind::SizeProbe => false,
+            _ => self.is_conclusive(evidence),
+        };
+        evidence.add(strike, counts.then_some(self.accepted), delay);
+        self.last_strike = Some((self.accepted, strike.now));
+        match strike.kind {
+            StrikeKind::TimedOut => {}
+            StrikeKind::Unplanned => self.probes_left = PROBES,
+            _ => self.connection_spent(strike.sent_at),
+        }
+        let known = self.last_accepted(strike.topic);
+        // For a topic that was never accepted, the topic is the more likely cause.
+        let margin = if known.is_some() { 1 } else { 2 };
+        let culprit = match strike.kind {
+            StrikeKind::KnownTopic => Culprit::Topic,
+            _ if self.largest > 0 && self.is_large(strike.size, margin) => Culprit::Size,
+            _ if known > Some(evidence.accepted_at_first) => Culprit::Message,
+            _ => Culprit::Topic,
+        };
+        // A dead letter needs an accepted message before each strike, if more messages can come.
+        evidence.confirming = counts
+            && evidence.strikes > 1
+            && (culprit == Culprit::Topic
+                || strike.kind == StrikeKind::TimedOut
+                || strike.holds_source);
+        let has_precedent = match culprit {
+            Culprit::Size => self.too_large.is_some_and(|limit| limit <= strike.size),
+            Culprit::Topic | Culprit::Message => self.closes_on_topics && known.is_none(),
+        };
+        let is_proven = match strike.kind {
+            StrikeKind::SizeProbe => false,
+            _ if !counts => strike.was_stable() && evidence.stable >= STRIKES,
+            StrikeKind::KnownTopic => true,
+            StrikeKind::Probe if worked && has_precedent => true,
+            _ => evidence.strikes >= STRIKES,
+        };
+        match is_proven.then_some(culprit)? {
+            Culprit::Topic => self.closes_on_topics |= worked,
+            Culprit::Size if worked && !has_precedent => self.too_large = Some(strike.size),
+            Culprit::Size | Culprit::Message => {}
+        }
+        Some(culprit)
+    }
+
+    /// How many messages were accepted up to the latest one of a topic, if the topic is known.
+    pub(crate) fn last_accepted(&self, topic: &Topic) -> Option<u64> {
+        let hash = self.hasher.hash_one(topic);
+        self.topics
+            .iter()
+            .find_map(|topics| topics.get(&hash).copied())
+    }
+
+    /// Whether a message is more than `margin` times as large as every accepted one.
+    const fn is_large(&self, size: u64, margin: u64) -> bool {
+        if size < SMALL {
+            self.largest > 0 && size > 4 * self.largest
+        } else {
+            size > margin * self.largest
+        }
+    }
+}
+
+// === impl PoisonEvidence ===
+
+impl PoisonEvidence {
+    /// Sorts suspects whose next strike would count before the others.
+    pub(crate) const fn priority(&self) -> u64 {
+        if self.strikes == 0 || self.confirming {
+            0
+        } else {
+            self.accepted_at_latest + 1
+        }
+    }
+
+    pub(crate) const fn not_before(&self) -> Duration {
+        self.not_before
+    }
+
+    pub(crate) const fn min_uptime(&self) -> Duration {
+        self.min_uptime
+    }
+
+    /// `counted` is the number of accepted messages, if the strike counts.
+    fn add(&mut self, strike: &Strike<'_>, counted: Option<u64>, delay: impl Fn(u32) -> Duration) {
+        self.smallest = Some(strike.size.min(self.smallest.unwrap_or(u64::MAX)));
+        if let Some(accepted) = counted {
+            self.strikes = self.strikes.saturating_add(1);
+            if self.strikes == 1 {
+                self.accepted_at_first = accepted;
+            }
+            (self.accepted_at_latest, self.inconclusive, self.stable) = (accepted, 0, 0);
+        } else {
+            self.inconclusive = self.inconclusive.saturating_add(1);
+            self.stable = self.stable.saturating_add(strike.was_stable().into());
+        }
+        let suspected_for = strike
+            .now
+            .saturating_sub(*self.since.get_or_insert(strike.now));
+        (self.not_before, self.min_uptime) = if suspected_for < strike.retry_interval {
+            (strike.now + delay(self.inconclusive), Duration::ZERO)
+        } else {
+            // A little longer than `Strike::was_stable` requires.
+            (strike.now, strike.retry_interval * 5 / 8)
+        };
+    }
+}
+
+// === impl Strike ===
+
+impl Strike<'_> {
+    /// Whether the connection existed for half a retry interval before the message was sent, and then
+    /// ended within a tenth of its age.
+    fn was_stable(&self) -> bool {
+        let before = self.sent_at.saturating_sub(self.connected_at);
+        before >= self.retry_interval / 2 && self.now.saturating_sub(self.sent_at) <= before / 10
+    }
+}
+
+#[cfg(test)]
+mod tests;
