@@ -30,7 +30,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct TrackedClock {
     system: SystemClock,
-    history: Mutex<History>,
+    history: Mutex<ClockFile>,
 }
 
 /// Keeps the file up to date. Dropping it checks once more, and waits for the disk.
@@ -42,22 +42,25 @@ pub(crate) struct ClockRecorder {
 
 /// The content of the file. Times are milliseconds since 1970.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct History {
+struct ClockFile {
     boot_id: Option<String>,
     /// Negative if the clock was set to 1970 after the boot.
     boot_time: Option<i64>,
+    /// The jumps of this boot. A jump backwards can take back only these.
     jumps: Vec<(u64, u64)>,
+    #[serde(default)]
+    jumps_of_earlier_boots: Vec<(u64, u64)>,
 }
 
 impl TrackedClock {
     /// Reads the file in the data folder. Without a usable file, no earlier jumps are known.
     pub(crate) fn open(folder: &Path) -> Self {
         let boot_id = fs::read_to_string("/proc/sys/kernel/random/boot_id").ok();
-        let history = History::read(folder).unwrap_or_else(|error| {
+        let history = ClockFile::read(folder).unwrap_or_else(|error| {
             if error.kind() != io::ErrorKind::NotFound {
                 warn!(event = "clock_file_failed", %error, "cannot read the file `clock` in data_dir; earlier jumps of the clock are unknown");
             }
-            History::default()
+            ClockFile::default()
         });
         Self {
             system: SystemClock::new(),
@@ -66,7 +69,7 @@ impl TrackedClock {
     }
 
     /// Looks for a new jump, and returns the history.
-    fn check(&self) -> History {
+    fn check(&self) -> ClockFile {
         let mut history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
         let (uptime, now) = loop {
             let (uptime, now) = (SystemClock::uptime(), self.wall());
@@ -101,7 +104,7 @@ impl ClockRecorder {
     /// after each jump. A failed write is logged and tried again.
     pub(crate) fn start(folder: &Path) -> io::Result<(Arc<dyn Clock>, Self)> {
         let clock = Arc::new(TrackedClock::open(folder));
-        let (mut saved, mut failing) = (History::read(folder).ok(), false);
+        let (mut saved, mut failing) = (ClockFile::read(folder).ok(), false);
         let (tracked, folder) = (clock.clone(), folder.to_owned());
         let mut save = move || {
             let history = tracked.check();
@@ -138,12 +141,14 @@ impl Drop for ClockRecorder {
     }
 }
 
-impl History {
+impl ClockFile {
     /// Continues in a new process. The boot time is only of use if it belongs to the same boot.
     fn resume(mut self, boot_id: Option<&str>) -> Self {
         if boot_id.is_none() || boot_id != self.boot_id.as_deref() {
             self.boot_id = boot_id.map(str::to_owned);
             self.boot_time = None;
+            self.jumps_of_earlier_boots = to_millis(&self.jumps());
+            self.jumps.clear();
         }
         self
     }
@@ -157,20 +162,15 @@ impl History {
             return None;
         }
         let expected = Timestamp::from_millis(uptime.saturating_add_signed(known));
-        let mut jumps = self.jumps();
+        let mut jumps = from_millis(&self.jumps);
         jumps.record(expected, now);
-        let millis = |(from, to): &(Timestamp, Timestamp)| (from.as_millis(), to.as_millis());
-        self.jumps = jumps.as_slice().iter().map(millis).collect();
+        self.jumps = to_millis(&jumps);
         self.boot_time = Some(boot_time);
         Some(expected)
     }
 
     fn jumps(&self) -> ClockJumps {
-        let mut jumps = ClockJumps::default();
-        for &(from, to) in &self.jumps {
-            jumps.record(Timestamp::from_millis(from), Timestamp::from_millis(to));
-        }
-        jumps
+        from_millis(self.jumps_of_earlier_boots.iter().chain(&self.jumps))
     }
 
     fn read(folder: &Path) -> io::Result<Self> {
@@ -193,6 +193,19 @@ impl History {
     }
 }
 
+fn from_millis<'a>(pairs: impl IntoIterator<Item = &'a (u64, u64)>) -> ClockJumps {
+    let mut jumps = ClockJumps::default();
+    for &(from, to) in pairs {
+        jumps.record(Timestamp::from_millis(from), Timestamp::from_millis(to));
+    }
+    jumps
+}
+
+fn to_millis(jumps: &ClockJumps) -> Vec<(u64, u64)> {
+    let millis = |(from, to): &(Timestamp, Timestamp)| (from.as_millis(), to.as_millis());
+    jumps.as_slice().iter().map(millis).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -205,7 +218,7 @@ mod tests {
 
     #[test]
     fn case_80_a_jump_is_found_after_a_restart_and_remembered_after_a_reboot() {
-        let mut history = History::default().resume(Some("first"));
+        let mut history = ClockFile::default().resume(Some("first"));
         assert_eq!(history.observe(hour(0), HOUR), None);
         assert_eq!(history.observe(hour(1), 2 * HOUR), None);
         history = history.resume(Some("first"));
@@ -220,6 +233,9 @@ mod tests {
             );
         }
         assert_eq!(history.jumps().correct(hour(1)), hour(7));
+        // A jump backwards does not change the jumps of other boots.
+        assert_eq!(history.observe(hour(65), HOUR), Some(hour(70)));
+        assert_eq!(history.jumps().correct(hour(1)), hour(7));
     }
 
     #[cfg(target_os = "linux")]
@@ -229,13 +245,13 @@ mod tests {
         let folder = folder.path();
         fs::write(folder.join(FILE), "{").unwrap();
         drop(ClockRecorder::start(folder).unwrap());
-        let mut behind = History::read(folder).unwrap();
+        let mut behind = ClockFile::read(folder).unwrap();
         behind.boot_time = behind.boot_time.map(|time| time - 6 * 3_600_000);
         behind.write(folder).unwrap();
 
         let (clock, _recorder) = ClockRecorder::start(folder).unwrap();
         let correction = clock.jumps().correct(hour(0)).since(hour(0));
         assert!(correction.abs_diff(6 * HOUR) <= TOLERANCE, "{correction:?}");
-        assert_eq!(History::read(folder).unwrap().jumps(), clock.jumps());
+        assert_eq!(ClockFile::read(folder).unwrap().jumps(), clock.jumps());
     }
 }
