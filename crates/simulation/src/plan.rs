@@ -339,10 +339,10 @@ impl Plan {
 
     /// The numbers of the messages that are published after all faults have ended.
     pub const fn witnesses(&self) -> Range<u64> {
-        let count = if self.bottleneck.is_some() {
-            WITNESSES / 20
-        } else {
-            WITNESSES
+        let count = match self.bottleneck {
+            // Each topic that stays denied needs accepted messages as evidence.
+            None | Some(Bottleneck::ClosesAtTopics) => WITNESSES,
+            Some(_) => WITNESSES / 20,
         };
         FIRST_WITNESS..FIRST_WITNESS + count
     }

@@ -144,7 +144,8 @@ impl Overload {
     /// How many messages per second the bridge stores during the fault, with this `delivery`. The
     /// messages already wait at the source, so the speed of the publisher does not matter.
     pub async fn read_rate(self, program: &Path, delivery: &str) -> f64 {
-        const BACKLOG: u32 = 50_000;
+        // Enough for some seconds: `store_and_forward` waits once for 50 ms before it writes.
+        const BACKLOG: u32 = 250_000;
         const LONGEST: Duration = Duration::from_secs(3);
         let source = Mosquitto::builder().stock().max_queued_messages(BACKLOG);
         let stage = self.start(program, source, Some(delivery)).await;

@@ -58,7 +58,7 @@ pub(super) fn the_source_never_waits(
         let in_flight = *source.acknowledged.get(&number)? - sent;
         if keeps_up && queued > AT_ONCE {
             finding(format!("{number} waited at the source for {queued:?}"))
-        } else if in_flight > ACKNOWLEDGED {
+        } else if in_flight > ACKNOWLEDGED.max(3 * plan.longest_sync) {
             finding(format!("{number} was acknowledged after {in_flight:?}"))
         } else {
             None

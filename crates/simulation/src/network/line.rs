@@ -75,8 +75,8 @@ impl Line {
             arrival: None,
             bound_by: None,
         };
-        let line = Self(Arc::downgrade(&state));
-        (end(Direction::ToBroker), end(Direction::ToBridge), line)
+        let handle = Self(Arc::downgrade(&state));
+        (end(Direction::ToBroker), end(Direction::ToBridge), handle)
     }
 
     pub(super) fn stands(&self) -> bool {

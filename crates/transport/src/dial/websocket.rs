@@ -217,7 +217,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Framed<S> {
                 }
                 // The library answers pings with the next read or write.
                 Some(Ok(Message::Ping(_) | Message::Pong(_) | Message::Frame(_))) => {
-                    this.pinged = true
+                    this.pinged = true;
                 }
                 // Without a close frame, the stream ends like any other stream of bytes.
                 Some(Err(Error::Protocol(ProtocolError::ResetWithoutClosingHandshake))) => {
