@@ -30,7 +30,6 @@ sessions:
 routes:
   telemetry:
     from: { session: plant, topics: ["sensors/#"] }
-    delivery: outbox                # a slow service does not hold up the broker
     bindings:
       to-service:
         session: service

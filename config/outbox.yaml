@@ -1,6 +1,5 @@
-# The bridge writes each order to disk, and then acknowledges it to the source broker. So the source broker has to wait for a
-# slow destination only when the queue is full. Every order that the destination refuses as not authorized is retried for a
-# while.
+# The bridge writes each order to disk before it sends it. So every order that the destination refuses as not authorized is
+# retried for a while.
 bridge: { id: line-3 }
 data_dir: /var/lib/bridge
 # For the operator's page and for commands such as `bridge dead-letters`. The token has at least 16 characters, and comes
