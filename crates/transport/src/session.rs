@@ -38,6 +38,9 @@ use crate::{Endpoint, SessionConfig};
 
 /// How long the session waits for missing answers before it disconnects.
 const LAST_ANSWERS: Duration = Duration::from_secs(5);
+/// The same when the session is closed. Its bindings have waited before, and during a stop no source
+/// is read.
+const LAST_ANSWERS_AT_CLOSE: Duration = Duration::from_secs(2);
 
 /// The differences between a side that receives and a side that publishes.
 pub(crate) trait Side: Send + Sync {
@@ -303,6 +306,8 @@ impl Session {
         let mut patience = config.answer_timeout.min(LAST_ANSWERS);
         if matches!(parting, Parting::SteppingDown) {
             patience = patience.min(pass.left() / 2);
+        } else if matches!(parting, Parting::Closing) {
+            patience = patience.min(LAST_ANSWERS_AT_CLOSE);
         }
         // Messages without an answer by then are reported as unanswered.
         let settled = timeout(patience, side.settled());
