@@ -96,6 +96,8 @@ pub(crate) struct Strike<'a> {
     pub(crate) now: Duration,
     /// `deferred.retry_interval` of the binding.
     pub(crate) retry_interval: Duration,
+    /// `deferred.window` of the binding.
+    pub(crate) retry_window: Duration,
 }
 
 /// How the message of a [`Strike`] was sent.
@@ -237,7 +239,7 @@ impl PoisonDetector {
         let culprit = match strike.kind {
             StrikeKind::KnownTopic => Culprit::Topic,
             _ if self.largest > 0 && self.is_large(strike.size, margin) => Culprit::Size,
-            _ if known > Some(evidence.accepted_at_first) => Culprit::Message,
+            StrikeKind::TimedOut if known > Some(evidence.accepted_at_first) => Culprit::Message,
             _ => Culprit::Topic,
         };
         // A dead letter needs an accepted message before each strike, if more messages can come.
@@ -250,6 +252,15 @@ impl PoisonDetector {
             Culprit::Size => self.too_large.is_some_and(|limit| limit <= strike.size),
             Culprit::Topic | Culprit::Message => self.closes_on_topics && known.is_none(),
         };
+        // Its topic flows, so it gets its second chance in the queue and is not deferred (I10).
+        let has_time_left = culprit == Culprit::Message
+            && !strike.holds_source
+            && evidence
+                .since
+                .is_some_and(|since| strike.sent_at.saturating_sub(since) < strike.retry_window);
+        if has_time_left {
+            return None;
+        }
         let is_proven = match strike.kind {
             StrikeKind::SizeProbe => false,
             _ if !counts => strike.was_stable() && evidence.stable >= STRIKES,

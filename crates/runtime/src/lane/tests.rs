@@ -642,6 +642,8 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
         table.lane.pass(at(60 * epoch));
         table.offer();
     }
+    happens(&mut table.lane, old, "accepted");
+    assert_eq!(table.offer(), None);
     assert_eq!(table.state(newer), "gone", "{}", table.state(old));
 }
 

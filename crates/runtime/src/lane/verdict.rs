@@ -238,9 +238,6 @@ impl Lane {
     fn strike(&mut self, attempt: &Attempt, kind: StrikeKind) {
         let (now, config) = (self.now(), &self.config);
         let culprit = self.entries.update(attempt.handle, |entry| {
-            if kind == StrikeKind::TimedOut && entry.retain.overtaken {
-                return Some(Culprit::Message);
-            }
             let strike = Strike {
                 topic: &attempt.key,
                 size: entry.size(),
@@ -250,6 +247,7 @@ impl Lane {
                 sent_at: attempt.offer.at,
                 now,
                 retry_interval: config.spec.deferral.retry_interval,
+                retry_window: config.spec.deferral.window,
             };
             let evidence = entry.evidence.get_or_insert_default();
             self.session

@@ -18,6 +18,7 @@ impl Case {
             sent_at: before,
             now: before + after,
             retry_interval: 2 * MINUTE,
+            retry_window: 15 * MINUTE,
         };
         self.0.strike(&mut self.1, &strike, |_| Duration::ZERO)
     }

@@ -356,7 +356,11 @@ fn case_73_a_message_that_is_never_answered_costs_one_message() {
     });
     scene.run(1, mixed(0));
     scene.publish("permitted/0", 11);
-    for _ in 0..150 {
+    for second in 0..1_050 {
+        assert!(
+            second > 900 || scene.usage().dead_letters.entries == 0,
+            "I10"
+        );
         scene.run(1, mixed(0));
         let unacknowledged = scene.published.len() - scene.table.heard.0.load(Ordering::Relaxed);
         assert!(unacknowledged <= 2, "the source waits at {}", scene.now);
