@@ -1,5 +1,7 @@
 //! Restarts and kills of the bridge.
 
+use bridge_core::View;
+use bridge_queue::Snapshot;
 use bridge_testkit::{
     Behaviour, BridgeConfig, BridgeProcess, Collector, Installation, Ledger, Mosquitto, Publish,
     Reply, ScriptedBroker, numbered, wait_until,
@@ -13,6 +15,18 @@ pub(crate) async fn until_acknowledged(source: &Mosquitto, client_id: &str, mess
     let heard = format!("Received PUBACK from {client_id} ");
     wait_until("the source knows", PATIENCE, || {
         source.log().matches(&heard).count() >= messages
+    })
+    .await;
+}
+
+/// Live messages are stored too if their answers are late. After an earlier kill, they would be sent
+/// again.
+async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str) {
+    wait_until("the journal knows what was delivered", PATIENCE, || {
+        let mut snapshot = Snapshot::of(&installation.data_dir()).unwrap();
+        let mut queued = 0;
+        snapshot.visit(&binding.parse().unwrap(), View::Queue, |_, _| queued += 1);
+        queued == 0
     })
     .await;
 }
@@ -91,6 +105,7 @@ async fn i24_the_ledger_balances_across_restarts_with_every_kind_of_end() {
         );
         if round == 2 {
             until_acknowledged(&source, "bridge-plant", 10).await;
+            until_queue_is_empty_on_disk(&installation, "all/out").await;
             bridge.kill().await;
         } else {
             bridge.sigterm();
@@ -144,7 +159,6 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
     let until = async |bridge: &BridgeProcess, binding, condition: &dyn Fn(&Ledger) -> bool| {
         Ledger::until(bridge, ("all", binding), "its ledger", PATIENCE, condition).await
     };
-    // Wait for the live path: messages from the queue could arrive again after the kill.
     until_live(&bridge, "all/up", 1).await;
     publish(source.port(), (0..500).map(|n| numbered("t", n, 256))).await;
     collectors[0].until(500, PATIENCE).await;
@@ -154,6 +168,7 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
     .await;
     until(&bridge, "away", &|ledger| ledger.queued == 500).await;
     until_acknowledged(&source, "plant", 500).await;
+    until_queue_is_empty_on_disk(&installation, "all/up").await;
     bridge.kill().await;
     bridge.relaunch();
     bridge.ready().await;
