@@ -238,7 +238,13 @@ impl PoisonDetector {
         let margin = if known.is_some() { 1 } else { 2 };
         let culprit = match strike.kind {
             StrikeKind::KnownTopic => Culprit::Topic,
-            _ if self.largest > 0 && self.is_large(strike.size, margin) => Culprit::Size,
+            _ if self.largest > 0
+                && evidence
+                    .smallest
+                    .is_some_and(|size| self.is_large(size, margin)) =>
+            {
+                Culprit::Size
+            }
             StrikeKind::TimedOut if known > Some(evidence.accepted_at_first) => Culprit::Message,
             _ => Culprit::Topic,
         };

@@ -346,6 +346,16 @@ fn i06_a_broker_that_closes_on_everything_for_minutes_condemns_no_large_message(
 }
 
 #[test]
+fn i10_a_large_message_is_deferred_if_the_broker_closes_on_a_small_one_of_its_topic_too() {
+    let mut scene = Scene::new(20, denying(Reply::Close));
+    for (topic, size) in [("permitted", 10), ("denied", 20_000), ("denied", 10)] {
+        scene.publish(topic, size);
+    }
+    scene.run(450, |_| {});
+    assert_eq!(scene.usage().deferred.entries, 2);
+}
+
+#[test]
 fn case_73_a_message_that_is_never_answered_costs_one_message() {
     let mut scene = Scene::new(10, |message, _| {
         if message.payload.len() == 11 {
