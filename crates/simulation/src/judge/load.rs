@@ -26,7 +26,10 @@ pub(super) fn the_source_never_waits(
     begun: Instant,
 ) -> Option<Finding> {
     let fills_up = plan.bindings.iter().any(|binding| {
-        binding.on_full == OnFull::Backpressure && binding.max_entries < plan.count()
+        // No policy drops a message that is in flight.
+        let cannot_drop = binding.max_entries <= u64::from(binding.max_in_flight);
+        (binding.on_full == OnFull::Backpressure || cannot_drop)
+            && binding.max_entries < plan.count()
     });
     if fills_up || plan.holds() || plan.has(Trouble::affects_the_store) {
         return None;
