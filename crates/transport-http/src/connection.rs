@@ -23,7 +23,7 @@ const AGENT: HeaderValue = HeaderValue::from_static(concat!("bridge/", env!("CAR
 pub(crate) struct HttpConnection {
     requests: SendRequest<Full<Bytes>>,
     host: HeaderValue,
-    pub(crate) activity: Activity,
+    activity: Activity,
     /// When the latest response was read to its end.
     idle_since: Option<Instant>,
     _task: AbortOnDropHandle<hyper::Result<()>>,

@@ -16,8 +16,8 @@ use crate::connection::HttpConnection;
 use crate::login::{Authorization, READ_AGAIN};
 use crate::{request, response};
 
-/// How many messages with a timeout are remembered.
-const MAX_TIMED_OUT: usize = 1_024;
+/// How many messages without a response are remembered.
+const MAX_UNANSWERED: usize = 1_024;
 
 pub(crate) struct HttpSender {
     settings: Arc<SessionSettings>,
@@ -25,8 +25,9 @@ pub(crate) struct HttpSender {
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
     idle: Mutex<Vec<HttpConnection>>,
-    /// The digests of the messages that have timed out and have had no response since.
-    timed_out: Mutex<HashSet<u64>>,
+    /// The digests of the messages whose latest request got no response. An outage ends the sender,
+    /// and with it this list.
+    unanswered: Mutex<HashSet<u64>>,
 }
 
 impl HttpSender {
@@ -37,7 +38,7 @@ impl HttpSender {
             authorization: Authorization::default(),
             renewed_in_vain: Mutex::default(),
             idle: Mutex::default(),
-            timed_out: Mutex::default(),
+            unanswered: Mutex::default(),
         };
         sender.open().await?;
         sender.authorization.get(&sender.settings, None).await?;
@@ -100,7 +101,7 @@ impl HttpSender {
         };
         let fault = match connection.exchange(&self.settings, request).await {
             Ok(mut response) => {
-                self.set_timed_out(outgoing, false);
+                self.set_unanswered(outgoing, false);
                 response::hide_secrets(&mut response, &self.settings, login.as_ref());
                 self.idle().push(connection);
                 let answer = response::answer(&response, Timestamp::now())?;
@@ -108,7 +109,6 @@ impl HttpSender {
             }
             Err(fault) => fault,
         };
-        let timed_out = connection.activity.idle() >= self.settings.answer_timeout;
         drop(connection);
         self.idle().clear();
         if !is_new {
@@ -117,29 +117,29 @@ impl HttpSender {
         }
         // Either the server is away, or it fails on this message. Only the second spends an attempt.
         self.ask_without_message(login).await?;
-        // One timeout proves nothing: the server may have been halted until now, or only this
-        // connection was half open.
-        if timed_out && !self.set_timed_out(outgoing, true) {
+        // One failure proves nothing: the server may have been halted or restarted until just now.
+        // So a failure counts only between two answers of the server.
+        if !self.set_unanswered(outgoing, true) {
             return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
         }
         Ok((response::failed(fault.to_string()), false))
     }
 
-    /// Remembers whether a message has timed out. Returns the previous value.
-    fn set_timed_out(&self, outgoing: &Outgoing, timed_out: bool) -> bool {
+    /// Remembers whether the request for a message got no response. Returns the previous value.
+    fn set_unanswered(&self, outgoing: &Outgoing, unanswered: bool) -> bool {
         let mut known = self
-            .timed_out
+            .unanswered
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        if known.len() > MAX_TIMED_OUT {
+        if known.len() > MAX_UNANSWERED {
             known.clear();
         }
-        if known.is_empty() && !timed_out {
+        if known.is_empty() && !unanswered {
             return false;
         }
         let message = &outgoing.message;
         let digest = known.hasher().hash_one((&message.topic, &message.payload));
-        if timed_out {
+        if unanswered {
             !known.insert(digest)
         } else {
             known.remove(&digest)

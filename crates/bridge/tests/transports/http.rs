@@ -150,6 +150,18 @@ async fn i19_a_message_that_breaks_the_server_is_given_up_and_can_be_redriven() 
 }
 
 #[tokio::test]
+async fn i06_a_server_that_returns_just_after_a_broken_request_spends_no_attempt() {
+    let (app, site) = to_app("", "max_attempts: 1").await;
+    let mut answers = [""].into_iter();
+    app.answer(move |_, _| answers.next().unwrap_or("200 OK").to_owned());
+    site.publish([Publish::new("t", "1")]).await;
+    let ledger = site
+        .until(|ledger| ledger.delivered + ledger.dead_letters == 1)
+        .await;
+    assert_eq!(ledger.dead_letters, 0);
+}
+
+#[tokio::test]
 async fn an_oauth_token_is_reused_until_the_server_revokes_it() {
     let (issuer, mut number) = (HttpApp::start().await, 0);
     issuer.answer(move |_, _| {
