@@ -91,7 +91,7 @@ impl Binding {
     pub(crate) fn lane(&self) -> MutexGuard<'_, Lane> {
         let now = now(&*self.clock);
         let mut lane = self.lock();
-        if lane.pass(now) {
+        if lane.advance_time(now) {
             lane.inherit(self.clock.jumps());
         }
         lane

@@ -187,7 +187,7 @@ impl Lane {
     // === events ===
 
     /// Updates the time. Returns whether the wall clock has jumped.
-    pub(crate) fn pass(&mut self, now: Now) -> bool {
+    pub(crate) fn advance_time(&mut self, now: Now) -> bool {
         self.scheduler.expire(now.monotonic);
         self.time.pass(now)
     }
@@ -307,7 +307,7 @@ impl Lane {
         }
         let reads = self.prefetcher.is_reading();
         if self.lifecycle.is_restarting() {
-            // A deferral that is not saved is lost. Then a newer retained message is sent again too.
+            // A deferral that is not saved yet is forgotten. Its message is read from the queue again.
             return !reads;
         }
         self.entries.are_all_stored()

@@ -20,7 +20,7 @@ const STRIKES: u8 = 3;
 const PROBES: u8 = 16;
 /// At least this many of the latest accepted topics are remembered.
 const TOPICS: usize = 14_000;
-/// Brokers accept at least this many bytes, so a little more than usual is no reason below this.
+/// Below this size, a message counts as large only at four times the largest accepted one.
 const SMALL: u64 = 1_024;
 /// The longest pause between probes. Brokers that limit connects allow three in a minute.
 const MAX_PAUSE: Duration = Duration::from_secs(20);
@@ -248,7 +248,8 @@ impl PoisonDetector {
             StrikeKind::TimedOut if known > Some(evidence.accepted_at_first) => Culprit::Message,
             _ => Culprit::Topic,
         };
-        // A dead letter needs an accepted message before each strike, if more messages can come.
+        // A message is blamed for its size only if another one was accepted before each strike,
+        // unless the source waits for it.
         evidence.confirming = counts
             && evidence.strikes > 1
             && (culprit == Culprit::Topic

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bridge_core::{DeferInfo, Quantity, Seq, StoredMessage, Topic};
 
-use super::entry::{Entry, FailedAttempts, Position};
+use super::entry::{Entry, FailedAttempts, SendOrder};
 
 /// How many changes the store saves at a time.
 const MAX_SAVING: usize = 1_024;
@@ -101,10 +101,10 @@ impl Deferrals {
 
     /// The destination has retained the message at `position`. The older ones of its key are sent
     /// without their retain flag, after a restart too.
-    pub(super) fn overtake(&mut self, key: &Topic, position: Position) {
+    pub(super) fn overtake(&mut self, key: &Topic, position: SendOrder) {
         let last = match position {
-            Position::Stored(seq) => seq,
-            Position::Memory(_) => Seq::new(u64::MAX),
+            SendOrder::Stored(seq) => seq,
+            SendOrder::Memory(_) => Seq::new(u64::MAX),
         };
         let older = self
             .all

@@ -6,7 +6,7 @@ use std::ops::Bound::{Excluded, Included};
 use bridge_core::{MessageId, Quantity, Seq, Topic};
 use slab::Slab;
 
-use super::entry::{DeliveryState, Entry, Position, Provenance, StorageState};
+use super::entry::{DeliveryState, Entry, Provenance, SendOrder, StorageState};
 
 /// Names an entry while it is in the lane. An entry stays while an answer for it is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +33,6 @@ pub(super) enum Group {
     Done,
     /// The store can be asked to write the dead letter.
     GivenUp,
-
     /// The store moves the entry to the dead letters. Its usage may not count the dead letter yet.
     DeadLetterMove,
 }
@@ -51,9 +50,9 @@ pub(super) struct Entries {
 #[derive(Debug, Default, PartialEq, Eq)]
 struct EntryIndex {
     /// The members of each group, and their bytes.
-    groups: [(BTreeMap<Position, EntryHandle>, u64); GROUPS],
+    groups: [(BTreeMap<SendOrder, EntryHandle>, u64); GROUPS],
     /// The entries that were offered as retained messages.
-    retained: BTreeMap<(Topic, Position), EntryHandle>,
+    retained: BTreeMap<(Topic, SendOrder), EntryHandle>,
     writing: BTreeSet<MessageId>,
 }
 
@@ -62,7 +61,7 @@ struct EntryIndex {
 struct Membership {
     /// One bit for each group, and [`Self::RETAIN_OFFERED`].
     bits: u16,
-    position: Position,
+    position: SendOrder,
     size: u64,
 }
 
@@ -159,12 +158,12 @@ impl Entries {
             .min_by_key(|entry| entry.position())
     }
 
-    pub(super) fn find(&self, group: Group, position: Position) -> Option<EntryHandle> {
+    pub(super) fn find(&self, group: Group, position: SendOrder) -> Option<EntryHandle> {
         self.group(group).0.get(&position).copied()
     }
 
     pub(super) fn find_stored(&self, seq: Seq) -> Option<EntryHandle> {
-        self.find(Group::Stored, Position::Stored(seq))
+        self.find(Group::Stored, SendOrder::Stored(seq))
     }
 
     pub(super) fn quantity(&self, group: Group) -> Quantity {
@@ -189,12 +188,28 @@ impl Entries {
         self.index.writing.contains(&id)
     }
 
+    /// The older entries with the key of an entry that wait for their turn.
+    pub(super) fn older_waiting(&self, handle: EntryHandle) -> Vec<EntryHandle> {
+        // A message that has passed the queue does not wait for it.
+        let Some(entry) = self.get(handle).filter(|entry| !entry.live_first) else {
+            return Vec::new();
+        };
+        let older = |group| {
+            self.of(group)
+                .take_while(|(_, older)| older.position() < entry.position())
+        };
+        older(Group::Prefetched)
+            .chain(older(Group::Arrived))
+            .filter_map(|(handle, older)| (older.key() == entry.key()).then_some(handle))
+            .collect()
+    }
+
     /// The older entries with the key of `entry` that were offered as retained messages.
     pub(super) fn older_retained(
         &self,
         entry: &Entry,
     ) -> impl DoubleEndedIterator<Item = (EntryHandle, &Entry)> {
-        let oldest = (entry.key().clone(), Position::Stored(Seq::new(0)));
+        let oldest = (entry.key().clone(), SendOrder::Stored(Seq::new(0)));
         let older = self
             .index
             .retained
@@ -207,7 +222,7 @@ impl Entries {
         &self,
         entry: &Entry,
     ) -> impl Iterator<Item = (EntryHandle, &Entry)> {
-        let newest = (entry.key().clone(), Position::Memory(u64::MAX));
+        let newest = (entry.key().clone(), SendOrder::Memory(u64::MAX));
         let newer = self.index.retained.range((
             Excluded((entry.key().clone(), entry.position())),
             Included(newest),
@@ -219,7 +234,7 @@ impl Entries {
         clippy::indexing_slicing,
         reason = "there is an element for each group"
     )]
-    const fn group(&self, group: Group) -> &(BTreeMap<Position, EntryHandle>, u64) {
+    const fn group(&self, group: Group) -> &(BTreeMap<SendOrder, EntryHandle>, u64) {
         &self.index.groups[group as usize]
     }
 

@@ -11,7 +11,7 @@ use crate::settlement::Token;
 /// The position of a message in the order of sending. Messages are stored in the order of their
 /// arrival, so storing a message does not change the order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Position {
+pub(super) enum SendOrder {
     /// The sequence number in the store.
     Stored(Seq),
     /// The number of the arrival.
@@ -171,12 +171,12 @@ impl Entry {
         self.topic.as_ref().unwrap_or(&self.message.message.topic)
     }
 
-    pub(super) const fn position(&self) -> Position {
+    pub(super) const fn position(&self) -> SendOrder {
         match self.storage {
             StorageState::Memory(number) | StorageState::Writing(number) => {
-                Position::Memory(number)
+                SendOrder::Memory(number)
             }
-            StorageState::Stored(seq) => Position::Stored(seq),
+            StorageState::Stored(seq) => SendOrder::Stored(seq),
         }
     }
 

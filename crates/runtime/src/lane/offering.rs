@@ -10,7 +10,7 @@ use bridge_core::{Link, Message, Outgoing, Path, QoS, StoredMessage, Timestamp, 
 use super::entries::{EntryHandle, Group};
 use super::entry::{DeliveryState, Entry, Offer, OfferKind, Provenance};
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
-use super::scheduler::{Gate, KeyClass, Scheduled};
+use super::scheduler::{KeyClass, KeyGate, Scheduled};
 use super::{Effect, Lane};
 use crate::mapping::{self, Unfit};
 use crate::poison::PoisonDetector;
@@ -88,13 +88,20 @@ impl Lane {
         let in_flight = self.entries.quantity(Group::InFlight);
         let unsaved = [Group::GivenUp, Group::DeadLetterMove]
             .map(|group| self.entries.quantity(group).entries);
+        let max = self.config.spec.max_in_flight;
         self.can_send()
-            && self.window.has_room(in_flight, self.config.spec.max_in_flight, self.now())
+            && self.window.has_room(in_flight, self.oldest_offer(), max, self.now())
             && !self.lifecycle.is_restarting()
             && self.prefetcher.knows_deferrals()
             && unsaved.iter().sum::<u64>() + self.deferrals.pending() < MAX_UNSAVED
             // Unanswered messages of an earlier connection have to be offered first.
             && (in_flight.entries == 0 || self.link.is_unchanged())
+    }
+
+    /// When the oldest message in flight was offered.
+    fn oldest_offer(&self) -> Option<Duration> {
+        let (_, entry) = self.entries.first(Group::InFlight)?;
+        entry.offer().map(|offer| offer.at)
     }
 
     /// The oldest message that waits for its turn, if that has come.
@@ -221,6 +228,7 @@ impl Lane {
             .map(|next| next.at)
             .chain(self.isolated().map(|(_, until)| until))
             .chain(self.session.turn_deadline())
+            .chain(self.window.burst_deadline(self.oldest_offer()))
             .chain([self.window.retry_at(), self.window.paced_until()])
     }
 
@@ -273,17 +281,17 @@ impl Lane {
                 self.give_up_unsent(handle, refusal.reason);
             }
             _ if is_behind_others => self.park(handle),
-            (Some(refusal), Some(Gate::GiveUp(at))) if self.was_overdue(entry, at) => {
+            (Some(refusal), Some(KeyGate::GiveUp(at))) if self.was_overdue(entry, at) => {
                 self.give_up_unsent(handle, refusal.reason);
             }
-            (_, Some(Gate::GiveUp(_))) => {
-                self.park_behind(handle, key, Gate::Until(self.next_retry()));
+            (_, Some(KeyGate::GiveUp(_))) => {
+                self.park_behind(handle, key, KeyGate::Until(self.next_retry()));
             }
             _ if may_probe && self.needs_probe(key, &entry.message) => {
-                self.park_behind(handle, key, Gate::Untried);
+                self.park_behind(handle, key, KeyGate::Untried);
             }
             _ => match self.competing_value(entry, message) {
-                Some(other) => self.park_behind(handle, key, Gate::Answer(other)),
+                Some(other) => self.park_behind(handle, key, KeyGate::Answer(other)),
                 None => return false,
             },
         }
@@ -309,7 +317,7 @@ impl Lane {
         offer.exactly_once.then_some(handle)
     }
 
-    fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: Gate) {
+    fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: KeyGate) {
         self.park(handle);
         self.scheduler.set_gate(key, gate);
     }
@@ -447,7 +455,7 @@ impl Lane {
                         .detector(|detector| detector.last_accepted(entry.key()).is_some())
                     && self.scheduler.refusal(entry.key()).is_none()
                 {
-                    self.scheduler.set_gate(entry.key(), Gate::Open);
+                    self.scheduler.set_gate(entry.key(), KeyGate::Open);
                 }
             }
         });

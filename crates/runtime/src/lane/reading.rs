@@ -7,9 +7,9 @@ use bridge_core::{DeferInfo, Reason, Seated, Seq, StoreError, StoredMessage, Top
 
 use super::deferrals::Deferral;
 use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, Entry, Position, Provenance, StorageState};
+use super::entry::{DeliveryState, Entry, Provenance, SendOrder, StorageState};
 use super::prefetcher::{LOW_WATER, ReadPurpose, is_below};
-use super::scheduler::Gate;
+use super::scheduler::KeyGate;
 use super::{Effect, Lane};
 
 impl Lane {
@@ -25,7 +25,7 @@ impl Lane {
             return self.begin_read(ReadPurpose::Deferrals);
         }
         match self.next_parked().map(|next| (next.key, next.position)) {
-            Some((key, position @ Position::Stored(seq)))
+            Some((key, position @ SendOrder::Stored(seq)))
                 if self.parked_message(position).is_none() =>
             {
                 return self.begin_read(self.read_of_parked(key, seq));
@@ -66,10 +66,10 @@ impl Lane {
             };
             if is_wanted
                 && self.entries.find_stored(seq).is_none()
-                && self.load(&key, Position::Stored(seq)).is_none()
+                && self.load(&key, SendOrder::Stored(seq)).is_none()
             {
                 // The message is damaged, or another replica has removed it.
-                self.scheduler.remove(&key, Position::Stored(seq));
+                self.scheduler.remove(&key, SendOrder::Stored(seq));
                 self.deferrals.remove(&key, seq);
             }
             page.retain(|seated| seated.seq == seq && seated.message.is_err());
@@ -119,7 +119,8 @@ impl Lane {
         if info.reason == Reason::SuspectedRefusal {
             self.refuse_key(&key, info.reason, true);
         } else if is_new {
-            self.scheduler.set_gate(&key, Gate::Until(Duration::ZERO));
+            self.scheduler
+                .set_gate(&key, KeyGate::Until(Duration::ZERO));
         }
         let (size, failures) = (message.message.size(), None);
         self.deferrals.insert(
@@ -136,8 +137,8 @@ impl Lane {
 
     // === the payloads of parked messages ===
 
-    pub(super) fn is_deferred(&self, key: &Topic, position: Position) -> bool {
-        matches!(position, Position::Stored(seq) if self.deferrals.get(key, seq).is_some())
+    pub(super) fn is_deferred(&self, key: &Topic, position: SendOrder) -> bool {
+        matches!(position, SendOrder::Stored(seq) if self.deferrals.get(key, seq).is_some())
     }
 
     pub(super) fn read_of_parked(&self, key: Topic, seq: Seq) -> ReadPurpose {
@@ -149,18 +150,18 @@ impl Lane {
     }
 
     /// A parked message, unless it has to be read first.
-    pub(super) fn parked_message(&self, position: Position) -> Option<&Arc<StoredMessage>> {
+    pub(super) fn parked_message(&self, position: SendOrder) -> Option<&Arc<StoredMessage>> {
         match (self.entries.find(Group::Parked, position), position) {
             (Some(handle), _) => self.entries.get(handle).map(|entry| &entry.message),
-            (None, Position::Stored(seq)) => self.prefetcher.cached(seq),
-            (None, Position::Memory(_)) => None,
+            (None, SendOrder::Stored(seq)) => self.prefetcher.cached(seq),
+            (None, SendOrder::Memory(_)) => None,
         }
     }
 
     /// The entry of a parked message, unless the message has to be read first.
-    pub(super) fn load(&mut self, key: &Topic, position: Position) -> Option<EntryHandle> {
+    pub(super) fn load(&mut self, key: &Topic, position: SendOrder) -> Option<EntryHandle> {
         match (self.entries.find(Group::Parked, position), position) {
-            (None, Position::Stored(seq)) => {
+            (None, SendOrder::Stored(seq)) => {
                 let entry = self.parked_entry(key, seq, self.prefetcher.cached(seq)?.clone());
                 Some(self.entries.insert(entry))
             }

@@ -390,7 +390,7 @@ impl Reporter {
                     binding = %self.config.key,
                     state = phase.as_str(),
                     depth = usage().queue.entries,
-                    "nothing is sent; new messages wait"
+                    "the first message of the queue cannot be sent; messages wait"
                 );
             }
             Phase::Live if self.logged_held || self.logged_slow => {

@@ -2,7 +2,7 @@
 //!
 //! A key waits if the destination has refused it, if it may end the connection, or if an older
 //! message of it needs its answer first. The messages of such a key are *parked* here, without their
-//! payloads, behind a [`Gate`]. A key that does not wait is not known here and costs nothing.
+//! payloads, behind a [`KeyGate`]. A key that does not wait is not known here and costs nothing.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use bridge_core::{Reason, Seq, Topic};
 
 use super::entries::EntryHandle;
-use super::entry::{OfferKind, Position};
+use super::entry::{OfferKind, SendOrder};
 use crate::poison::PoisonEvidence;
 
 /// How many messages of the queue may be parked. Then the rest of the queue waits behind them.
@@ -20,7 +20,7 @@ const BETWEEN_RETRIES: Duration = Duration::from_secs(5);
 
 /// What the messages of a key wait for. Times are monotonic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Gate {
+pub(super) enum KeyGate {
     /// Nothing: they are sent in their order, before the queue.
     #[default]
     Open,
@@ -50,7 +50,7 @@ pub(super) enum KeyClass {
     Safe,
     /// The connection has ended on the key, but the key may not be the cause.
     Suspect,
-    /// See [`Gate::Untried`].
+    /// See [`KeyGate::Untried`].
     Untried,
     /// The broker is known to close the connection on the key.
     Closing,
@@ -62,7 +62,7 @@ pub(super) enum KeyClass {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Scheduled {
     pub(super) key: Topic,
-    pub(super) position: Position,
+    pub(super) position: SendOrder,
     pub(super) class: KeyClass,
     /// From when it may be offered, on the monotonic clock.
     pub(super) at: Duration,
@@ -76,7 +76,7 @@ pub(super) struct Scheduler {
     /// The keys of each class that have a next step, in the order of their turns.
     ranks: BTreeMap<KeyClass, BTreeSet<(Rank, Topic)>>,
     /// The parked messages that are not deferred.
-    queued: BTreeMap<Position, Topic>,
+    queued: BTreeMap<SendOrder, Topic>,
     /// The class of the latest probe. The classes take turns, so that none of them starves.
     last_probe: Option<KeyClass>,
     next_closing_retry: Duration,
@@ -84,14 +84,14 @@ pub(super) struct Scheduler {
 
 #[derive(Debug, Default)]
 struct KeyQueue {
-    gate: Gate,
+    gate: KeyGate,
     refusal: Option<KeyRefusal>,
     evidence: Option<Box<PoisonEvidence>>,
     /// How often in a row the key was refused for now.
     retries: u32,
     /// The deferred messages, and whether the store has finished moving each.
     deferred: BTreeMap<Seq, bool>,
-    queued: BTreeMap<Position, ParkedMessage>,
+    queued: BTreeMap<SendOrder, ParkedMessage>,
     /// The place of the key in [`Scheduler::ranks`].
     turn: Option<(KeyClass, Rank)>,
 }
@@ -108,7 +108,7 @@ struct ParkedMessage {
 struct Rank {
     priority: u64,
     at: Duration,
-    position: Position,
+    position: SendOrder,
 }
 
 // === impl Scheduler ===
@@ -123,7 +123,7 @@ impl Scheduler {
     }
 
     /// The gate of a key; `None` if the key does not wait.
-    pub(super) fn gate(&self, key: &Topic) -> Option<Gate> {
+    pub(super) fn gate(&self, key: &Topic) -> Option<KeyGate> {
         self.keys.get(key).map(|queue| queue.gate)
     }
 
@@ -147,19 +147,19 @@ impl Scheduler {
 
     /// Whether this message of the queue is parked.
     pub(super) fn is_parked(&self, seq: Seq) -> bool {
-        self.queued.contains_key(&Position::Stored(seq))
+        self.queued.contains_key(&SendOrder::Stored(seq))
     }
 
     /// The oldest parked message of the queue.
     pub(super) fn oldest_stored(&self) -> Option<(Seq, &Topic)> {
         match self.queued.first_key_value()? {
-            (Position::Stored(seq), key) => Some((*seq, key)),
-            (Position::Memory(_), _) => None,
+            (SendOrder::Stored(seq), key) => Some((*seq, key)),
+            (SendOrder::Memory(_), _) => None,
         }
     }
 
     /// The first message of a key that has fewer than `size` bytes, unless the key is deferred.
-    pub(super) fn first_smaller(&self, key: &Topic, size: u64) -> Option<Position> {
+    pub(super) fn first_smaller(&self, key: &Topic, size: u64) -> Option<SendOrder> {
         let queue = self.keys.get(key).filter(|queue| queue.refusal.is_none())?;
         let smaller = queue.queued.iter().find(|(_, parked)| parked.size < size);
         smaller.map(|(position, _)| *position)
@@ -169,7 +169,7 @@ impl Scheduler {
     pub(super) fn first(&self, class: KeyClass) -> Option<Scheduled> {
         let (rank, key) = self.ranks.get(&class)?.first()?;
         let kind = match (class, self.gate(key)?) {
-            (KeyClass::Safe, Gate::Open) => OfferKind::Pipelined,
+            (KeyClass::Safe, KeyGate::Open) => OfferKind::Pipelined,
             (KeyClass::Safe, _) => OfferKind::Retry,
             _ => OfferKind::Probe,
         };
@@ -209,7 +209,7 @@ impl Scheduler {
     // === messages ===
 
     /// Parks a message that is not deferred. The gate of a new key is open.
-    pub(super) fn park(&mut self, key: &Topic, position: Position, size: u64) {
+    pub(super) fn park(&mut self, key: &Topic, position: SendOrder, size: u64) {
         self.queued.insert(position, key.clone());
         let overtaken = false;
         self.update(key, |queue| {
@@ -221,7 +221,7 @@ impl Scheduler {
     }
 
     /// A parked message was stored, and so has a new position.
-    pub(super) fn moved(&mut self, key: &Topic, from: Position, to: Position) {
+    pub(super) fn moved(&mut self, key: &Topic, from: SendOrder, to: SendOrder) {
         self.queued.remove(&from);
         self.queued.insert(to, key.clone());
         self.update(key, |queue| {
@@ -232,33 +232,33 @@ impl Scheduler {
 
     /// Parks a deferred message. It is not offered until it is parked as `saved`.
     pub(super) fn park_deferred(&mut self, key: &Topic, seq: Seq, reason: Reason, saved: bool) {
-        self.queued.remove(&Position::Stored(seq));
+        self.queued.remove(&SendOrder::Stored(seq));
         self.update(key, |queue| {
             let closes = false;
             queue.refusal.get_or_insert(KeyRefusal { reason, closes });
-            queue.queued.remove(&Position::Stored(seq));
+            queue.queued.remove(&SendOrder::Stored(seq));
             queue.deferred.insert(seq, saved);
         });
     }
 
     /// Removes a message, and its key if nothing else waits there. Returns whether the message was
     /// [overtaken](Self::overtake).
-    pub(super) fn remove(&mut self, key: &Topic, position: Position) -> bool {
+    pub(super) fn remove(&mut self, key: &Topic, position: SendOrder) -> bool {
         self.queued.remove(&position);
         self.update(key, |queue| {
-            if let Position::Stored(seq) = position {
+            if let SendOrder::Stored(seq) = position {
                 queue.deferred.remove(&seq);
             }
             let parked = queue.queued.remove(&position);
-            if queue.is_empty() && !matches!(queue.gate, Gate::Answer(_)) {
-                queue.gate = Gate::Open;
+            if queue.is_empty() && !matches!(queue.gate, KeyGate::Answer(_)) {
+                queue.gate = KeyGate::Open;
             }
             parked.is_some_and(|parked| parked.overtaken)
         })
     }
 
     /// The destination has retained the message at `position`, before older ones of its key.
-    pub(super) fn overtake(&mut self, key: &Topic, position: Position) {
+    pub(super) fn overtake(&mut self, key: &Topic, position: SendOrder) {
         if let Some(queue) = self.keys.get_mut(key) {
             for (_, older) in queue.queued.range_mut(..position) {
                 older.overtaken = true;
@@ -269,7 +269,7 @@ impl Scheduler {
     // === gates ===
 
     /// Sets the gate of a key that has parked messages, or that waits for an answer.
-    pub(super) fn set_gate(&mut self, key: &Topic, gate: Gate) {
+    pub(super) fn set_gate(&mut self, key: &Topic, gate: KeyGate) {
         self.update(key, |queue| queue.gate = gate);
     }
 
@@ -280,11 +280,11 @@ impl Scheduler {
         key: &Topic,
         mut refusal: KeyRefusal,
         retry_at: Duration,
-    ) -> Vec<Position> {
+    ) -> Vec<SendOrder> {
         let in_memory = self.update(key, |queue| {
             refusal.closes |= queue.refusal.is_some_and(|before| before.closes);
-            (queue.refusal, queue.gate) = (Some(refusal), Gate::Until(retry_at));
-            queue.queued.split_off(&Position::Memory(0))
+            (queue.refusal, queue.gate) = (Some(refusal), KeyGate::Until(retry_at));
+            queue.queued.split_off(&SendOrder::Memory(0))
         });
         for position in in_memory.keys() {
             self.queued.remove(position);
@@ -296,7 +296,7 @@ impl Scheduler {
     pub(super) fn suspect(&mut self, key: &Topic, evidence: Box<PoisonEvidence>) {
         self.update(key, |queue| {
             if queue.defers().is_none_or(|refusal| !refusal.closes) {
-                queue.gate = Gate::Until(evidence.not_before());
+                queue.gate = KeyGate::Until(evidence.not_before());
             }
             queue.evidence = Some(evidence);
         });
@@ -312,11 +312,11 @@ impl Scheduler {
     ) -> Duration {
         self.update(key, |queue| match queue.gate {
             // Another message that was in flight at the same time has set the gate.
-            Gate::Until(at) if at > now => at,
+            KeyGate::Until(at) if at > now => at,
             _ => {
                 queue.retries = queue.retries.saturating_add(1);
                 let at = now + delay(queue.retries);
-                queue.gate = Gate::Until(at);
+                queue.gate = KeyGate::Until(at);
                 at
             }
         })
@@ -338,8 +338,8 @@ impl Scheduler {
         }
         self.update(&message.key, |queue| {
             queue.gate = match message.kind {
-                OfferKind::Pipelined => Gate::Open,
-                _ => Gate::Answer(handle),
+                OfferKind::Pipelined => KeyGate::Open,
+                _ => KeyGate::Answer(handle),
             };
             queue.evidence.take()
         })
@@ -347,11 +347,11 @@ impl Scheduler {
 
     /// The offer of an entry has ended. If its key still waits for that, it goes on.
     pub(super) fn answered(&mut self, key: &Topic, handle: EntryHandle, accepted: bool) {
-        if self.gate(key) == Some(Gate::Answer(handle)) {
+        if self.gate(key) == Some(KeyGate::Answer(handle)) {
             self.update(key, |queue| {
-                queue.gate = Gate::Until(Duration::ZERO);
+                queue.gate = KeyGate::Until(Duration::ZERO);
                 if accepted {
-                    (queue.gate, queue.refusal, queue.retries) = (Gate::Open, None, 0);
+                    (queue.gate, queue.refusal, queue.retries) = (KeyGate::Open, None, 0);
                 }
             });
         }
@@ -359,8 +359,8 @@ impl Scheduler {
 
     /// Retries a key at `at`, if it would wait longer.
     pub(super) fn retry_by(&mut self, key: &Topic, at: Duration) {
-        if matches!(self.gate(key), Some(Gate::Until(later)) if later > at) {
-            self.set_gate(key, Gate::Until(at));
+        if matches!(self.gate(key), Some(KeyGate::Until(later)) if later > at) {
+            self.set_gate(key, KeyGate::Until(at));
         }
     }
 
@@ -374,7 +374,7 @@ impl Scheduler {
     /// Forgets the [`KeyClass::Empty`] keys whose time is over.
     pub(super) fn expire(&mut self, now: Duration) {
         while let Some(empty) = self.first(KeyClass::Empty).filter(|empty| empty.at <= now) {
-            self.set_gate(&empty.key, Gate::Open);
+            self.set_gate(&empty.key, KeyGate::Open);
         }
     }
 
@@ -398,7 +398,7 @@ impl Scheduler {
                     .insert((rank, key.clone()));
             }
         }
-        if turn.is_none() && queue.is_empty() && !matches!(queue.gate, Gate::Answer(_)) {
+        if turn.is_none() && queue.is_empty() && !matches!(queue.gate, KeyGate::Answer(_)) {
             self.keys.remove(key);
         }
         result
@@ -413,7 +413,7 @@ impl KeyQueue {
     }
 
     fn defers(&self) -> Option<KeyRefusal> {
-        self.refusal.filter(|_| self.gate != Gate::Open)
+        self.refusal.filter(|_| self.gate != KeyGate::Open)
     }
 
     fn next_rank(&self) -> Option<(KeyClass, Rank)> {
@@ -428,7 +428,7 @@ impl KeyQueue {
             ))
         };
         let queued = self.queued.keys().next().copied();
-        if let Some(stored @ Position::Stored(_)) = queued
+        if let Some(stored @ SendOrder::Stored(_)) = queued
             && self.defers().is_some()
         {
             // The message is moved to the deferred ones, whatever the gate says.
@@ -436,26 +436,28 @@ impl KeyQueue {
         }
         let deferred = match self.deferred.first_key_value() {
             Some((_, false)) => return None,
-            first => first.map(|(seq, _)| Position::Stored(*seq)),
+            first => first.map(|(seq, _)| SendOrder::Stored(*seq)),
         };
         let first = deferred.into_iter().chain(queued).min();
         let closes = self.refusal.is_some_and(|refusal| refusal.closes);
         match (self.gate, &self.evidence) {
-            (Gate::Answer(_), _) => None,
-            (Gate::Open | Gate::GiveUp(_), _) => turn(KeyClass::Safe, 0, Duration::ZERO, first?),
-            (Gate::Untried, _) => {
+            (KeyGate::Answer(_), _) => None,
+            (KeyGate::Open | KeyGate::GiveUp(_), _) => {
+                turn(KeyClass::Safe, 0, Duration::ZERO, first?)
+            }
+            (KeyGate::Untried, _) => {
                 // The key with the most messages gains the most from a probe.
                 let priority = self.queued.len().leading_zeros().into();
                 turn(KeyClass::Untried, priority, Duration::ZERO, first?)
             }
-            (Gate::Until(at), _) if closes => match first {
+            (KeyGate::Until(at), _) if closes => match first {
                 Some(first) => turn(KeyClass::Closing, 0, at, first),
-                None => turn(KeyClass::Empty, 0, at, Position::Memory(0)),
+                None => turn(KeyClass::Empty, 0, at, SendOrder::Memory(0)),
             },
-            (Gate::Until(at), Some(evidence)) => {
+            (KeyGate::Until(at), Some(evidence)) => {
                 turn(KeyClass::Suspect, evidence.priority(), at, first?)
             }
-            (Gate::Until(at), None) => turn(KeyClass::Safe, 0, at, first?),
+            (KeyGate::Until(at), None) => turn(KeyClass::Safe, 0, at, first?),
         }
     }
 }

@@ -101,13 +101,13 @@ impl Lane {
         let is_slow =
             next.is_some_and(|(_, entry)| self.time.age(entry.message.id.given_at()) > SLOW);
         match self.phase() {
-            // A broker at its quota refuses several times a second.
+            // A broker at its quota refuses several times a second, so this is not logged.
             Phase::Blocked
                 if self
                     .head
                     .held()
                     .is_some_and(|held| held.next_attempt.since(held.since) < SLOW / 2) => {}
-            // So does a broker that refuses by closing.
+            // A broker that refuses by closing ends the connection often, so this is not logged.
             Phase::LinkDown
                 if !is_slow && self.session.detector(|detector| detector.is_probing()) => {}
             Phase::Replaying if is_slow => self.reporter.slow(),

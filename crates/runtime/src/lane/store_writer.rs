@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::Quantity;
 
-use super::entry::Position;
+use super::entry::SendOrder;
 
 /// Messages are written when the oldest one has made no progress for this time. A source with a
 /// queue of 1,000 messages survives this pause at up to 20,000 messages per second.
@@ -58,8 +58,8 @@ impl StoreWriter {
     }
 
     /// When the message at `position` is written, if the oldest undelivered one came at `oldest`.
-    pub(super) fn write_behind_at(&self, position: Position, oldest: Duration) -> Duration {
-        if position <= Position::Memory(self.write_through) {
+    pub(super) fn write_behind_at(&self, position: SendOrder, oldest: Duration) -> Duration {
+        if position <= SendOrder::Memory(self.write_through) {
             return Duration::ZERO;
         }
         (oldest.max(self.progress_at) + MAX_STALL).min(oldest + MAX_UNWRITTEN_AGE)

@@ -9,7 +9,7 @@ use bridge_trail::DropPolicy;
 
 use super::deferrals::{DeferralChange, DeferralId};
 use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, Entry, Position, Provenance, StorageState};
+use super::entry::{DeliveryState, Entry, Provenance, SendOrder, StorageState};
 use super::prefetcher::{LOW_WATER, READ_AHEAD, ReadPurpose, is_below};
 use super::store_writer::MAX_UNWRITTEN_AGE;
 use super::{Effect, Lane, UsageFn};
@@ -97,7 +97,7 @@ impl Lane {
     /// When writes that wait for a time are due.
     pub(super) fn write_times(&self) -> impl Iterator<Item = Duration> {
         let oldest = self.entries.first(Group::Unwritten).map(|(_, entry)| entry);
-        // Until then, another binding may settle the message.
+        // With `direct_hold`, check again later: another binding may have settled the message by then.
         let write = oldest.map(|entry| {
             self.write_at(entry)
                 .unwrap_or(entry.since + MAX_UNWRITTEN_AGE)
@@ -201,7 +201,7 @@ impl Lane {
         match self.scheduler.oldest_stored() {
             Some((seq, key)) if next_seq.is_none_or(|next| seq < next) => {
                 let key = key.clone();
-                let loaded = self.load(&key, Position::Stored(seq));
+                let loaded = self.load(&key, SendOrder::Stored(seq));
                 loaded
                     .map(Some)
                     .ok_or_else(|| self.read_of_parked(key, seq))

@@ -16,8 +16,8 @@ use prometheus::Registry;
 use tokio::sync::{Notify, Semaphore};
 
 use super::deferrals::{Deferral, DeferralChange};
-use super::entry::Position;
-use super::scheduler::{Gate, KeyRefusal};
+use super::entry::SendOrder;
+use super::scheduler::{KeyGate, KeyRefusal};
 use super::*;
 use crate::metrics::Metrics;
 use crate::session::Session;
@@ -280,8 +280,8 @@ fn happens(lane: &mut Lane, handle: EntryHandle, event: &str) {
         .entries
         .get(handle)
         .map(|entry| match entry.position() {
-            Position::Stored(seq) => seq,
-            Position::Memory(n) => Seq::new(1_000 + n),
+            SendOrder::Stored(seq) => seq,
+            SendOrder::Memory(n) => Seq::new(1_000 + n),
         });
     let failure = StoreError::Full { place: "it".into() };
     match event {
@@ -405,7 +405,7 @@ fn in_state(state: &str) -> (Table, EntryHandle) {
         match *step {
             "offer" => assert_eq!(table.offer(), Some(handle), "{state}"),
             "write" => {
-                table.lane.pass(at(2));
+                table.lane.advance_time(at(2));
                 let write = table.lane.next(false, &|| usage(0));
                 assert!(
                     matches!(write, Some(Effect::Put(..) | Effect::DeadLetter(..))),
@@ -459,16 +459,16 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
     let sum = |of: &prometheus::Histogram| Duration::from_secs_f64(of.get_sample_sum()).as_secs();
     let sums = || [&metrics.delivery_duration, &metrics.queue_wait].map(sum);
     table.lane.set_link(UP);
-    table.lane.pass(at(5));
+    table.lane.advance_time(at(5));
     let handles = [(); 2].map(|()| table.offer().unwrap());
-    table.lane.pass(at(6));
+    table.lane.advance_time(at(6));
     table.lane.answered(handles[0], Ok(answer(0)));
     assert_eq!(
         sums(),
         [5, 4],
         "it came at 1 s, was sent at 5 s and accepted at 6 s"
     );
-    table.lane.pass(Now {
+    table.lane.advance_time(Now {
         wall: Timestamp::from_millis(0),
         ..at(7)
     });
@@ -576,7 +576,7 @@ fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
     assert_eq!(table.offer(), None, "one at a time");
     happens(&mut table.lane, second, "maybe sent");
     reconnect(&mut table, 4);
-    table.lane.pass(at(3_600));
+    table.lane.advance_time(at(3_600));
     assert!(table.offer().is_some(), "both wait for ever");
 }
 
@@ -639,7 +639,7 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
         );
         happens(&mut table.lane, old, "timed out");
         reconnect(&mut table, epoch);
-        table.lane.pass(at(60 * epoch));
+        table.lane.advance_time(at(60 * epoch));
         table.offer();
     }
     happens(&mut table.lane, old, "accepted");
@@ -691,7 +691,7 @@ fn i12_the_head_is_blocked_also_when_an_older_message_was_accepted_after_its_ref
     happens(&mut table.lane, handles[1], "refused for now");
     happens(&mut table.lane, handles[0], "accepted");
     assert!(table.lane.status().head_failed);
-    table.lane.pass(at(60));
+    table.lane.advance_time(at(60));
     assert_eq!(table.offer(), Some(handles[1]));
     happens(&mut table.lane, handles[1], "accepted");
     assert!(!table.lane.status().head_failed);
@@ -722,11 +722,11 @@ fn a_redrive_has_its_topic_tried_at_once_also_where_that_may_cost_the_connection
 fn i11_a_message_that_joins_its_key_late_is_offered() {
     let (topic, mut scheduler) = (Topic::parse("t").unwrap(), Scheduler::default());
     let reason = Reason::Broker(ReasonCode::NOT_AUTHORIZED);
-    let position = |seq| Position::Stored(Seq::new(seq));
+    let position = |seq| SendOrder::Stored(Seq::new(seq));
     for seq in [2, 3, 4] {
         scheduler.park_deferred(&topic, Seq::new(seq), reason, true);
     }
-    scheduler.set_gate(&topic, Gate::Open);
+    scheduler.set_gate(&topic, KeyGate::Open);
     let mut offered = Vec::new();
     while let Some(next) = scheduler.first(KeyClass::Safe) {
         scheduler.remove(&topic, next.position);
@@ -763,19 +763,19 @@ fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
         .lane
         .arrive(&message(1, "t"), token(&heard), &|| no_queue);
     for (now, next) in [(1, 2), (2, 9)] {
-        table.lane.pass(at(now));
+        table.lane.advance_time(at(now));
         assert!(table.next().is_none());
         let wakes_at = table.lane.wakes_at();
         assert_eq!(wakes_at, at(next).monotonic);
     }
-    table.lane.pass(at(9));
+    table.lane.advance_time(at(9));
     assert!(matches!(table.next(), Some(Effect::Leave(_))));
 }
 
 #[test]
 fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_slow() {
     let (mut table, handle) = in_state("memory, given up");
-    table.lane.pass(at(60));
+    table.lane.advance_time(at(60));
     let held = |table: &Table| {
         let status = table.lane.status();
         (status.unburied, status.unburied_since.is_some())
@@ -784,7 +784,7 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
     happens(&mut table.lane, handle, "store fails");
     assert_eq!(held(&table), (1, true));
     let (mut table, _) = in_state("memory, given up");
-    table.lane.pass(at(120));
+    table.lane.advance_time(at(120));
     assert_eq!(held(&table), (1, true), "the disk hangs");
 }
 
@@ -819,7 +819,7 @@ fn i31_a_stop_waits_only_a_moment_for_the_answer_to_a_stored_message() {
     table.offers(1);
     assert!(!table.lane.has_ended());
     assert_eq!(table.lane.wakes_at(), at(4).monotonic);
-    table.lane.pass(at(4));
+    table.lane.advance_time(at(4));
     assert!(table.lane.has_ended());
 }
 
@@ -829,7 +829,7 @@ fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
     table.lane.set_link(UP);
     let refused = table.offer().unwrap();
     happens(&mut table.lane, refused, "refused by policy");
-    table.lane.pass(at(10));
+    table.lane.advance_time(at(10));
     let (heard, full) = (table.heard.clone(), usage(1_000));
     let (arrived, _) = table
         .lane
@@ -850,13 +850,13 @@ fn i20_nothing_is_known_of_a_message_that_has_ended() {
     let mut table = Table::new(3);
     table.lane.set_link(UP);
     for code in [0x97, 0x97, 0x00, 0x90, 0x87, 0x00] {
-        table.lane.pass(at(table.lane.now().as_secs() + 60));
+        table.lane.advance_time(at(table.lane.now().as_secs() + 60));
         if let Some(handle) = table.offer() {
             table.lane.answered(handle, Ok(answer(code)));
         }
     }
     for minutes in 1..30 {
-        table.lane.pass(at(3_600 + minutes * 60));
+        table.lane.advance_time(at(3_600 + minutes * 60));
         while let Some(handle) = table.offer() {
             table.lane.answered(handle, Ok(answer(0)));
         }
@@ -903,6 +903,18 @@ fn i13_a_deferral_is_saved_once_and_again_after_a_failure() {
         .deferral_saved(&(topic, Seq::new(1)), &Err(failure));
     assert!(matches!(table.next(), Some(Effect::Resume)));
     assert!(table.next().is_none(), "the store rests");
-    table.lane.pass(at(100));
+    table.lane.advance_time(at(100));
     assert!(matches!(table.next(), Some(Effect::Defer(..))));
+}
+
+#[test]
+fn i08_a_topic_keeps_its_order_if_it_begins_to_wait_between_two_refusals() {
+    let mut table = Table::new(2);
+    table.lane.set_link(UP);
+    let (first, second) = (table.offers(1), table.offers(2));
+    happens(&mut table.lane, first, "refused for now");
+    table.lane.advance_time(at(5));
+    happens(&mut table.lane, second, "refused for now");
+    table.lane.advance_time(at(6));
+    table.offers(1);
 }

@@ -12,9 +12,9 @@ use bridge_trail::{DropPolicy, Outcome};
 use super::deferrals::{Deferral, DeferralChange};
 use super::entries::{EntryHandle, Group};
 use super::entry::{
-    DeliveryState, Entry, FailedAttempts, Offer, OfferKind, Position, Provenance, StorageState,
+    DeliveryState, Entry, FailedAttempts, Offer, OfferKind, Provenance, SendOrder, StorageState,
 };
-use super::scheduler::{Gate, KeyRefusal};
+use super::scheduler::{KeyGate, KeyRefusal};
 use super::{Effect, Lane};
 use crate::OnExpired;
 use crate::poison::{Culprit, Strike, StrikeKind};
@@ -299,7 +299,7 @@ impl Lane {
         if deferred {
             // A new connection makes it due earlier.
             self.scheduler
-                .set_gate(&key, Gate::Until(self.next_retry()));
+                .set_gate(&key, KeyGate::Until(self.next_retry()));
         }
         if let Some(evidence) = evidence {
             self.scheduler.suspect(&key, evidence);
@@ -369,6 +369,10 @@ impl Lane {
         }
         if steps_aside {
             self.join_queue(handle);
+            // Parked messages are sent first, so older ones that were put back have to wait there too.
+            for older in self.entries.older_waiting(handle) {
+                self.park(older);
+            }
             self.park(handle);
             let at = self
                 .scheduler
@@ -411,7 +415,7 @@ impl Lane {
                 .is_some_and(|known| known.closes)
                 && !(suspected && self.session.detector(|detector| detector.forget(key)))
             {
-                self.scheduler.set_gate(key, Gate::GiveUp(now));
+                self.scheduler.set_gate(key, KeyGate::GiveUp(now));
             }
         } else {
             if entry.seq().is_some() {
@@ -613,7 +617,7 @@ impl Lane {
         let parked = self
             .scheduler
             .oldest_stored()
-            .map(|(seq, _)| Position::Stored(seq));
+            .map(|(seq, _)| SendOrder::Stored(seq));
         if active
             .map(Entry::position)
             .into_iter()

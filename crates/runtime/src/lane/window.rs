@@ -13,6 +13,8 @@ use bridge_core::{Quantity, Topic};
 const MAX_BYTES: u64 = 16 << 20;
 /// A reduced window grows by a quarter after this time without a refusal.
 const GROWTH_INTERVAL: Duration = Duration::from_millis(250);
+/// A burst does not wait longer for one message, because the broker may never answer it.
+const BURST_TIMEOUT: Duration = Duration::from_secs(2);
 /// Timers fire late. Messages that were due within this time may be sent together, so that the rate
 /// of `catch_up` is reached.
 const TIMER_SLACK: Duration = Duration::from_millis(20);
@@ -21,7 +23,6 @@ const TIMER_SLACK: Duration = Duration::from_millis(20);
 #[derive(Debug, Default)]
 pub(super) struct SendWindow {
     reduced: Option<ReducedWindow>,
-
     round: u32,
     /// Nothing is offered before this time.
     retry_at: Duration,
@@ -44,16 +45,32 @@ struct ReducedWindow {
 }
 
 impl SendWindow {
-    /// Whether one more message may be offered.
-    pub(super) fn has_room(&self, in_flight: Quantity, max: NonZeroU16, now: Duration) -> bool {
+    /// Whether one more message may be offered. `oldest` is when the oldest message in flight was
+    /// offered.
+    pub(super) fn has_room(
+        &self,
+        in_flight: Quantity,
+        oldest: Option<Duration>,
+        max: NonZeroU16,
+        now: Duration,
+    ) -> bool {
         let fits_burst = |reduced: &ReducedWindow| {
-            in_flight.entries == 0
-                || (reduced.burst_at == Some(now) && in_flight.entries < reduced.messages)
+            let is_late = self.burst_deadline(oldest).is_some_and(|at| at <= now);
+            let awaited = in_flight.entries.saturating_sub(is_late.into());
+            awaited == 0 || (reduced.burst_at == Some(now) && awaited < reduced.messages)
         };
         self.retry_at <= now
             && in_flight.entries < max.get().into()
             && in_flight.bytes < MAX_BYTES
             && self.reduced.as_ref().is_none_or(fits_burst)
+    }
+
+    /// When a reduced window stops waiting for the message that was offered at `oldest`.
+    pub(super) fn burst_deadline(&self, oldest: Option<Duration>) -> Option<Duration> {
+        self.reduced
+            .as_ref()
+            .and(oldest)
+            .map(|at| at + BURST_TIMEOUT)
     }
 
     /// Counts the pauses. Messages that were offered in one round count as one refusal.
@@ -137,7 +154,7 @@ mod tests {
     /// Sends as many messages of `size` bytes as the window allows.
     fn fill(window: &mut SendWindow, size: u64, now: Duration) -> u64 {
         let mut in_flight = Quantity::default();
-        while window.has_room(in_flight, MAX, now) {
+        while window.has_room(in_flight, Some(now), MAX, now) {
             window.offered(now);
             in_flight += Quantity {
                 entries: 1,

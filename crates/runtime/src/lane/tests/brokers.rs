@@ -86,7 +86,7 @@ impl Scene {
             self.now += TICK;
             let passed = Duration::from_millis(self.now);
             let (wall, monotonic) = (at(1).wall.after(passed), at(1).monotonic + passed);
-            self.table.lane.pass(Now { wall, monotonic });
+            self.table.lane.advance_time(Now { wall, monotonic });
             self.reply();
             self.connect();
             traffic(self);
@@ -408,6 +408,25 @@ fn case_78_a_broker_with_a_quota_gets_few_repeats_and_the_right_order() {
         );
         scene.assert_in_order();
     }
+}
+
+#[test]
+fn i06_a_message_that_is_never_answered_does_not_stop_a_reduced_window() {
+    let mut next_refusal = 0;
+    let mut scene = Scene::new(10, move |message, now| {
+        if message.payload.len() == 11 {
+            return Reply::Silence;
+        }
+        if now < next_refusal {
+            return Reply::Code(0);
+        }
+        next_refusal = now + 1_000;
+        Reply::Code(0x97)
+    });
+    scene.run(5, mixed(0));
+    scene.publish("silent", 11);
+    scene.run(200, mixed(0));
+    assert!(scene.longest_delay(0) < 5_000, "{}", scene.longest_delay(0));
 }
 
 #[test]
