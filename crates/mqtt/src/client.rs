@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
 
-use crate::keep_alive::{KeepAlive, Probe, Pulse};
+use crate::keep_alive::{KeepAlive, PingDeadline, Pulse};
 use crate::output::Output;
 use crate::packet::{Ack, Codes, ConnAck, Disconnect, Packet, Publish};
 use crate::progress::{ConnectionProgress, Timeouts};
@@ -573,7 +573,7 @@ impl<C> Client<C> {
             self.progress.probe(heard, self.timeouts)
         } else {
             self.progress.restart_answer_timer(now);
-            Probe::IDLE
+            PingDeadline::IDLE
         };
         // Only a sign of life after the deadline tells an ignored message from an outage.
         if self

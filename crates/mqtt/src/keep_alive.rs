@@ -29,7 +29,7 @@ pub enum Pulse {
 
 /// How the traffic on a connection changes the times of the keep-alive.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Probe {
+pub(crate) struct PingDeadline {
     /// When to send a PINGREQ at the latest.
     pub(crate) at: Duration,
     /// How long the broker may take for its answer at most.
@@ -40,7 +40,7 @@ pub(crate) struct Probe {
     pub(crate) last_write: Duration,
 }
 
-impl Probe {
+impl PingDeadline {
     /// Only the keep-alive applies.
     pub(crate) const IDLE: Self = Self {
         at: Duration::MAX,
@@ -82,7 +82,12 @@ impl KeepAlive {
 
     /// Whether a PINGREQ is due, and when to check again. Without `listen` nothing is read from the
     /// socket: then the broker only seems silent, but we still have to send in time.
-    pub(crate) fn pulse(&mut self, now: Duration, listen: bool, probe: Probe) -> (bool, Pulse) {
+    pub(crate) fn pulse(
+        &mut self,
+        now: Duration,
+        listen: bool,
+        probe: PingDeadline,
+    ) -> (bool, Pulse) {
         if !listen {
             self.heard(now);
         }
@@ -99,7 +104,7 @@ impl KeepAlive {
     }
 
     /// When a silent broker gets a PINGREQ, or is dead if it has got one.
-    fn due(&self, probe: Probe) -> Duration {
+    fn due(&self, probe: PingDeadline) -> Duration {
         match self.asked {
             None => self.heard.saturating_add(self.interval).min(probe.at),
             Some(asked) => asked
@@ -127,20 +132,20 @@ mod tests {
     fn a_silent_broker_gets_one_ping_and_is_dead_after_one_interval_without_an_answer() {
         let mut keep_alive = KeepAlive::new(30, Duration::ZERO);
         assert_eq!(
-            keep_alive.pulse(SECOND * 29, true, Probe::IDLE),
+            keep_alive.pulse(SECOND * 29, true, PingDeadline::IDLE),
             (false, Pulse::Quiet(SECOND * 30))
         );
         assert_eq!(
-            keep_alive.pulse(SECOND * 30, true, Probe::IDLE),
+            keep_alive.pulse(SECOND * 30, true, PingDeadline::IDLE),
             (true, Pulse::Quiet(SECOND * 60))
         );
         assert_eq!(
-            keep_alive.pulse(SECOND * 60, true, Probe::IDLE),
+            keep_alive.pulse(SECOND * 60, true, PingDeadline::IDLE),
             (false, Pulse::Dead(SECOND * 60))
         );
         keep_alive.heard(SECOND * 60);
         assert_eq!(
-            keep_alive.pulse(SECOND * 60, true, Probe::IDLE),
+            keep_alive.pulse(SECOND * 60, true, PingDeadline::IDLE),
             (true, Pulse::Quiet(SECOND * 90))
         );
     }
@@ -151,11 +156,15 @@ mod tests {
         let mut asked = 0;
         for second in 0..59 {
             keep_alive.sent(SECOND * second);
-            asked += u32::from(keep_alive.pulse(SECOND * second, true, Probe::IDLE).0);
+            asked += u32::from(
+                keep_alive
+                    .pulse(SECOND * second, true, PingDeadline::IDLE)
+                    .0,
+            );
         }
         assert_eq!(asked, 1);
         assert!(matches!(
-            keep_alive.pulse(SECOND * 60, true, Probe::IDLE),
+            keep_alive.pulse(SECOND * 60, true, PingDeadline::IDLE),
             (_, Pulse::Dead(_))
         ));
     }
@@ -166,11 +175,11 @@ mod tests {
         keep_alive.at_most(0);
         let year = SECOND * 31_536_000;
         assert_eq!(
-            keep_alive.pulse(year, true, Probe::IDLE),
+            keep_alive.pulse(year, true, PingDeadline::IDLE),
             (false, Pulse::Quiet(Duration::MAX))
         );
         keep_alive.at_most(30);
-        let (ping, _) = keep_alive.pulse(year, true, Probe::IDLE);
+        let (ping, _) = keep_alive.pulse(year, true, PingDeadline::IDLE);
         assert!(ping);
     }
 
@@ -179,7 +188,7 @@ mod tests {
         let mut keep_alive = KeepAlive::new(10, Duration::ZERO);
         let mut asked = 0;
         for second in 0..=100 {
-            let (ping, pulse) = keep_alive.pulse(SECOND * second, false, Probe::IDLE);
+            let (ping, pulse) = keep_alive.pulse(SECOND * second, false, PingDeadline::IDLE);
             asked += u32::from(ping);
             assert!(matches!(pulse, Pulse::Quiet(_)));
         }

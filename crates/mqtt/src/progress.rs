@@ -14,7 +14,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::keep_alive::Probe;
+use crate::keep_alive::PingDeadline;
 
 /// After this much silence, a broker that is busy or owes an answer gets a PINGREQ.
 const PROBE_AFTER: Duration = Duration::from_secs(2);
@@ -53,7 +53,7 @@ pub(crate) struct ConnectionProgress {
     sent: SentCounts,
     confirmed: SentCounts,
     /// The requests that the broker may not have read yet, in order.
-    in_transit: VecDeque<Request>,
+    in_transit: VecDeque<UnconfirmedRequest>,
     /// The numbers of the requests for whose answers a message waits, in order.
     unanswered: VecDeque<u64>,
     /// When the time for the answer to the oldest of them began.
@@ -83,7 +83,7 @@ struct SentCounts {
 }
 
 #[derive(Debug)]
-struct Request {
+struct UnconfirmedRequest {
     /// The counts including this request.
     counts: SentCounts,
     /// The position in the connection after its last byte.
@@ -142,7 +142,8 @@ impl ConnectionProgress {
     fn push(&mut self, end: u64, sent: Duration) {
         self.sent.requests += 1;
         let counts = self.sent;
-        self.in_transit.push_back(Request { counts, end, sent });
+        self.in_transit
+            .push_back(UnconfirmedRequest { counts, end, sent });
     }
 
     /// Bytes behind the next ping are no progress: the buffers of a dead line take them too.
@@ -156,7 +157,7 @@ impl ConnectionProgress {
 
     /// The requests in transit up to and including the first ping. The broker may delay the answers
     /// to the others, so it may be silent until all of them have crossed the line.
-    fn up_to_next_ping(&self) -> impl DoubleEndedIterator<Item = &Request> {
+    fn up_to_next_ping(&self) -> impl DoubleEndedIterator<Item = &UnconfirmedRequest> {
         let ping = self
             .in_transit
             .partition_point(|request| request.counts.pings == self.confirmed.pings);
@@ -257,8 +258,8 @@ impl ConnectionProgress {
     }
 
     /// When to ping a broker that was last `heard` at this instant, and how long to wait then.
-    pub(crate) fn probe(&self, heard: Duration, timeouts: Timeouts) -> Probe {
-        let mut probe = Probe::IDLE;
+    pub(crate) fn probe(&self, heard: Duration, timeouts: Timeouts) -> PingDeadline {
+        let mut probe = PingDeadline::IDLE;
         let next = self.in_transit.front();
         let congested = self.is_congested().then_some(heard);
         if let Some(since) = self.waiting_since().or(congested) {

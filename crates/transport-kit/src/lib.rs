@@ -29,7 +29,7 @@ mod transport;
 pub use dial::{Address, configure_socket};
 pub use health::ConnectionCounts;
 pub use inbox::{SettleState, SourceInbox};
-pub use progress::{Activity, Watched};
+pub use progress::{Activity, MonitoredStream};
 pub use settings::{SessionSettings, Setting, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;

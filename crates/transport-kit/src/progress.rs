@@ -17,7 +17,7 @@ pub struct Activity(Arc<Mutex<Instant>>);
 
 /// A stream that reports to an [`Activity`].
 #[derive(Debug)]
-pub struct Watched<S> {
+pub struct MonitoredStream<S> {
     stream: S,
     activity: Activity,
     counts_reads: bool,
@@ -25,11 +25,11 @@ pub struct Watched<S> {
 
 impl Activity {
     /// Begins to watch `stream`.
-    pub fn watch<S>(stream: S) -> (Self, Watched<S>) {
+    pub fn watch<S>(stream: S) -> (Self, MonitoredStream<S>) {
         let activity = Self(Arc::new(Mutex::new(Instant::now())));
         (
             activity.clone(),
-            Watched {
+            MonitoredStream {
                 stream,
                 activity,
                 counts_reads: true,
@@ -65,7 +65,7 @@ impl Activity {
     }
 }
 
-impl<S: Unpin> Watched<S> {
+impl<S: Unpin> MonitoredStream<S> {
     /// Reports only writes, so that a peer cannot extend a timeout by sending single bytes.
     #[must_use]
     pub const fn writes_only(mut self) -> Self {
@@ -82,7 +82,7 @@ impl<S: Unpin> Watched<S> {
     }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
+impl<S: AsyncRead + Unpin> AsyncRead for MonitoredStream<S> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -95,7 +95,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Watched<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Watched<S> {
+impl<S: AsyncWrite + Unpin> AsyncWrite for MonitoredStream<S> {
     fn poll_write(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
