@@ -80,7 +80,7 @@ async fn case_74_an_http_source_waits_for_a_body_unless_it_only_trickles() {
     let site = receiving(&session, "[t]", "outbox").await;
     site.subscribed().await;
     let proxy = Proxy::start(port.port()).await;
-    for (bandwidth, bytes, status) in [(NARROW, LARGE, 202), (Some(32_000), 12_000, 408)] {
+    for (bandwidth, bytes, status) in [(NARROW, LARGE, 202), (Some(16_000), 12_000, 408)] {
         proxy.bandwidth(bandwidth);
         let body = "1".repeat(bytes);
         let answer = http::request_within(PATIENCE, proxy.port(), "POST", "/t", &[], &body).await;
