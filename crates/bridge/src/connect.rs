@@ -145,10 +145,11 @@ impl ConnectArgs {
         let asked = wanted(config, name).subscriptions;
         let (filters, version) = subscribe(test_session.clone(), &asked, &clock).await;
         report.filters = filters;
-        if reads && matches!(session.kind, SessionKind::Persistent { .. }) {
+        let writes = sinks(config).contains(name);
+        if writes || (reads && matches!(session.kind, SessionKind::Persistent { .. })) {
             report.advice.push(advice(version.as_deref()));
         }
-        if sinks(config).contains(name) {
+        if writes {
             report.topics = self.publish(config, test_session, &clock).await;
         }
         report
@@ -298,7 +299,8 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
     tests
 }
 
-/// How to configure the broker, so that it does not drop messages while the bridge is away.
+/// How to configure the broker, so that it does not drop messages: at a source while the bridge is
+/// away, and at a destination when a subscriber cannot follow a backlog.
 fn advice(version: Option<&str>) -> String {
     let version = version.unwrap_or_default().to_ascii_lowercase();
     if version.contains("mosquitto") {
@@ -307,8 +309,8 @@ fn advice(version: Option<&str>) -> String {
          which closes connections on refusals)"
             .to_owned()
     } else {
-        "a broker does not say how many messages it keeps while the bridge is away: see \"Prepare your broker\" in the \
-         book"
+        "a broker does not say how many messages it keeps for a client that is away or slow: see \"Prepare your \
+         broker\" in the book"
             .to_owned()
     }
 }

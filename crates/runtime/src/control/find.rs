@@ -8,7 +8,6 @@ mod left;
 mod whereabouts;
 
 use std::collections::HashSet;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
@@ -328,21 +327,23 @@ impl Shared {
         bindings.sort_by_key(|binding| &binding.key);
         for binding in bindings {
             let key = &binding.key;
-            let mut messages: Vec<Arc<StoredMessage>> =
-                binding.lock().in_memory().cloned().collect();
+            let mut messages: Vec<_> = binding.lock().in_memory().collect();
             if let Part::After(Reached::Memory(reached, id)) = from {
-                messages.retain(|stored| (key, stored.id) > (reached, *id));
+                messages.retain(|(stored, _)| (key, stored.id) > (reached, *id));
             }
             if messages.is_empty() {
                 continue;
             }
-            messages.sort_by_key(|stored| stored.id);
+            messages.sort_by_key(|(stored, _)| stored.id);
             let obstacle = self.obstacle(key);
-            for stored in messages {
+            for (stored, in_flight) in messages {
                 let sent_to = self.sent_to(key, &stored);
                 if filter.takes(&stored, sent_to.as_ref()) {
                     let obstacle = obstacle.clone();
-                    let place = Whereabouts::InProgress { obstacle };
+                    let place = Whereabouts::InProgress {
+                        in_flight,
+                        obstacle,
+                    };
                     let message = FoundMessage::of(key, &stored, sent_to, place);
                     found.push((message, Reached::Memory(key.clone(), stored.id)));
                 }
@@ -395,17 +396,22 @@ impl Shared {
                     obstacle,
                 }
             }
-            (None, None) => Whereabouts::Queued {
-                joins: sent_to.is_some_and(|topic| {
-                    let served = self.serving.now();
-                    served
-                        .sending(&entry.binding)
-                        .is_some_and(|binding| binding.lane().next_try(topic).is_some())
-                }),
-                entry,
-                ahead,
-                obstacle,
-            },
+            (None, None) => {
+                let serving = self.serving.now();
+                let lane = serving
+                    .sending(&entry.binding)
+                    .map(|binding| binding.lane());
+                let lane = lane.as_deref();
+                Whereabouts::Queued {
+                    in_flight: lane.is_some_and(|lane| lane.is_in_flight(seated.seq)),
+                    joins: lane
+                        .zip(sent_to)
+                        .is_some_and(|(lane, topic)| lane.next_try(topic).is_some()),
+                    entry,
+                    ahead,
+                    obstacle,
+                }
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use bridge_core::{
 };
 
 use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, FailedAttempts, Provenance, StorageState};
+use super::entry::{DeliveryState, FailedAttempts, Provenance, SendOrder, StorageState};
 use super::{Lane, UsageFn, Watched};
 use crate::settlement::Token;
 
@@ -84,10 +84,17 @@ impl Lane {
         }
     }
 
-    /// The undelivered messages that are only in memory. Their sources are not acknowledged yet.
-    pub(crate) fn in_memory(&self) -> impl Iterator<Item = &Arc<StoredMessage>> {
+    /// The undelivered messages that are only in memory, and whether each is in flight. Their
+    /// sources are not acknowledged yet.
+    pub(crate) fn in_memory(&self) -> impl Iterator<Item = (Arc<StoredMessage>, bool)> {
         let entries = self.entries.all().filter(|entry| entry.token.is_some());
-        entries.map(|entry| &entry.message)
+        entries.map(|entry| (entry.message.clone(), entry.offer().is_some()))
+    }
+
+    /// Whether a stored message was sent and has no answer yet.
+    pub(crate) fn is_in_flight(&self, seq: Seq) -> bool {
+        let position = SendOrder::Stored(seq);
+        self.entries.find(Group::InFlight, position).is_some()
     }
 
     /// When the first deferred message of `topic` is retried. `topic` is the topic at the

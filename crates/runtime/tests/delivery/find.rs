@@ -396,3 +396,22 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
     assert_eq!(fixture.sink().accepted(), [1, 2], "in their order");
     fixture.ledger_balances(0).await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i30_a_stored_message_that_waits_for_its_answer_is_shown_as_being_sent() {
+    let fixture = Setup::new(MODE).start();
+    fixture.go_live().await;
+    fixture.sink().policy(|_| Reply::Hold);
+    fixture.source.arrive_many(50, "sent");
+    fixture.source.arrive("waiting");
+    fixture.acknowledges(51).await;
+    wait_until("the window is full", || fixture.sink().held() == 50).await;
+    assert_eq!(
+        places(&fixture, "sent").await,
+        ["queued, and being sent; the destination has not answered yet"; 50]
+    );
+    assert_eq!(
+        places(&fixture, "waiting").await,
+        ["queued behind 50 others"]
+    );
+}

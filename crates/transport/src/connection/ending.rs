@@ -61,10 +61,10 @@ pub(crate) enum Ending {
     #[error("{0}")]
     Violated(Violation),
     /// The broker no longer answers anything.
-    #[error("the broker has sent nothing for {0:?}")]
+    #[error("the broker has sent nothing for {0:.1?}")]
     Silent(Duration),
     /// The broker answers pings, but not this request.
-    #[error("the broker did not answer a {what} for {after:?}")]
+    #[error("the broker did not answer a {what} for {after:.1?}")]
     Unanswered {
         /// The packet that was not answered.
         what: &'static str,

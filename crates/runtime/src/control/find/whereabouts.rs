@@ -72,6 +72,8 @@ impl MessageState {
 pub enum Whereabouts {
     /// The message is in memory.
     InProgress {
+        /// Whether it was sent and has no answer yet.
+        in_flight: bool,
         /// What prevents its binding from sending.
         obstacle: Option<Obstacle>,
     },
@@ -81,6 +83,8 @@ pub enum Whereabouts {
         entry: EntryId,
         /// How many messages are before it, if they were counted.
         ahead: Option<u64>,
+        /// Whether it was sent and has no answer yet.
+        in_flight: bool,
         /// Whether older messages of its topic are deferred. The message becomes deferred too when
         /// its turn comes.
         joins: bool,
@@ -149,10 +153,22 @@ impl Whereabouts {
 impl fmt::Display for Whereabouts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::InProgress { obstacle: None } => f.write_str("being sent"),
             Self::InProgress {
-                obstacle: Some(obstacle),
-            } => write!(f, "not sent yet; {obstacle}"),
+                in_flight,
+                obstacle,
+            } => {
+                f.write_str(if *in_flight {
+                    "being sent"
+                } else {
+                    "not sent yet"
+                })?;
+                write_obstacle(f, obstacle.as_ref())
+            }
+            Self::Queued {
+                in_flight: true,
+                obstacle: None,
+                ..
+            } => f.write_str("queued, and being sent; the destination has not answered yet"),
             Self::Queued {
                 ahead,
                 joins,
