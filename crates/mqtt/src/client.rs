@@ -283,6 +283,11 @@ impl<C> Client<C> {
         self.sending.open()
     }
 
+    /// The claims of the messages that [`Client::unanswered`] counts.
+    pub fn claims(&self) -> impl Iterator<Item = &C> {
+        self.sending.claims()
+    }
+
     /// How many QoS 0 messages are written, but not confirmed by the answer to a later packet.
     pub fn unconfirmed_qos0(&self) -> u64 {
         self.progress

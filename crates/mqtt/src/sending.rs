@@ -85,6 +85,11 @@ impl<C> Sending<C> {
         self.open
     }
 
+    pub(crate) fn claims(&self) -> impl Iterator<Item = &C> {
+        let exchanges = self.slots.iter().flatten();
+        exchanges.filter_map(|exchange| exchange.claim.as_ref())
+    }
+
     pub(crate) const fn is_full(&self) -> bool {
         self.open >= self.limit
     }

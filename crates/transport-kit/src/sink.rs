@@ -251,7 +251,7 @@ impl SinkDriver {
                         break self.interrupt(&LinkFault::away("this replica did not renew its lease in time"));
                     }
                     grow_until = Instant::now() + self.health.settings.answer_timeout / 2;
-                    calls.push(OpenBatch::take_from(&mut waiting, *batch_bytes).send(sender));
+                    calls.push(OpenBatch::take_from(&mut waiting, *batch_bytes).send(sender, &self.closing));
                 }
             }
         };
@@ -329,8 +329,23 @@ impl OpenBatch {
         batch
     }
 
-    async fn send(mut self, sender: &dyn Sender) -> (Self, Result<(), LinkFault>) {
-        let result = without_panic(sender.send(&mut self.slots)).await;
+    /// A close ends the call if nobody waits for its answers: a stop has left them in the queue.
+    async fn send(
+        mut self,
+        sender: &dyn Sender,
+        closing: &CancellationToken,
+    ) -> (Self, Result<(), LinkFault>) {
+        let abandoned = async {
+            closing.cancelled().await;
+            for reply in &mut self.replies {
+                reply.closed().await;
+            }
+        };
+        let result = tokio::select! {
+            biased;
+            result = without_panic(sender.send(&mut self.slots)) => result,
+            () = abandoned => Ok(()),
+        };
         (self, result)
     }
 

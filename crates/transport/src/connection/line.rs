@@ -159,6 +159,13 @@ impl Line {
         }
     }
 
+    /// Whether messages are unanswered, and nobody waits for their answers any more.
+    pub(crate) fn is_abandoned(&self) -> bool {
+        let client = self.lock();
+        let is_dropped = |claim: &Claim| matches!(claim, Claim::Message(to, _) if to.is_closed());
+        client.unanswered() > 0 && client.claims().all(is_dropped)
+    }
+
     /// See [`Client::is_congested`].
     pub(crate) fn is_congested(&self) -> bool {
         self.lock().is_congested()

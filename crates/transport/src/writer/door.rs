@@ -139,8 +139,11 @@ impl Door {
     }
 
     /// Completes when all accepted messages are answered or confirmed, or when the connection has
-    /// ended.
+    /// ended. Messages that a stop has left in the queue are not awaited.
     pub(super) async fn answered(&self, line: &Line) {
+        if line.is_abandoned() {
+            return;
+        }
         let _ = self
             .places
             .acquire_many(u32::from(self.limits.window))
