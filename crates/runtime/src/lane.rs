@@ -178,7 +178,7 @@ impl Lane {
         let times = self.write_times().chain(self.offer_times());
         let times = times
             .chain([self.prefetcher.retry_at()])
-            .chain(self.lifecycle.stop_deadline());
+            .chain(self.lifecycle.stop_deadline(self.oldest_offer()));
         times
             .filter(|at| *at > now)
             .fold(now + WAKE_UP, Duration::min)
@@ -300,7 +300,7 @@ impl Lane {
     pub(crate) fn has_ended(&self) -> bool {
         let awaits_answers = self
             .lifecycle
-            .stop_deadline()
+            .stop_deadline(self.oldest_offer())
             .is_none_or(|at| self.now() < at);
         if (awaits_answers && self.entries.has(Group::InFlight)) || !self.writer.is_idle() {
             return false;
@@ -368,6 +368,12 @@ impl Lane {
             || [Group::Prefetched, Group::LiveFirst, Group::InFlight]
                 .into_iter()
                 .any(is_queued)
+    }
+
+    /// When the oldest message in flight was offered.
+    fn oldest_offer(&self) -> Option<Duration> {
+        let (_, entry) = self.entries.first(Group::InFlight)?;
+        entry.offer().map(|offer| offer.at)
     }
 
     /// Whether the destination can take messages now, apart from the window.

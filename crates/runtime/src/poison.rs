@@ -36,6 +36,9 @@ pub(crate) struct PoisonDetector {
     /// full, it replaces the second.
     topics: [HashMap<u64, u64>; 2],
     hasher: std::hash::RandomState,
+    /// `accepted` when the broker began to refuse a topic that it had accepted. Its access rules have
+    /// changed then, so a topic is trusted only if it was accepted later.
+    trusted_after: u64,
     /// The size of the largest accepted message.
     largest: u64,
     /// The size of the smallest message that was found too large.
@@ -162,7 +165,7 @@ impl PoisonDetector {
 
     /// Whether a message has to be sent as a probe.
     pub(crate) fn needs_probe(&self, topic: &Topic, size: u64) -> bool {
-        self.is_probing() && (self.last_accepted(topic).is_none() || self.is_large(size, 1))
+        self.is_probing() && (!self.is_trusted(topic) || self.is_large(size, 1))
     }
 
     /// Whether a message was accepted since the latest strike.
@@ -248,6 +251,13 @@ impl PoisonDetector {
             StrikeKind::TimedOut if known > Some(evidence.accepted_at_first) => Culprit::Message,
             _ => Culprit::Topic,
         };
+        if counts
+            && evidence.strikes == 2
+            && (strike.kind, culprit) == (StrikeKind::Probe, Culprit::Topic)
+            && self.is_trusted(strike.topic)
+        {
+            self.trusted_after = self.trusted_after.max(evidence.accepted_at_first);
+        }
         // A message is blamed for its size only if another one was accepted before each strike,
         // unless the source waits for it.
         evidence.confirming = counts
@@ -289,6 +299,10 @@ impl PoisonDetector {
         self.topics
             .iter()
             .find_map(|topics| topics.get(&hash).copied())
+    }
+
+    fn is_trusted(&self, topic: &Topic) -> bool {
+        self.last_accepted(topic) > Some(self.trusted_after)
     }
 
     /// Whether a message is more than `margin` times as large as every accepted one.

@@ -82,9 +82,11 @@ impl LaneLifecycle {
         self.stopped_at.is_some_and(|at| now < at + STOP_GRACE)
     }
 
-    /// Until when a stop waits for the answers to stored messages.
-    pub(super) fn stop_deadline(&self) -> Option<Duration> {
-        self.stopped_at.map(|at| at + 2 * STOP_GRACE)
+    /// Until when a stop waits for the answers to stored messages, if the oldest of them was offered
+    /// at `oldest`. So it does not wait for a destination that has been silent for long.
+    pub(super) fn stop_deadline(&self, oldest: Option<Duration>) -> Option<Duration> {
+        let at = self.stopped_at?;
+        Some(oldest.map_or(at, |oldest| oldest.min(at)) + 2 * STOP_GRACE)
     }
 
     pub(super) const fn is_restarting(&self) -> bool {

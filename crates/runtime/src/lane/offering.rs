@@ -98,12 +98,6 @@ impl Lane {
             && (in_flight.entries == 0 || self.link.is_unchanged())
     }
 
-    /// When the oldest message in flight was offered.
-    fn oldest_offer(&self) -> Option<Duration> {
-        let (_, entry) = self.entries.first(Group::InFlight)?;
-        entry.offer().map(|offer| offer.at)
-    }
-
     /// The oldest message that waits for its turn, if that has come.
     fn next_in_order(&self) -> Option<EntryHandle> {
         let groups = [Group::LiveFirst, Group::Prefetched, Group::Arrived];
@@ -406,6 +400,9 @@ impl Lane {
             entry.retain.overtaken |= overtaken;
             message.retain &= !entry.retain.overtaken;
         });
+        if offer.kind == OfferKind::Probe && !alone {
+            self.release_key(handle);
+        }
         self.window.offered(now);
         self.link.offered();
         self.effects.push_back(Effect::Offer(handle, outgoing));
@@ -439,8 +436,7 @@ impl Lane {
         Some((handle, offer.at + timeout))
     }
 
-    /// Lets other messages go on if a message that is sent alone gets no answer. Its own key goes on
-    /// only if the broker has accepted that key before.
+    /// Lets other messages go on if a message that is sent alone gets no answer.
     fn end_isolation(&mut self) {
         let Some((handle, _)) = self.isolated().filter(|(_, until)| *until <= self.now()) else {
             return;
@@ -449,15 +445,27 @@ impl Lane {
         self.entries.update(handle, |entry| {
             if let DeliveryState::InFlight(offer) = &mut entry.delivery {
                 offer.alone = false;
-                if offer.kind != OfferKind::SizeProbe
-                    && self
-                        .session
-                        .detector(|detector| detector.last_accepted(entry.key()).is_some())
-                    && self.scheduler.refusal(entry.key()).is_none()
-                {
-                    self.scheduler.set_gate(entry.key(), KeyGate::Open);
-                }
             }
         });
+        self.release_key(handle);
+    }
+
+    /// A suspect is in flight beside other messages, and may never be answered. Its key does not wait
+    /// for the answer, if the broker has accepted that key before.
+    fn release_key(&mut self, handle: EntryHandle) {
+        let Some(entry) = self.entries.get(handle) else {
+            return;
+        };
+        let key = entry.key();
+        if entry
+            .offer()
+            .is_some_and(|offer| offer.kind != OfferKind::SizeProbe)
+            && self
+                .session
+                .detector(|detector| detector.last_accepted(key).is_some())
+            && self.scheduler.refusal(key).is_none()
+        {
+            self.scheduler.set_gate(key, KeyGate::Open);
+        }
     }
 }

@@ -89,11 +89,20 @@ struct KeyQueue {
     evidence: Option<Box<PoisonEvidence>>,
     /// How often in a row the key was refused for now.
     retries: u32,
+    /// Set after a refusal for now.
+    burst: Option<KeyBurst>,
     /// The deferred messages, and whether the store has finished moving each.
     deferred: BTreeMap<Seq, bool>,
     queued: BTreeMap<SendOrder, ParkedMessage>,
     /// The place of the key in [`Scheduler::ranks`].
     turn: Option<(KeyClass, Rank)>,
+}
+
+/// A key that was refused for now is sent in bursts, each twice as long as the one before.
+#[derive(Debug, Clone, Copy)]
+struct KeyBurst {
+    length: u32,
+    sent: u32,
 }
 
 #[derive(Debug)]
@@ -315,6 +324,7 @@ impl Scheduler {
             KeyGate::Until(at) if at > now => at,
             _ => {
                 queue.retries = queue.retries.saturating_add(1);
+                queue.burst = Some(KeyBurst { length: 1, sent: 0 });
                 let at = now + delay(queue.retries);
                 queue.gate = KeyGate::Until(at);
                 at
@@ -337,8 +347,12 @@ impl Scheduler {
             self.next_closing_retry = now + BETWEEN_RETRIES.min(retry_interval);
         }
         self.update(&message.key, |queue| {
+            let ends_burst = queue.burst.as_mut().is_some_and(|burst| {
+                burst.sent = burst.sent.saturating_add(1);
+                burst.sent == burst.length
+            });
             queue.gate = match message.kind {
-                OfferKind::Pipelined => KeyGate::Open,
+                OfferKind::Pipelined if !ends_burst => KeyGate::Open,
                 _ => KeyGate::Answer(handle),
             };
             queue.evidence.take()
@@ -352,6 +366,9 @@ impl Scheduler {
                 queue.gate = KeyGate::Until(Duration::ZERO);
                 if accepted {
                     (queue.gate, queue.refusal, queue.retries) = (KeyGate::Open, None, 0);
+                    if let Some(burst) = &mut queue.burst {
+                        (burst.length, burst.sent) = (burst.length.saturating_mul(2), 0);
+                    }
                 }
             });
         }

@@ -6,14 +6,14 @@ use std::time::Duration;
 use bridge_core::{Link, Timestamp};
 
 use super::entries::Group;
-use super::entry::{DeliveryState, Entry};
+use super::entry::{DeliveryState, Entry, Provenance};
 use super::{Lane, Phase, UsageFn};
 use crate::DeliveryMode;
 use crate::held::HeadHeld;
 
 /// If the store has not answered after this time, the disk hangs and is not only slow.
 const SLOWEST_STORE: Duration = Duration::from_secs(60);
-/// The destination is too slow if a message has waited this long for its offer.
+/// The destination is too slow if a message has waited this long in the queue.
 const SLOW: Duration = Duration::from_secs(1);
 
 /// The state of a binding.
@@ -47,6 +47,7 @@ impl Lane {
             Link::Up { .. } => {
                 let replays = self.config.mode == DeliveryMode::Outbox
                     || self.has_queue()
+                    || self.is_slow()
                     || self.deferrals.pending() > 0
                     || !self.prefetcher.knows_deferrals()
                     || self
@@ -95,11 +96,19 @@ impl Lane {
         }
     }
 
+    /// Whether a message of the queue has waited long for its offer or for its answer.
+    fn is_slow(&self) -> bool {
+        let oldest = [Group::InFlight, Group::Prefetched].map(|group| self.entries.first(group));
+        oldest.into_iter().flatten().any(|(_, entry)| {
+            entry.seq().is_some()
+                && entry.provenance != Provenance::Deferred
+                && self.time.age(entry.message.id.given_at()) > SLOW
+        })
+    }
+
     /// Logs a change of the phase.
     pub(crate) fn log_phase(&mut self, usage: UsageFn<'_>) {
-        let next = self.entries.first(Group::Prefetched);
-        let is_slow =
-            next.is_some_and(|(_, entry)| self.time.age(entry.message.id.given_at()) > SLOW);
+        let is_slow = self.is_slow();
         match self.phase() {
             // A broker at its quota refuses several times a second, so this is not logged.
             Phase::Blocked

@@ -824,6 +824,16 @@ fn i31_a_stop_waits_only_a_moment_for_the_answer_to_a_stored_message() {
 }
 
 #[test]
+fn i31_a_destination_that_hangs_is_not_live_and_a_stop_does_not_wait_for_it() {
+    let (mut table, _) = in_state("stored, live");
+    assert_eq!(table.lane.phase(), Phase::Live);
+    table.lane.advance_time(at(4));
+    assert_eq!(table.lane.phase(), Phase::Replaying);
+    table.lane.lifecycle().stop(at(4).monotonic);
+    assert!(table.lane.has_ended());
+}
+
+#[test]
 fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
     let mut table = Table::new(1_000);
     table.lane.set_link(UP);

@@ -125,6 +125,9 @@ impl Lane {
         self.link.set_refusal(None);
         self.window
             .accepted(offer.round, self.config.spec.max_in_flight, now);
+        if !offer.was_parked {
+            self.window.accepted_in_order(key);
+        }
         if self
             .entries
             .first(Group::Unwritten)
@@ -354,8 +357,14 @@ impl Lane {
         };
         let (now, id, provenance) = (self.now(), entry.message.id, entry.provenance);
         self.reporter.refused_for_now(entry, reason, &self.time);
-        // The retry of a key that already waits says nothing about the other keys.
-        let only_the_key = offer.kind != OfferKind::Pipelined;
+        // A refusal says nothing about the other keys if its key already waits, or if the key is
+        // refused again and again while others are accepted.
+        let is_repeated = offer.was_parked
+            || (self.window.was_reduced_by(key)
+                && self.window.refused_for(now) >= MAX_HEAD_OF_LINE_WAIT);
+        let only_the_key = offer.kind != OfferKind::Pipelined
+            || matches!(self.scheduler.gate(key), Some(KeyGate::Until(_)))
+            || (self.window.take_others_flow() && is_repeated && !self.config.is_direct_hold());
         let refusals = (!only_the_key && offer.round == self.window.round())
             .then(|| self.window.shrink(key, now));
         // If another key already waits, the keys have no common order any more.

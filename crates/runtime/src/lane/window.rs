@@ -24,6 +24,8 @@ const TIMER_SLACK: Duration = Duration::from_millis(20);
 pub(super) struct SendWindow {
     reduced: Option<ReducedWindow>,
     round: u32,
+    /// See [`Self::take_others_flow`].
+    others_flow: bool,
     /// Nothing is offered before this time.
     retry_at: Duration,
     /// When the rate of `catch_up` allows the next message.
@@ -107,6 +109,23 @@ impl SendWindow {
         }
         self.reduced
             .take_if(|reduced| reduced.messages > max.get().into());
+    }
+
+    /// The destination has accepted a message of a key that does not wait.
+    pub(super) fn accepted_in_order(&mut self, key: &Topic) {
+        self.others_flow |= !self.was_reduced_by(key);
+    }
+
+    /// Whether the window has last shrunk because of this key.
+    pub(super) fn was_reduced_by(&self, key: &Topic) -> bool {
+        self.reduced
+            .as_ref()
+            .is_some_and(|reduced| reduced.key == *key)
+    }
+
+    /// Whether other keys than the refused ones were accepted since the last call.
+    pub(super) const fn take_others_flow(&mut self) -> bool {
+        std::mem::replace(&mut self.others_flow, false)
     }
 
     /// The destination is overloaded. Returns how many rounds in a row it has refused.

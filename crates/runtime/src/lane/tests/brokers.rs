@@ -471,6 +471,83 @@ fn i06_a_low_rate_for_one_topic_does_not_become_the_rate_of_all() {
 }
 
 #[test]
+fn i06_a_quota_of_one_busy_topic_does_not_slow_down_the_others_on_a_long_line() {
+    let (mut left, mut renewed) = (5, 0);
+    let mut scene = Scene::new(100, move |message, now| {
+        if message.topic.as_str() != "t/0" {
+            return Reply::Code(0);
+        }
+        (left, renewed) = ((left + now / 200 - renewed).min(5), now / 200);
+        let code = if left == 0 { 0x97 } else { 0 };
+        left = left.saturating_sub(1);
+        Reply::Code(code)
+    });
+    scene.run(120, |scene| {
+        scene.publish(&format!("t/{}", scene.now / TICK % 10), 10)
+    });
+    let all = scene.accepted.len();
+    scene.accepted.retain(|(topic, ..)| topic.as_str() != "t/0");
+    assert!(all - scene.accepted.len() > 500, "the quota is used");
+    assert!(
+        scene.longest_delay(30_000) < 1_000,
+        "{}",
+        scene.longest_delay(30_000)
+    );
+    assert!(scene.accepted.len() > 119 * 90, "{}", scene.accepted.len());
+}
+
+#[test]
+fn i06_permitted_topics_flow_when_a_hundred_accepted_topics_lose_their_permission() {
+    let mut scene = Scene::new(100, |message, now| {
+        if now > 6_000 && message.topic.as_str().starts_with("denied") {
+            Reply::Close
+        } else {
+            Reply::Code(0)
+        }
+    });
+    scene.run(200, |scene| {
+        mixed(0)(scene);
+        if scene.now.is_multiple_of(50) {
+            scene.publish(&format!("denied/{}", scene.now / 50 % 100), 10);
+        }
+    });
+    scene.assert_in_order();
+    assert!(
+        scene.longest_delay(0) < 10_000,
+        "{}",
+        scene.longest_delay(0)
+    );
+    assert!(
+        scene.longest_delay(20_000) < 1_000,
+        "{}",
+        scene.longest_delay(20_000)
+    );
+    assert!(scene.accepted.len() > 199 * 20, "{}", scene.accepted.len());
+}
+
+#[test]
+fn case_73_messages_of_several_topics_that_are_never_answered_stop_none_of_them() {
+    let mut scene = Scene::new(10, |message, _| {
+        if message.payload.len() == 11 {
+            Reply::Silence
+        } else {
+            Reply::Code(0)
+        }
+    });
+    scene.run(1, mixed(0));
+    for topic in ["permitted/0", "permitted/1", "permitted/2"] {
+        scene.publish(topic, 11);
+    }
+    scene.run(600, mixed(0));
+    assert!(scene.accepted.len() > 590 * 20, "{}", scene.accepted.len());
+    assert!(
+        scene.longest_delay(0) < 10_000,
+        "{}",
+        scene.longest_delay(0)
+    );
+}
+
+#[test]
 fn case_80_one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic() {
     for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
         let mut scene = Scene::new(10, denying(refusal));
