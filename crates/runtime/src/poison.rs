@@ -71,6 +71,8 @@ pub(crate) struct PoisonEvidence {
     accepted_at_latest: u64,
     /// The next strike counts even if no further message is accepted.
     confirming: bool,
+    /// The broker has answered later messages, but not this one. So each further timeout counts.
+    skipped: bool,
     /// How many probes since the latest strike have proved nothing, and how many of these ended a
     /// stable connection.
     inconclusive: u32,
@@ -227,6 +229,7 @@ impl PoisonDetector {
         let counts = match strike.kind {
             StrikeKind::KnownTopic => worked,
             StrikeKind::SizeProbe => false,
+            StrikeKind::TimedOut if evidence.skipped => true,
             _ => self.is_conclusive(evidence),
         };
         evidence.add(strike, counts.then_some(self.accepted), delay);
@@ -248,7 +251,12 @@ impl PoisonDetector {
             {
                 Culprit::Size
             }
-            StrikeKind::TimedOut if known > Some(evidence.accepted_at_first) => Culprit::Message,
+            StrikeKind::TimedOut
+                if known > Some(evidence.accepted_at_first)
+                    || (evidence.skipped && known.is_some()) =>
+            {
+                Culprit::Message
+            }
             _ => Culprit::Topic,
         };
         if counts
@@ -318,6 +326,14 @@ impl PoisonDetector {
 // === impl PoisonEvidence ===
 
 impl PoisonEvidence {
+    /// The evidence after the first timeout of a message, which is no strike.
+    pub(crate) fn timed_out(skipped: bool) -> Self {
+        Self {
+            skipped,
+            ..Self::default()
+        }
+    }
+
     /// Sorts suspects whose next strike would count before the others.
     pub(crate) const fn priority(&self) -> u64 {
         if self.strikes == 0 || self.confirming {

@@ -61,6 +61,18 @@ fn i31_no_bottleneck_costs_a_message() {
     keep_the_promises((0..WORLDS).filter(under_load).chain([qos_0, crash]));
 }
 
+/// Each of these worlds has shown a defect.
+#[test]
+fn worlds_that_have_failed_keep_the_promises() {
+    let seeds = [
+        // I10: a refused live message made deferred ones of its topic due.
+        523_013_771,
+        // I11: with `direct_hold`, a message without an answer held its source for ever.
+        523_013_604,
+    ];
+    keep_the_promises(seeds.into_iter());
+}
+
 #[test]
 fn a_seed_replays_to_the_last_event() {
     for seed in 0..8 {

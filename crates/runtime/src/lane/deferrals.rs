@@ -54,6 +54,11 @@ impl Deferrals {
         self.all.get(&(key.clone(), seq))
     }
 
+    /// The oldest deferred message of a key.
+    pub(super) fn first(&self, key: &Topic) -> Option<&Deferral> {
+        self.all.range(all_of(key)).next().map(|(_, first)| first)
+    }
+
     /// The deferral of an entry, if the entry is deferred.
     pub(super) fn of(&self, entry: &Entry) -> Option<(Seq, &Deferral)> {
         let seq = entry.deferred_seq()?;

@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use bridge_core::{Link, Reason, Topic};
 
+use super::entry::SendOrder;
+
 /// If the connection ends within this time after a refusal, the refusal is taken as the reason.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
 
@@ -20,6 +22,8 @@ pub(super) struct LinkTracker {
     offered_on: (Link, Duration),
     /// The latest refusal, if no message was accepted since.
     refusal: Option<RecentRefusal>,
+    /// The latest accepted message.
+    accepted: Option<SendOrder>,
 }
 
 /// Why there is a new connection.
@@ -37,6 +41,7 @@ impl LinkTracker {
             up_since: Duration::ZERO,
             offered_on: (Link::Down, Duration::ZERO),
             refusal: None,
+            accepted: None,
         }
     }
 
@@ -62,8 +67,17 @@ impl LinkTracker {
         self.offered_on = (self.link, self.up_since);
     }
 
-    pub(super) fn set_refusal(&mut self, refusal: Option<RecentRefusal>) {
-        self.refusal = refusal;
+    pub(super) fn refused(&mut self, refusal: RecentRefusal) {
+        self.refusal = Some(refusal);
+    }
+
+    pub(super) fn accepted(&mut self, position: SendOrder) {
+        (self.refusal, self.accepted) = (None, Some(position));
+    }
+
+    /// Whether the latest accepted message is newer than the one at `position`.
+    pub(super) fn has_accepted_after(&self, position: SendOrder) -> bool {
+        self.accepted > Some(position)
     }
 
     /// The link has changed. Returns `None` unless there is a new connection.

@@ -17,7 +17,7 @@ use super::entry::{
 use super::scheduler::{KeyGate, KeyRefusal};
 use super::{Effect, Lane};
 use crate::OnExpired;
-use crate::poison::{Culprit, Strike, StrikeKind};
+use crate::poison::{Culprit, PoisonEvidence, Strike, StrikeKind};
 
 /// A message that is refused for now holds up the other keys for about this long. Then only its own
 /// key waits, because the quota may be one for its topic.
@@ -94,11 +94,13 @@ impl Lane {
         match disposition {
             Disposition::Delivered => return self.accepted(attempt, Outcome::Delivered),
             Disposition::Keep => return self.refused_for_now(attempt, reason, reason_string),
-            Disposition::DeadLetter => self.give_up(attempt.handle, reason, reason_string),
+            Disposition::DeadLetter => {
+                self.give_up(attempt.handle, reason, reason_string);
+                self.keep_deferring(attempt);
+            }
             Disposition::Defer => self.refused_by_policy(attempt, reason, reason_string),
         }
-        self.link
-            .set_refusal(Some((attempt.key.clone(), reason, self.now())));
+        self.link.refused((attempt.key.clone(), reason, self.now()));
         if attempt.offer.kind.is_probe() {
             self.session
                 .detector(|detector| detector.probe_answered(false));
@@ -122,7 +124,7 @@ impl Lane {
         };
         self.session
             .accepted((outcome == Outcome::Delivered).then(|| (key, entry.size())));
-        self.link.set_refusal(None);
+        self.link.accepted(entry.position());
         self.window
             .accepted(offer.round, self.config.spec.max_in_flight, now);
         if !offer.was_parked {
@@ -228,8 +230,11 @@ impl Lane {
             OfferKind::Probe => StrikeKind::Probe,
             _ if timed_out => {
                 // The first timeout is no strike. The message is sent alone next time.
+                // A source that waits for it may send nothing more that could serve as evidence.
+                let skipped =
+                    self.config.is_direct_hold() && self.link.has_accepted_after(entry.position());
                 self.entries.update(attempt.handle, |entry| {
-                    entry.evidence = Some(Box::default());
+                    entry.evidence = Some(Box::new(PoisonEvidence::timed_out(skipped)));
                 });
                 return self.put_back(attempt.handle);
             }
@@ -442,12 +447,26 @@ impl Lane {
         }
     }
 
+    /// A live message has passed deferred ones and was refused. If its key has waited for that answer,
+    /// the deferred ones are still retried at their old time (I10).
+    fn keep_deferring(&mut self, Attempt { handle, key, offer }: &Attempt) {
+        if !offer.was_parked
+            && self.scheduler.gate(key) == Some(KeyGate::Answer(*handle))
+            && let Some((refusal, first)) =
+                self.scheduler.refusal(key).zip(self.deferrals.first(key))
+        {
+            let waited = self.time.age_of_refusal(first.info.last_refusal);
+            self.refuse_key_until(key, refusal, self.next_retry().saturating_sub(waited));
+        }
+    }
+
     /// Lets a key wait for its next retry. Its messages from the queue are deferred meanwhile.
     pub(super) fn refuse_key(&mut self, key: &Topic, reason: Reason, closes: bool) {
-        for position in self
-            .scheduler
-            .refuse(key, KeyRefusal { reason, closes }, self.next_retry())
-        {
+        self.refuse_key_until(key, KeyRefusal { reason, closes }, self.next_retry());
+    }
+
+    fn refuse_key_until(&mut self, key: &Topic, refusal: KeyRefusal, retry_at: Duration) {
+        for position in self.scheduler.refuse(key, refusal, retry_at) {
             if let Some(handle) = self.entries.find(Group::Parked, position) {
                 self.entries.set_delivery(handle, DeliveryState::Waiting);
             }

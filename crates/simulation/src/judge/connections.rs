@@ -169,7 +169,10 @@ impl Judge<'_> {
                 slowest = slowest.max(Some((came.saturating_duration_since(since), number)));
             }
         }
-        let soon = if self.another_holds_the_source() {
+        // With `direct_hold`, the source waits for the next probe of a message without an answer.
+        let waits_for_a_probe = plan.holds()
+            && plan.has(|trouble| matches!(trouble, Trouble::Denied(_, rule) if rule.refusal == Refusal::NoAnswer));
+        let soon = if waits_for_a_probe || self.another_holds_the_source() {
             FOUND_OUT
         } else {
             SOON
