@@ -26,6 +26,11 @@ impl Judge<'_> {
             // message.
             return;
         }
+        let set_back = |trouble: &Trouble| matches!(trouble, Trouble::Jump(by) if *by < 0);
+        if self.plan.shared && self.plan.has(set_back) && self.plan.has(Trouble::ends_the_process) {
+            // Replicas compare the times of arrival, so the book asks for synchronised clocks.
+            return;
+        }
         let mut newest = BTreeMap::new();
         for (_, publish) in &self.plan.messages {
             match number_of(&publish.payload) {
