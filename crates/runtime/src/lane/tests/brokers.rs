@@ -483,7 +483,7 @@ fn i06_a_quota_of_one_busy_topic_does_not_slow_down_the_others_on_a_long_line() 
         Reply::Code(code)
     });
     scene.run(120, |scene| {
-        scene.publish(&format!("t/{}", scene.now / TICK % 10), 10)
+        scene.publish(&format!("t/{}", scene.now / TICK % 10), 10);
     });
     let all = scene.accepted.len();
     scene.accepted.retain(|(topic, ..)| topic.as_str() != "t/0");
