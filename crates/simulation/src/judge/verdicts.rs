@@ -79,10 +79,10 @@ impl Judge<'_> {
             }
             Reason::Broker(_) => {
                 // These messages share the verdict of their topic.
-                let shares = self.may_close() || self.deferred_may_overflow();
+                let shares = || self.seems_to_close(history) || self.deferred_may_overflow();
                 ensure(
                     history.offers.iter().any(refused)
-                        || shares && self.of_topic(history).any(refused),
+                        || shares() && self.of_topic(history).any(refused),
                     "I02",
                     "is a dead letter with a reason code that it never got",
                 )
@@ -123,7 +123,7 @@ impl Judge<'_> {
         // The window of a message may begin when it lines up behind others of its topic.
         let refusals = || self.of_topic(history).filter(|one| one.refusal.is_some());
         let first = refusals().next().map(|one| one.at.max(history.published));
-        let last = if self.may_close() {
+        let last = if self.seems_to_close(history) {
             refusals().last()
         } else {
             history.offers.last()
@@ -356,6 +356,16 @@ impl Judge<'_> {
             }
             _ => false,
         })
+    }
+
+    /// Like [`Self::may_close`]. An outage just after a refusal of the topic looks the same.
+    fn seems_to_close(&self, history: &History<'_>) -> bool {
+        let broker = &self.around.brokers[self.binding.host];
+        let ended_soon = |offer: &Arrival| {
+            let ended = broker.with_record(|record| record.ended.get(&offer.connection).copied());
+            offer.refusal.is_some() && ended.is_some_and(|at| at < offer.answered + 3 * AT_ONCE)
+        };
+        self.may_close() || self.of_topic(history).any(ended_soon)
     }
 
     /// Whether an offer can wait in the session or on the line.
