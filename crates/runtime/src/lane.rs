@@ -312,7 +312,7 @@ impl Lane {
         }
         self.entries.are_all_stored()
             && match self.lifecycle.removed() {
-                None => self.lifecycle.is_stopping(),
+                None => self.lifecycle.is_stopping() && !(awaits_answers && self.reads_at_stop()),
                 Some(OnRemoved::Drain) => {
                     !reads && !self.has_stored_messages() && !self.entries.has(Group::GivenUp)
                 }

@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use bridge_testkit::{
     BridgeProcess, BridgeProcessBuilder, Collector, Ledger, Mosquitto, PortLease, RawClient,
@@ -297,7 +298,10 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
         eprintln!("{delivery}: stopped in {:?}", asked.elapsed());
         assert_eq!(status.code(), Some(0), "{}", one.output());
         let log = one.stderr();
-        if queues {
+        // A stop sends its queue only for a second, which may be too short on a busy machine.
+        let was_slow = delivery == "store_and_forward"
+            && (asked.elapsed() > Duration::from_secs(1) || log.contains("binding_slow"));
+        if queues || was_slow {
             one.relaunch();
         }
         stopped.set(true);

@@ -106,12 +106,7 @@ impl Lane {
             .find_map(|group| self.entries.first(group))?;
         let may_go = match entry.seq() {
             _ if self.lifecycle.is_retired() => false,
-            // A stop still sends new messages, which were written only so that the source could go on.
-            Some(_) if self.lifecycle.is_stopping() => {
-                self.config.mode == DeliveryMode::StoreAndForward
-                    && self.lifecycle.is_in_grace(self.now())
-                    && !self.is_late(&entry.message)
-            }
+            Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
             None => self.config.mode != DeliveryMode::Outbox,
         };
@@ -121,6 +116,26 @@ impl Lane {
         };
         let is_next = entry.live_first || self.prefetcher.reaches(entry.seq());
         (may_go && is_next && !(self.scheduler.is_full() && would_park())).then_some(handle)
+    }
+
+    /// A stop still sends new messages, which were written only so that the source could go on.
+    fn sends_at_stop(&self, message: &StoredMessage) -> bool {
+        self.is_in_grace() && !self.is_late(message)
+    }
+
+    /// Whether a stop has to read more of the queue, because it may have new messages.
+    pub(super) fn reads_at_stop(&self) -> bool {
+        let next = self.entries.first(Group::Prefetched);
+        self.is_in_grace()
+            && self.can_send()
+            && self.prefetcher.is_behind()
+            && next.is_none_or(|(_, entry)| self.sends_at_stop(&entry.message))
+    }
+
+    fn is_in_grace(&self) -> bool {
+        self.config.mode == DeliveryMode::StoreAndForward
+            && !self.lifecycle.is_retired()
+            && self.lifecycle.is_in_grace(self.now())
     }
 
     /// The parked message that is due.

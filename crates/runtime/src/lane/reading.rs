@@ -16,8 +16,9 @@ impl Lane {
     /// Begins a read, if something is needed for the next offers.
     pub(super) fn next_read(&mut self) -> Option<Effect> {
         let lifecycle = &self.lifecycle;
-        let is_idle =
-            lifecycle.is_stopping() || lifecycle.is_restarting() || lifecycle.paused().is_some();
+        let is_idle = (lifecycle.is_stopping() && !self.reads_at_stop())
+            || lifecycle.is_restarting()
+            || lifecycle.paused().is_some();
         if is_idle || !self.link.get().is_up() {
             return None;
         }

@@ -824,6 +824,20 @@ fn i31_a_stop_waits_only_a_moment_for_the_answer_to_a_stored_message() {
 }
 
 #[test]
+fn a_stop_sends_new_messages_also_if_they_have_to_be_read_first() {
+    let mut table = Table::new(1_000);
+    table.lane.set_link(UP);
+    table.lane.lifecycle().stop(at(1).monotonic);
+    for number in 1..=1_000 {
+        assert!(!table.lane.has_ended(), "before {number}");
+        let handle = table.offers(number);
+        if number < 1_000 {
+            happens(&mut table.lane, handle, "accepted");
+        }
+    }
+}
+
+#[test]
 fn i31_a_destination_that_hangs_is_not_live_and_a_stop_does_not_wait_for_it() {
     let (mut table, _) = in_state("stored, live");
     assert_eq!(table.lane.phase(), Phase::Live);
