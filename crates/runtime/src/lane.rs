@@ -288,6 +288,10 @@ impl Lane {
         self.entries.retain(|entry| {
             entry.topic = self.config.destination_topic(&entry.message);
             (entry.retain, entry.failures, entry.live_first) = Default::default();
+            if let DeliveryState::Retained = entry.delivery {
+                // It is sent again after the older value, and so counts as delivered twice (I24).
+                self.config.metrics.add_carried_over(1);
+            }
             if let DeliveryState::Parked | DeliveryState::Retained = entry.delivery {
                 entry.delivery = DeliveryState::Waiting;
             }

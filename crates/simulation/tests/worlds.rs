@@ -69,6 +69,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         523_013_771,
         // I11: with `direct_hold`, a message without an answer held its source for ever.
         523_013_604,
+        // I24: a retained message was counted twice when its lane started again.
+        815_242_861,
     ];
     keep_the_promises(seeds.into_iter());
 }
