@@ -23,8 +23,8 @@ groups:
       - alert: BridgeSessionDown
         # A standby does not connect its exclusive sessions. If it tries to connect a session, the session is not exclusive.
         expr: >-
-          bridge_mqtt_session_connected == 0 unless on (job, instance) bridge_lease_held == 0
-          or (bridge_mqtt_session_connected == 0 and increase(bridge_mqtt_session_connect_failures_total[3m]) > 0)
+          bridge_session_connected == 0 unless on (job, instance) bridge_lease_held == 0
+          or (bridge_session_connected == 0 and increase(bridge_session_connect_failures_total[3m]) > 0)
         for: 5m
         labels: { severity: page }
         annotations:
@@ -34,8 +34,8 @@ groups:
       - alert: BridgeSubscriptionRefused
         # A replica that has lost the lease still shows the last answer of the broker.
         expr: >-
-          bridge_mqtt_session_refused_subscriptions > 0
-          unless (bridge_mqtt_session_connected == 0 and on (job, instance) bridge_lease_held == 0)
+          bridge_session_refused_subscriptions > 0
+          unless (bridge_session_connected == 0 and on (job, instance) bridge_lease_held == 0)
         for: 2m
         labels: { severity: page }
         annotations:
@@ -46,7 +46,7 @@ groups:
         # The queue also counts as blocked while its destination has no connection. BridgeSessionDown reports that.
         expr: >-
           bridge_queue_blocked == 1 unless on (job, instance)
-          max by (job, instance) (max_over_time(bridge_mqtt_session_connected{role="writer"}[5m])) == 0
+          max by (job, instance) (max_over_time(bridge_session_connected{role="writer"}[5m])) == 0
         for: 5m
         labels: { severity: page }
         annotations:
@@ -95,12 +95,12 @@ groups:
 
       - alert: BridgeMessagesLostAtSource
         expr: >-
-          bridge_mqtt_session_lost_total > 0 unless (
-            bridge_mqtt_session_lost_total == last_over_time(bridge_mqtt_session_lost_total[1h] offset 1h)
+          bridge_session_lost_total > 0 unless (
+            bridge_session_lost_total == last_over_time(bridge_session_lost_total[1h] offset 1h)
             and on (job, instance) changes(process_start_time_seconds[2h]) == 0
           )
-          or bridge_mqtt_session_too_large_total > 0 unless (
-            bridge_mqtt_session_too_large_total == last_over_time(bridge_mqtt_session_too_large_total[1h] offset 1h)
+          or bridge_session_too_large_total > 0 unless (
+            bridge_session_too_large_total == last_over_time(bridge_session_too_large_total[1h] offset 1h)
             and on (job, instance) changes(process_start_time_seconds[2h]) == 0
           )
         labels: { severity: ticket }
@@ -111,7 +111,7 @@ groups:
       - alert: BridgeClientIdTaken
         # `increase` is an estimate: it can be a little more than 2 after two events.
         expr: >-
-          increase(bridge_mqtt_session_takeover_total[15m]) + increase(bridge_mqtt_session_collision_suspected_total[15m]) >= 3
+          increase(bridge_session_takeover_total[15m]) + increase(bridge_session_collision_suspected_total[15m]) >= 3
         labels: { severity: page }
         annotations:
           summary: "Another client uses the client id of session {{ $labels.session }} ({{ $labels.role }}) of {{ $labels.instance }}"

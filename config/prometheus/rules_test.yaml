@@ -19,16 +19,16 @@ tests:
       - { series: 'bridge_build_info{job="bridge", instance="b:9090", bridge="plant-7", version="1.0.0"}', values: 1x92 }
       - { series: 'bridge_lease_held{job="bridge", instance="a:9090"}', values: 1x30 stale 0x60 }
       - { series: 'bridge_lease_held{job="bridge", instance="b:9090"}', values: 0x30 1x61 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x30 stale 0x60 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x30 1x61 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 1x30 stale 0 1x59 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 1x92 }
-      - { series: 'bridge_mqtt_session_connect_failures_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 2x30 stale 0x60 }
-      - { series: 'bridge_mqtt_session_refused_subscriptions{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
-      - { series: 'bridge_mqtt_session_lost_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
-      - { series: 'bridge_mqtt_session_too_large_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
-      - { series: 'bridge_mqtt_session_takeover_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
-      - { series: 'bridge_mqtt_session_collision_suspected_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x30 stale 0x60 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x30 1x61 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 1x30 stale 0 1x59 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 1x92 }
+      - { series: 'bridge_session_connect_failures_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 2x30 stale 0x60 }
+      - { series: 'bridge_session_refused_subscriptions{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
+      - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
+      - { series: 'bridge_session_too_large_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
+      - { series: 'bridge_session_takeover_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
+      - { series: 'bridge_session_collision_suspected_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x30 stale 0x60 }
       - { series: 'bridge_queue_blocked{job="bridge", instance="a:9090", route="telemetry", binding="cloud"}', values: 0x30 stale 1 0x59 }
       - { series: 'bridge_queue_oldest_age_seconds{job="bridge", instance="a:9090", route="telemetry", binding="cloud"}', values: 0x30 stale 70 0x59 }
       - { series: 'bridge_dead_letters_held{job="bridge", instance="a:9090", route="telemetry", binding="cloud"}', values: 0x30 stale 0x60 }
@@ -62,9 +62,9 @@ tests:
   - name: BridgeSessionDown
     interval: 1m
     input_series:
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x20 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x20 }
       # The broker was away for four minutes.
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 0x3 1x16 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 0x3 1x16 }
     alert_rule_test:
       - { alertname: BridgeSessionDown, eval_time: 4m30s }
       - alertname: BridgeSessionDown
@@ -81,12 +81,12 @@ tests:
       - { series: 'bridge_lease_held{job="bridge", instance="a:9090"}', values: 1x20 }
       - { series: 'bridge_lease_held{job="bridge", instance="b:9090"}', values: 0x20 }
       # The exclusive session.
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x20 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x20 }
-      - { series: 'bridge_mqtt_session_connect_failures_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 4x20 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x20 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x20 }
+      - { series: 'bridge_session_connect_failures_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 4x20 }
       # A session that each replica has for itself.
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 0x20 }
-      - { series: 'bridge_mqtt_session_connect_failures_total{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 0+1x20 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 0x20 }
+      - { series: 'bridge_session_connect_failures_total{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 0+1x20 }
     alert_rule_test:
       - alertname: BridgeSessionDown
         eval_time: 10m
@@ -99,12 +99,12 @@ tests:
   - name: BridgeSubscriptionRefused
     interval: 1m
     input_series:
-      - { series: 'bridge_mqtt_session_refused_subscriptions{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x10 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x10 }
+      - { series: 'bridge_session_refused_subscriptions{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x10 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 1x10 }
       - { series: 'bridge_lease_held{job="bridge", instance="a:9090"}', values: 1x10 }
       # This replica was active before, and is on standby now.
-      - { series: 'bridge_mqtt_session_refused_subscriptions{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x10 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x10 }
+      - { series: 'bridge_session_refused_subscriptions{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x10 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x10 }
       - { series: 'bridge_lease_held{job="bridge", instance="b:9090"}', values: 0x10 }
     alert_rule_test:
       - { alertname: BridgeSubscriptionRefused, eval_time: 1m30s }
@@ -121,11 +121,11 @@ tests:
     input_series:
       # The destination does not answer the message, so the bridge reconnects again and again.
       - { series: 'bridge_queue_blocked{job="bridge", instance="a:9090", route="telemetry", binding="cloud"}', values: 1x30 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 1 1 0 1 1 0 1 1 0 1x20 }
+      - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 1 1 0 1 1 0 1 1 0 1x20 }
       # The destination has no connection any more.
       - { series: 'bridge_queue_blocked{job="bridge", instance="b:9090", route="telemetry", binding="cloud"}', values: 0x4 1x25 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 1x4 0x25 }
-      - { series: 'bridge_mqtt_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x30 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="cloud", role="writer"}', values: 1x4 0x25 }
+      - { series: 'bridge_session_connected{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x30 }
     alert_rule_test:
       - { alertname: BridgeQueueBlocked, eval_time: 4m30s }
       - &blocked
@@ -233,13 +233,13 @@ tests:
     interval: 1m
     input_series:
       - { series: 'process_start_time_seconds{job="bridge", instance="a:9090"}', values: 100x200 }
-      - { series: 'bridge_mqtt_session_lost_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x69 1x130 }
+      - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x69 1x130 }
       # Lost long ago.
-      - { series: 'bridge_mqtt_session_lost_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 2x200 }
-      - { series: 'bridge_mqtt_session_too_large_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 5x189 6x10 }
+      - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 2x200 }
+      - { series: 'bridge_session_too_large_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 5x189 6x10 }
       # This bridge was away for two hours. Meanwhile, the broker has deleted its session. That has happened before, too.
       - { series: 'process_start_time_seconds{job="bridge", instance="b:9090"}', values: 100x59 stale _x129 11460x10 }
-      - { series: 'bridge_mqtt_session_lost_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x59 stale _x129 1x10 }
+      - { series: 'bridge_session_lost_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x59 stale _x129 1x10 }
     alert_rule_test:
       - { alertname: BridgeMessagesLostAtSource, eval_time: 69m30s }
       - alertname: BridgeMessagesLostAtSource
@@ -265,11 +265,11 @@ tests:
   - name: BridgeClientIdTaken
     interval: 1m
     input_series:
-      - { series: 'bridge_mqtt_session_takeover_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x20 1 2 2x20 }
-      - { series: 'bridge_mqtt_session_collision_suspected_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x22 1x20 }
+      - { series: 'bridge_session_takeover_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x20 1 2 2x20 }
+      - { series: 'bridge_session_collision_suspected_total{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x22 1x20 }
       # Two new instances started before the old ones had stopped.
-      - { series: 'bridge_mqtt_session_takeover_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x20 1 2 2x20 }
-      - { series: 'bridge_mqtt_session_collision_suspected_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x43 }
+      - { series: 'bridge_session_takeover_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x20 1 2 2x20 }
+      - { series: 'bridge_session_collision_suspected_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 0x43 }
     alert_rule_test:
       - { alertname: BridgeClientIdTaken, eval_time: 22m30s }
       - &taken

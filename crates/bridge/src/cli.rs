@@ -3,10 +3,12 @@
 use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::Context as _;
-use bridge_config::{Config, Paint, json_schema};
+use bridge_config::Paint;
 use bridge_core::{Name, Topic};
+use bridge_service::Environment;
 use clap::{Args, CommandFactory as _, Parser, Subcommand};
 use clap_complete::Shell;
 use serde_json::Value;
@@ -20,11 +22,11 @@ use crate::health::{self, HealthArgs};
 use crate::identities;
 use crate::inject::{self, InjectArgs};
 use crate::jobs::{self, JobsCommand};
-use crate::logging::{self, LogFilter, LogFormat};
+use crate::logging::{self, LogFilter, LogFormat, ProcessLog};
 use crate::offline::{self, JournalCommand, TrailCommand};
 use crate::plan::{self, PlanArgs};
 use crate::queue::{self, QueueCommand};
-use crate::reload::{self, ConfigFileInUse, FileContent};
+use crate::registry::registry;
 use crate::run;
 use crate::running::EXIT_HELP;
 use crate::status::{self, ReloadArgs, StatusArgs};
@@ -131,7 +133,7 @@ enum Command {
     },
     /// Show how the bridge works, with two brokers inside the same process
     #[cfg(feature = "demo")]
-    Demo(crate::demo::DemoArgs),
+    Demo(bridge_demo::DemoArgs),
 }
 
 /// The options for the log.
@@ -204,7 +206,7 @@ pub(crate) fn main() -> ExitCode {
         Command::Jobs(command) => jobs::run(&command),
         Command::Bindings(command) => bindings::run(&command),
         Command::Inject(args) => inject::run(&args),
-        Command::Schema => print(&pretty(&json_schema())),
+        Command::Schema => print(&pretty(&registry().json_schema())),
         Command::Completions { shell } => {
             let mut script = Vec::new();
             clap_complete::generate(shell, &mut Cli::command(), "bridge", &mut script);
@@ -214,7 +216,7 @@ pub(crate) fn main() -> ExitCode {
             .with_context(|| format!("cannot write the manual pages to {}", folder.display()))
             .map(|()| ExitCode::SUCCESS),
         #[cfg(feature = "demo")]
-        Command::Demo(args) => crate::demo::run(args),
+        Command::Demo(args) => bridge_demo::run(args),
     };
     done.unwrap_or_else(|error| {
         // If standard error cannot be written either, there is no other place to report it.
@@ -224,10 +226,8 @@ pub(crate) fn main() -> ExitCode {
 }
 
 fn run(path: &Path, log: Log) -> anyhow::Result<ExitCode> {
-    // Read the content before the configuration is loaded, so that `Reloads` notices a change of
-    // the file in between.
-    let content = FileContent::of(path);
-    let (config, warnings) = match Config::load(path) {
+    let file = bridge_service::ConfigFile::new(path.to_owned(), registry().clone());
+    let (config, warnings) = match file.load() {
         Ok(loaded) => loaded,
         Err(errors) => {
             if matches!(log.log_format, LogFormat::Text) && io::stderr().is_terminal() {
@@ -252,13 +252,17 @@ fn run(path: &Path, log: Log) -> anyhow::Result<ExitCode> {
         None => config.log_level.as_str().parse()?,
     };
     let (set_log, _flush) = logging::start(log.log_format, filter)?;
-    reload::log_warnings(&warnings);
-    let file = ConfigFileInUse {
-        path: path.to_owned(),
-        set_log: Some(set_log).filter(|_| by_file),
+    bridge_service::log_warnings(&warnings);
+    let environment = Environment {
+        registry: registry().clone(),
+        file: Some(file),
+        log: Some(Arc::new(ProcessLog {
+            set_filter: Some(set_log).filter(|_| by_file),
+        })),
+        ..Environment::default()
     };
     // Report the failure in the log, because a log collector may see nothing else.
-    Ok(match run::run(config, file, content) {
+    Ok(match run::run(config, environment) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
             tracing::error!(event = "failed", "{failure:#}");
@@ -273,7 +277,7 @@ fn check(
     deny_warnings: bool,
     connect: &ConnectArgs,
 ) -> anyhow::Result<ExitCode> {
-    let (config, report) = Config::examine(path);
+    let (config, report) = registry().examine(path);
     let denied = deny_warnings && report.has_warnings();
     let code = if config.is_some() && !denied {
         ExitCode::SUCCESS
@@ -304,10 +308,7 @@ fn check(
             "{refused}: {file}: --deny-warnings counts a warning as an error\n"
         ))?;
     } else if let Some(config) = config {
-        let (sessions, routes) = (
-            config.sessions.len() + config.other_sessions.len(),
-            config.routes.len(),
-        );
+        let (sessions, routes) = (config.sessions.len(), config.routes.len());
         let bindings: usize = config.routes.iter().map(|route| route.bindings.len()).sum();
         let ok = paint.green("ok");
         print(&format!(
@@ -331,7 +332,7 @@ fn explain(
     session: Option<&Name>,
     json: bool,
 ) -> anyhow::Result<ExitCode> {
-    let config = match Config::load(path) {
+    let config = match registry().load(path) {
         Ok((config, _)) => config,
         Err(errors) => {
             eprint(&errors.0.render(paint_stderr()))?;
@@ -340,7 +341,6 @@ fn explain(
     };
     if let Some(session) = session
         && !config.sessions.contains_key(session)
-        && !config.other_sessions.contains_key(session)
     {
         anyhow::bail!("there is no session `{session}` in {}", path.display());
     }

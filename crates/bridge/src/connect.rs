@@ -1,39 +1,24 @@
 //! `bridge check --connect`: whether every session of a configuration can connect, subscribe and
 //! publish.
-//!
-//! Each connection has a client id of its own, no will, and no session that the broker keeps. So it
-//! does not disturb a running bridge with the same configuration.
-
-mod other;
 
 use std::fmt::Write as _;
-use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use bridge_config::{Config, Paint, show_size};
-use bridge_core::{
-    Answer, Clock, Message, Name, NotAdmitted, Outgoing, QoS, Sink as _, Source as _, Subscription,
-    SystemClock, TemplateContext, TextTemplate, Topic, TopicFilter,
-};
+use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
 use bridge_postgres::{Connector, Failure};
-use bridge_transport::{
-    BrokerLimits, Brokers, Reader, SessionConfig, SessionKind, Trial, Writer, WriterIdentity,
-};
+use bridge_service::session_use;
+use bridge_transport_kit::{BrokerLimits, ProbeReport};
 use clap::Args;
-use futures_util::future::{join_all, join3};
+use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
-use crate::sessions::{sinks, sources, wanted};
 use crate::show;
 
-/// How long the broker may take to answer to the subscriptions, and to each test message.
-const PATIENCE: Duration = Duration::from_secs(10);
-/// How long to wait for the version of the broker, which not every broker publishes.
-const FOR_VERSION: Duration = Duration::from_millis(500);
-/// The topic where some brokers publish their name and version.
-const VERSION: &str = "$SYS/broker/version";
+/// How long the database may take to accept a connection.
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// Replaces each wildcard in the topic of a test message.
 const LEVEL: &str = "bridge-check";
 
@@ -65,18 +50,9 @@ struct DatabaseReport {
 /// The result of one session at one broker.
 struct SessionReport {
     session: Name,
-    broker: String,
-    /// The steps of connecting, and how long each took.
-    steps: Vec<(&'static str, Duration)>,
-    /// Why the session cannot connect; otherwise the limits, which only an MQTT broker has.
-    result: Result<Option<BrokerLimits>, String>,
-    /// Each filter, and why it is not granted, if it is not.
-    filters: Vec<(String, Option<String>)>,
-    /// Each topic, and why the broker refused a message to it, if it did.
-    topics: Vec<(String, Option<String>)>,
+    probe: ProbeReport,
     /// Whether the topics were tried (`--publish`).
     tried_topics: bool,
-    advice: Vec<String>,
 }
 
 impl ConnectArgs {
@@ -89,162 +65,29 @@ impl ConnectArgs {
             .enable_all()
             .build()
             .context("cannot start connecting")?;
-        let sessions = config.sessions.values().flat_map(|session| {
-            let brokers = session.brokers.iter();
-            brokers.map(|broker| self.ask(config, session, Brokers::one(broker.clone())))
+        let sessions = config.sessions.iter().map(async |(name, session)| {
+            let (usage, tests) = (session_use(config, name), test_messages(config, name));
+            let probes = session.probe(&usage, &tests, self.publish).await;
+            probes.into_iter().map(|probe| SessionReport {
+                session: name.clone(),
+                probe,
+                tried_topics: self.publish,
+            })
         });
         let database = async {
             let queue = config.shared_queue.as_ref()?;
             let connector = Connector::new(queue.database.clone());
-            let connected = timeout(PATIENCE, connector.connect(PATIENCE, &())).await;
-            let connected = connected.unwrap_or(Err(Failure::TimedOut { after: PATIENCE }));
+            let connected = timeout(TIMEOUT, connector.connect(TIMEOUT, &())).await;
+            let connected = connected.unwrap_or(Err(Failure::TimedOut { after: TIMEOUT }));
             Some(DatabaseReport {
                 place: queue.database.to_string(),
                 why_not: connected.err().map(|failure| failure.to_string()),
             })
         };
-        let others = config
-            .other_sessions
-            .values()
-            .map(|session| other::ask(config, session, self.publish));
-        let (mut sessions, others, database) =
-            runtime.block_on(join3(join_all(sessions), join_all(others), database));
-        sessions.extend(others);
+        let (sessions, database) = runtime.block_on(join(join_all(sessions), database));
+        let sessions = sessions.into_iter().flatten().collect();
         Ok(Some(ConnectReport { sessions, database }))
     }
-
-    /// Tests one session at one broker.
-    async fn ask(
-        &self,
-        config: &Config,
-        session: &SessionConfig,
-        broker: Brokers,
-    ) -> SessionReport {
-        let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-        let name = &session.name;
-        let mut test_session = session.clone();
-        test_session.client_id = format!("{}-check-{}", session.client_id, std::process::id());
-        test_session.kind = SessionKind::Ephemeral;
-        test_session.status = None;
-        test_session.brokers = broker;
-        let trial = Trial::run(test_session.clone(), clock.clone()).await;
-        let mut report = SessionReport {
-            session: name.clone(),
-            broker: test_session.brokers.to_string(),
-            steps: trial.steps,
-            result: trial.result.map(Some),
-            filters: Vec::new(),
-            topics: Vec::new(),
-            tried_topics: self.publish,
-            advice: Vec::new(),
-        };
-        if report.result.is_err() {
-            return report;
-        }
-        let reads = sources(config).contains(name);
-        let asked = wanted(config, name).subscriptions;
-        let (filters, version) = subscribe(test_session.clone(), &asked, &clock).await;
-        report.filters = filters;
-        let writes = sinks(config).contains(name);
-        if writes || (reads && matches!(session.kind, SessionKind::Persistent { .. })) {
-            report.advice.push(advice(version.as_deref()));
-        }
-        if writes {
-            report.topics = self.publish(config, test_session, &clock).await;
-        }
-        report
-    }
-
-    /// Publishes an empty message for each topic filter of each binding, if `--publish` is set.
-    /// Returns why the broker refuses them.
-    async fn publish(
-        &self,
-        config: &Config,
-        test_session: SessionConfig,
-        clock: &Arc<dyn Clock>,
-    ) -> Vec<(String, Option<String>)> {
-        let topics = test_messages(config, &test_session.name)
-            .into_iter()
-            .map(|test| test.message.topic);
-        if !self.publish {
-            return topics.map(|topic| (topic.to_string(), None)).collect();
-        }
-        let writer = Writer::start(test_session, WriterIdentity::ClientId, clock.clone());
-        let publish = async |topic: Topic| {
-            while !writer.link().is_up() {
-                writer.changed(writer.link()).await;
-            }
-            let admitted = writer.publish(Message::new(topic, Vec::new()).into()).await;
-            match admitted {
-                Ok(answer) => match answer.await {
-                    Answer::Answered { code, .. } if !code.is_refusal() => None,
-                    Answer::Answered { code, .. } => Some(code.to_string()),
-                    _ => Some("the broker closed the connection because of it".to_owned()),
-                },
-                Err(NotAdmitted::LinkDown) => Some("the connection ended".to_owned()),
-                Err(NotAdmitted::Refused(reason)) => Some(reason.to_string()),
-            }
-        };
-        let mut said = Vec::new();
-        for topic in topics {
-            let answer = timeout(PATIENCE, publish(topic.clone())).await;
-            let answer = answer.unwrap_or_else(|_| Some("no answer arrived".to_owned()));
-            said.push((topic.to_string(), answer));
-        }
-        writer.close().await;
-        said
-    }
-}
-
-/// Subscribes to the filters. Returns for each filter why the broker does not grant it, and the
-/// version of the broker. With a shared subscription, this test would take messages away from the
-/// running bridge, so it subscribes to the filter without the group.
-async fn subscribe(
-    test_session: SessionConfig,
-    asked: &[Subscription],
-    clock: &Arc<dyn Clock>,
-) -> (Vec<(String, Option<String>)>, Option<String>) {
-    let without_group = |asked: &Subscription| {
-        let filter = TopicFilter::parse(asked.filter.pattern()).ok()?;
-        Some(Subscription {
-            filter,
-            ..asked.clone()
-        })
-    };
-    let mut subscriptions: Vec<_> = asked.iter().filter_map(without_group).collect();
-    subscriptions.extend(TopicFilter::parse(VERSION).map(|filter| Subscription {
-        filter,
-        qos: QoS::AtMostOnce,
-        no_local: false,
-    }));
-    let reader = Reader::start(test_session, subscriptions, clock.clone());
-    let answered = timeout(PATIENCE, reader.answered()).await.is_ok();
-    let version = async {
-        loop {
-            let delivery = reader.next().await?;
-            if delivery.message.topic.as_str() == VERSION {
-                return Some(String::from_utf8_lossy(&delivery.message.payload).into_owned());
-            }
-        }
-    };
-    let version = timeout(FOR_VERSION, version).await.ok().flatten();
-    let refused = reader.refused_subscriptions();
-    let said = asked.iter().map(|asked| {
-        let mut refused = refused.iter();
-        let refused =
-            refused.find(|known| known.subscription.filter.as_str() == asked.filter.pattern());
-        let why = match refused {
-            Some(refused) if refused.by_closing => {
-                Some("the broker closes the connection".to_owned())
-            }
-            Some(refused) => Some(refused.code.to_string()),
-            None => (!answered).then(|| "no answer arrived".to_owned()),
-        };
-        (asked.filter.to_string(), why)
-    });
-    let said = said.collect();
-    reader.close().await;
-    (said, version)
 }
 
 /// The test messages: one for each binding of the session and each topic filter of its route.
@@ -299,31 +142,10 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
     tests
 }
 
-/// How to configure the broker, so that it does not drop messages: at a source while the bridge is
-/// away, and at a destination when a subscriber cannot follow a backlog.
-fn advice(version: Option<&str>) -> String {
-    let version = version.unwrap_or_default().to_ascii_lowercase();
-    if version.contains("mosquitto") {
-        "by default, Mosquitto keeps 1000 messages for a client that is away or slow, and drops the others without \
-         telling anyone: unless you have raised `max_queued_messages` in mosquitto.conf, set it to 1000000 (not to 0, \
-         which closes connections on refusals)"
-            .to_owned()
-    } else {
-        "a broker does not say how many messages it keeps for a client that is away or slow: see \"Prepare your \
-         broker\" in the book"
-            .to_owned()
-    }
-}
-
 impl SessionReport {
-    fn is_fine(&self) -> bool {
-        let mut answers = self.filters.iter().chain(&self.topics);
-        self.result.is_ok() && answers.all(|(_, why)| why.is_none())
-    }
-
     fn render(&self, out: &mut String, paint: Paint) {
-        let _ = writeln!(out, "{} {}", self.session, self.broker);
-        let steps = self.steps.iter();
+        let _ = writeln!(out, "{} {}", self.session, self.probe.server);
+        let steps = self.probe.steps.iter();
         let steps = steps.map(|(step, took)| format!("{step} {:.1} ms", took.as_secs_f64() * 1e3));
         let steps: Vec<_> = steps.collect();
         let mut line = |name: &str, text: &str| {
@@ -331,19 +153,20 @@ impl SessionReport {
             let _ = writeln!(out, "  {name:<10} {text}");
         };
         line("steps", &steps.join(", "));
-        match &self.result {
-            Ok(None) => {}
-            Ok(Some(limits)) => line("limits", &render_limits(limits)),
-            Err(why) => line("failed", &paint.red(&show::text(why))),
+        if let Some(limits) = &self.probe.limits {
+            line("limits", &render_limits(limits));
         }
-        for (filter, why) in &self.filters {
+        if let Some(why) = &self.probe.failure {
+            line("failed", &paint.red(&show::text(why)));
+        }
+        for (filter, why) in &self.probe.filters {
             let answer = match why {
                 None => paint.green("granted"),
                 Some(why) => paint.red(&format!("not granted: {}", show::text(why))),
             };
             line("read", &format!("{filter}  {answer}"));
         }
-        for (topic, why) in &self.topics {
+        for (topic, why) in &self.probe.topics {
             let answer = match why {
                 None if self.tried_topics => paint.green("accepted"),
                 None => "not tried: see --publish".to_owned(),
@@ -351,16 +174,16 @@ impl SessionReport {
             };
             line("publish", &format!("{topic}  {answer}"));
         }
-        for advice in &self.advice {
+        for advice in &self.probe.advice {
             line("advice", advice);
         }
     }
 
     fn to_json(&self) -> Value {
-        let steps = self.steps.iter();
+        let steps = self.probe.steps.iter();
         let steps =
             steps.map(|(step, took)| json!({ "step": step, "ms": took.as_secs_f64() * 1e3 }));
-        let limits = self.result.as_ref().ok().and_then(Option::as_ref);
+        let limits = self.probe.limits;
         let answers = |answers: &[(String, Option<String>)], asked: bool| -> Value {
             let answers = answers.iter().map(|(topic, why)| {
                 let fine = asked.then_some(why.is_none());
@@ -370,10 +193,10 @@ impl SessionReport {
         };
         json!({
             "session": self.session.as_str(),
-            "broker": self.broker,
+            "broker": self.probe.server,
             "steps": steps.collect::<Vec<_>>(),
-            "connected": self.result.is_ok(),
-            "why_not": self.result.as_ref().err(),
+            "connected": self.probe.failure.is_none(),
+            "why_not": self.probe.failure,
             "limits": limits.map(|limits| json!({
                 "maximum_qos": limits.maximum_qos as u8,
                 "retain": limits.retain_available,
@@ -383,9 +206,9 @@ impl SessionReport {
                 "shared_subscriptions": limits.shared_available,
                 "keep_alive_seconds": limits.keep_alive,
             })),
-            "reads": answers(&self.filters, true),
-            "publishes": answers(&self.topics, self.tried_topics),
-            "advice": self.advice,
+            "reads": answers(&self.probe.filters, true),
+            "publishes": answers(&self.probe.topics, self.tried_topics),
+            "advice": self.probe.advice,
         })
     }
 }
@@ -419,7 +242,7 @@ impl ConnectReport {
     /// Whether no session has a problem.
     pub(crate) fn are_fine(&self) -> bool {
         let database = self.database.as_ref();
-        self.sessions.iter().all(SessionReport::is_fine)
+        self.sessions.iter().all(|report| report.probe.is_ok())
             && database.is_none_or(|database| database.why_not.is_none())
     }
 
@@ -441,7 +264,7 @@ impl ConnectReport {
         let bad = self
             .sessions
             .iter()
-            .filter(|report| !report.is_fine())
+            .filter(|report| !report.probe.is_ok())
             .count();
         if bad > 0 {
             let label = paint.red("not ready:");

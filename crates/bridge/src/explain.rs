@@ -8,6 +8,8 @@ use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
     RouteSpec,
 };
+use bridge_service::session_use;
+use bridge_transport_kit::SessionInfo;
 use serde_json::{Value, json};
 
 /// The routes that take a message, and what each binding does with it.
@@ -59,17 +61,16 @@ impl<'a> Explanation<'a> {
         self.taken.is_empty()
     }
 
+    fn info(&self, name: &Name) -> SessionInfo {
+        let roles = session_use(self.config, name).roles;
+        let session = self.config.sessions.get(name);
+        session
+            .map(|session| session.info(roles))
+            .unwrap_or_default()
+    }
+
     fn broker(&self, session: &Name) -> String {
-        if let Some(other) = self.config.other_sessions.get(session) {
-            return other
-                .settings
-                .urls()
-                .map(ToString::to_string)
-                .collect::<Vec<_>>()
-                .join(", ");
-        }
-        let config = self.config.sessions.get(session);
-        config.map_or_else(String::new, |s| s.brokers.to_string())
+        self.info(session).urls.join(", ")
     }
 
     /// The text for people.
@@ -120,7 +121,7 @@ impl<'a> Explanation<'a> {
                 headers,
             } in &taken.bindings
             {
-                let other = self.config.other_sessions.get(&binding.sink);
+                let sink = self.info(&binding.sink);
                 let published = match topic {
                     Ok(topic) => paint.green(topic.as_str()),
                     Err(why) => paint.red(&format!("cannot be published: {why}")),
@@ -135,13 +136,13 @@ impl<'a> Explanation<'a> {
                     "      to {} ({}), {}, {}",
                     binding.sink,
                     self.broker(&binding.sink),
-                    match other {
-                        Some(other) => format!(
+                    if sink.has_qos {
+                        format!("{}, {}", qos(binding), retain(binding))
+                    } else {
+                        format!(
                             "{}, up to {} attempts",
-                            other.transport.description().name,
-                            binding.max_attempts
-                        ),
-                        None => format!("{}, {}", qos(binding), retain(binding)),
+                            sink.transport, binding.max_attempts
+                        )
                     },
                     match binding.max_in_flight.get() {
                         1 => "one at a time".to_owned(),

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-use bridge_config::Config;
 use bridge_core::{Clock as _, MessageId, Name, SystemClock, Timestamp, TopicFilter};
 use bridge_runtime::MessageState;
 use clap::Args;
@@ -14,6 +13,7 @@ use serde_json::{Value, json};
 use crate::cli;
 use crate::dead_letters::{BindingChoice, When, path_with, route_and_binding};
 use crate::offline;
+use crate::registry::registry;
 use crate::running::{self, Client, EXIT_SOME_NOT, Failure, HEADING, NoAdmin, Running, WrongUsage};
 use crate::show::{self, Column};
 
@@ -152,7 +152,7 @@ pub(crate) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
             let Some(file) = file.filter(|_| is_away || error.is::<NoAdmin>()) else {
                 return Err(error);
             };
-            let (config, _) = Config::load(&file)?;
+            let (config, _) = registry().load(&file)?;
             let why = if is_away {
                 "the bridge does not answer, so new messages may wait at their source brokers"
             } else {

@@ -1,5 +1,4 @@
-//! Shows the client ids of the sessions: in the log of `bridge run`, and in the answer of
-//! `bridge check`.
+//! Shows the client ids of the sessions in the answer of `mqtt-bridge check`.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,21 +6,6 @@ use std::fmt::Write as _;
 use bridge_config::{Identity, Suffix};
 use bridge_core::Name;
 use serde_json::{Value, json};
-
-/// Logs one line for each session, once at the start.
-pub(crate) fn log(identities: &BTreeMap<Name, Identity>) {
-    for (session, identity) in identities {
-        tracing::info!(
-            event = "session_identity",
-            %session,
-            mode = identity.mode.as_str(),
-            suffix = identity.suffix.map(Suffix::as_str),
-            client_id = identity.client_id,
-            publisher_client_id = identity.publisher_client_id,
-            "the session uses this client id until the process ends"
-        );
-    }
-}
 
 /// One line for each session whose client id has a suffix, and so is not in the configuration file.
 pub(crate) fn render(identities: &BTreeMap<Name, Identity>) -> String {

@@ -63,17 +63,42 @@ impl FormatTime for Milliseconds {
 /// Changes the log filter while the bridge runs.
 pub(crate) type SetFilter = Box<dyn Fn(LogFilter) -> anyhow::Result<()> + Send + Sync>;
 
+/// The log of this process, for the service.
+pub(crate) struct ProcessLog {
+    /// Changes the log level. `None` when the command line sets it.
+    pub(crate) set_filter: Option<SetFilter>,
+}
+
+impl std::fmt::Debug for ProcessLog {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("ProcessLog")
+    }
+}
+
+impl bridge_service::Log for ProcessLog {
+    fn latest_events(&self) -> Vec<LogEvent> {
+        let latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
+        latest.iter().cloned().collect()
+    }
+
+    fn lost_lines(&self) -> u64 {
+        lost_lines()
+    }
+
+    fn set_level(&self, level: bridge_config::LogLevel) {
+        let Some(set) = &self.set_filter else { return };
+        let filter = level.as_str().parse().map_err(anyhow::Error::from);
+        if let Err(failure) = filter.and_then(set) {
+            tracing::error!(event = "log_level_not_set", error = %failure);
+        }
+    }
+}
+
 /// How many events are kept for the operator's page.
 const MAX_EVENTS: usize = 200;
 
 /// The latest events, the oldest first.
 static LATEST: Mutex<VecDeque<LogEvent>> = Mutex::new(VecDeque::new());
-
-/// The latest events of the log, the oldest first.
-pub(crate) fn latest_events() -> Vec<LogEvent> {
-    let latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
-    latest.iter().cloned().collect()
-}
 
 /// Adds each event to [`LATEST`], except audit events and those below the level `info`.
 struct Latest;

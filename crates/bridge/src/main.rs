@@ -1,5 +1,5 @@
 //! The `bridge` command: see `bridge --help`.
 
 fn main() -> std::process::ExitCode {
-    bridge::main(&[])
+    bridge::main(bridge::Registry::default())
 }

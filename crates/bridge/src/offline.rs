@@ -17,6 +17,7 @@ use bridge_queue::{Holder, OpenError, Snapshot};
 use clap::Args;
 
 use crate::cli;
+use crate::registry::registry;
 use crate::running::{self, EXIT_NOT_ASKED, Failure, HEADING};
 use crate::show;
 
@@ -73,7 +74,9 @@ impl Folder {
     }
 
     fn config(&self) -> Result<Config, ConfigErrors> {
-        Config::load(&cli::config_file(self.config.as_deref())).map(|(config, _)| config)
+        registry()
+            .load(&cli::config_file(self.config.as_deref()))
+            .map(|(config, _)| config)
     }
 }
 

@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bridge_config::{Config, ConfigErrors};
+use bridge_config::ConfigErrors;
 use bridge_core::BindingKey;
 use bridge_dlq_admin::Planned;
 use bridge_queue::{BindingInfo, Snapshot};
+use bridge_service::Difference;
 use bytes::Bytes;
 use clap::Args;
 
 use crate::cli;
-use crate::difference::Difference;
+use crate::registry::registry;
 use crate::running::{self, EXIT_SOME_NOT, Failure, Running};
 use crate::show;
 
@@ -75,7 +76,7 @@ pub(crate) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
 /// errors with their lines. If it is valid here, the errors come from the environment of the
 /// bridge, and `why` shows them.
 fn refused(new: &Path, why: &str) -> anyhow::Result<ExitCode> {
-    if let Err(errors) = Config::load_for(new, new) {
+    if let Err(errors) = registry().load_for(new, new) {
         return unusable(&errors);
     }
     let why = why.lines().map(show::text).collect::<Vec<_>>().join("\n  ");
@@ -90,7 +91,7 @@ fn unusable(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCode> {
 /// The difference between two files. Relative paths in both files start at the folder of the old
 /// file.
 fn compared(new: &Path, old: &Path) -> Result<Planned, ConfigErrors> {
-    let load = |path| Config::load_for(path, old);
+    let load = |path| registry().load_for(path, old);
     let (old, new) = (load(old)?, load(new)?);
     // If there is no data folder yet, no messages wait.
     let waiting = Snapshot::of(&old.data_dir).map(|snapshot| {

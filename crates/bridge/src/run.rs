@@ -1,16 +1,16 @@
 //! `bridge run`: runs the service until a signal stops it.
 
+use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use bridge_config::Config;
-use tokio::runtime::Handle;
+use bridge_service::{ConfigFile, Environment, Service};
 use tokio::signal::unix::{Signal, SignalKind, signal};
-use tracing::{error, info, warn};
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
 
-use crate::identities;
-use crate::reload::{Asked, ConfigFileInUse, FileContent, Reloads};
-use crate::service::{End, Service};
+use crate::traces;
 
 /// A second signal within this time is ignored: `timeout` and some supervisors signal a process and
 /// its group, so that one signal arrives twice.
@@ -18,11 +18,7 @@ const REPEATED_SIGNAL: Duration = Duration::from_millis(500);
 
 /// Runs the service until SIGTERM or SIGINT, and then stops it in order. A second signal stops it
 /// at once.
-pub(crate) fn run(
-    config: Config,
-    file: ConfigFileInUse,
-    content: FileContent,
-) -> anyhow::Result<()> {
+pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Result<()> {
     let threads = |name, count| {
         tokio::runtime::Builder::new_multi_thread()
             .worker_threads(count)
@@ -35,95 +31,40 @@ pub(crate) fn run(
     // HTTP requests have their own thread, so that a search through a million dead letters does not
     // delay messages.
     let listeners = threads("listeners", 1)?;
-    let ended = messages.block_on(serve(config, file, content, listeners.handle()));
+    environment.listeners = Some(listeners.handle().clone());
+    environment.traces = traces::exporter();
+    let ended = messages.block_on(serve(config, environment));
     // Do not wait for blocking tasks: the disk may not answer.
     messages.shutdown_background();
     listeners.shutdown_background();
     ended
 }
 
-async fn serve(
-    config: Config,
-    file: ConfigFileInUse,
-    content: FileContent,
-    listeners: &Handle,
-) -> anyhow::Result<()> {
-    let (reloads, mut asked) = Reloads::new(file.path.clone(), content);
+async fn serve(config: Config, environment: Environment) -> anyhow::Result<()> {
     // Listen for signals before anything starts, so that no signal is lost.
-    let mut signals = Signals::listen(reloads.clone())?;
-    let watching = listeners.spawn(reloads.clone().watch());
-    let mut config = config;
-    let (service, failure) = loop {
-        let identities = config.identities.clone();
-        let starting = Service::start(config, Some(reloads.clone()), listeners);
-        let Some(service) = unless_signalled(starting, signals.next()).await else {
-            return Ok(());
-        };
-        let mut service = service?;
-        identities::log(&identities);
-        match attend(&mut service, &mut signals, &mut asked, &file, &reloads).await {
-            Some(End::QueueLost) => config = service.stop_without_queue().await,
-            Some(End::Failed(failure)) => break (service, Some(failure)),
-            None => break (service, None),
-        }
+    let mut signals = Signals::listen(environment.file.clone())?;
+    let starting = Service::start(config, environment);
+    let Some(service) = unless_signalled(starting, signals.next()).await else {
+        return Ok(());
     };
-    watching.abort();
-    // Closing the channel tells waiting callers that there will be no reload.
-    drop(asked);
-    let stopped = tokio::select! {
-        stopped = service.shutdown() => stopped,
+    let stop = CancellationToken::new();
+    let mut running = pin!(service?.run_until(stop.cancelled()));
+    tokio::select! {
+        ended = &mut running => return Ok(ended.map(drop)?),
+        name = signals.next() => {
+            info!(event = "signal", signal = name, "stopping; a second signal stops at once");
+        }
+    }
+    stop.cancel();
+    tokio::select! {
+        ended = running => Ok(ended.map(drop)?),
         name = signals.once_more() => {
             warn!(event = "signal", signal = name, "stopping at once");
             anyhow::bail!("stopped by a second {name} before all messages had settled; the others \
                            are still at their source broker or in the queue, but those of \
                            ephemeral sessions are lost");
         }
-    };
-    match failure {
-        Some(failure) => Err(failure),
-        None => stopped.map(|_| ()),
     }
-}
-
-/// Carries out reloads until a signal comes, or until the service cannot go on.
-async fn attend(
-    service: &mut Service,
-    signals: &mut Signals,
-    asked: &mut Asked,
-    file: &ConfigFileInUse,
-    reloads: &Reloads,
-) -> Option<End> {
-    loop {
-        let caller = tokio::select! {
-            name = signals.next() => {
-                stopping(name);
-                return None;
-            }
-            end = service.ended() => {
-                if let End::Failed(failure) = &end {
-                    error!(event = "failed", error = format!("{failure:#}"), "a part of the bridge has failed; stopping");
-                }
-                return Some(end);
-            }
-            Some(caller) = asked.recv() => caller,
-        };
-        tokio::select! {
-            // The caller may have stopped waiting for the answer.
-            reloaded = file.reload(service, reloads) => drop(caller.send(reloaded)),
-            name = signals.next() => {
-                stopping(name);
-                return None;
-            }
-        }
-    }
-}
-
-fn stopping(name: &str) {
-    info!(
-        event = "signal",
-        signal = name,
-        "stopping; a second signal stops at once"
-    );
 }
 
 /// Waits for the start of the service. Returns `None` if a signal arrives first, for example while
@@ -145,17 +86,17 @@ async fn unless_signalled<T>(
 /// The signals that the service listens for: SIGTERM and SIGINT stop it, SIGHUP reloads the
 /// configuration file.
 struct Signals {
-    reloads: Reloads,
+    file: Option<ConfigFile>,
     terminate: Signal,
     interrupt: Signal,
     hang_up: Signal,
 }
 
 impl Signals {
-    fn listen(reloads: Reloads) -> anyhow::Result<Self> {
+    fn listen(file: Option<ConfigFile>) -> anyhow::Result<Self> {
         let listen = |kind| signal(kind).context("cannot listen for signals");
         Ok(Self {
-            reloads,
+            file,
             terminate: listen(SignalKind::terminate())?,
             interrupt: listen(SignalKind::interrupt())?,
             hang_up: listen(SignalKind::hangup())?,
@@ -179,7 +120,7 @@ impl Signals {
             tokio::select! {
                 _ = self.terminate.recv() => return "SIGTERM",
                 _ = self.interrupt.recv() => return "SIGINT",
-                _ = self.hang_up.recv() => self.reloads.request(),
+                _ = self.hang_up.recv() => self.file.iter().for_each(ConfigFile::request_reload),
             }
         }
     }

@@ -9,10 +9,12 @@ mod settings;
 mod span;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::Name;
-use bridge_runtime::{Control, Tapped};
+use bridge_core::{BoxFuture, Name};
+use bridge_runtime::{Annotate, Control, Tapped};
+use bridge_service::TraceExporter;
 use prometheus::{IntCounter, Registry};
 use serde_json::{Value, json};
 use tokio::runtime::Handle;
@@ -42,6 +44,36 @@ const LAST: Duration = Duration::from_secs(2);
 
 /// The collector that the environment names.
 pub(crate) struct Traces(Collector);
+
+/// The exporter for the service, if the environment names a collector.
+pub(crate) fn exporter() -> Option<Arc<dyn TraceExporter>> {
+    Traces::wanted().map(|_| Arc::new(Otlp) as _)
+}
+
+#[derive(Debug)]
+struct Otlp;
+
+impl TraceExporter for Otlp {
+    fn annotate(&self) -> Annotate {
+        pass_on
+    }
+
+    fn start(
+        &self,
+        bridge: &Name,
+        control: &Control,
+        metrics: &Registry,
+        runtime: &Handle,
+    ) -> BoxFuture<'static, ()> {
+        let exporter = Traces::wanted()
+            .and_then(|traces| traces.export(bridge, control, metrics, runtime).ok());
+        Box::pin(async {
+            if let Some(exporter) = exporter {
+                exporter.stop().await;
+            }
+        })
+    }
+}
 
 /// Sends spans until it is told to stop.
 pub(crate) struct Exporter {

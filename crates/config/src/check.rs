@@ -18,12 +18,13 @@ mod url;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 
 use bridge_core::Name;
 use bridge_runtime::RouteSpec;
 use bridge_trail::Limits;
 use bridge_transport::SessionConfig;
-use bridge_transport_kit::{Roles, Transport};
+use bridge_transport_kit::{BatchSession, Roles, Session, Transport};
 
 use super::fields;
 use super::loops;
@@ -32,9 +33,9 @@ use super::problem::{Doubt, Problem};
 use super::reader::{Found, Map, Reader, Text};
 use super::report::Diagnostic;
 use super::source::Source;
-use super::transports::{self, UrlKind};
+use super::transports::{self, Transports, UrlKind};
 use super::yaml::Node;
-use super::{AdminAccess, Config, Host, JournalOptions, Lease, Mode, OtherSession};
+use super::{AdminAccess, Config, Host, JournalOptions, Lease, Mode};
 
 /// Returns the configuration that `root` describes, and every problem. The configuration is `None`
 /// if there is an error.
@@ -45,8 +46,9 @@ pub(super) fn config(
     source: &Source,
     folder: &Path,
     host: &dyn Host,
+    transports: &Transports,
 ) -> (Option<Config>, Vec<Diagnostic>) {
-    let mut reader = Reader::new(source, host);
+    let mut reader = Reader::new(source, host, transports);
     let config = reader
         .root(root, &fields::ROOT)
         .and_then(|root| check_all(&mut reader, &root, folder));
@@ -92,7 +94,7 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
 
     let mut kinds = BTreeMap::new();
     let session_maps = reader.named_with(root, &fields::SESSIONS, |reader, name, map| {
-        let kind = UrlKind::of(&reader.peek(map, &fields::URL));
+        let kind = UrlKind::of(&reader.peek(map, &fields::URL), reader.transports);
         kinds.insert(name, kind);
         match kind {
             UrlKind::Mqtt => Some(fields::SESSION.fields.to_vec()),
@@ -135,7 +137,7 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
     let instance = instance
         .or_else(|| reader.host.hostname().ok())
         .unwrap_or_else(|| reader.host.nonce().digits().to_owned());
-    let other_sessions: BTreeMap<_, _> = session_maps
+    let batch_sessions: BTreeMap<_, _> = session_maps
         .iter()
         .filter_map(|(name, map)| {
             let roles = Roles {
@@ -173,12 +175,12 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
     let known = shared.clone().map(|(source, _)| source).collect();
     together::shared(reader, &sessions, shared);
     together::one_id(reader, root, &sessions, &known);
-    report_loops(reader, &sessions, &other_sessions, &routes);
+    report_loops(reader, &sessions, &batch_sessions, &routes);
     together::exclusive(
         reader,
         root,
         &sessions,
-        sessions.len() + other_sessions.len() == session_maps.len(),
+        sessions.len() + batch_sessions.len() == session_maps.len(),
     );
 
     let shared_queue = shared_queue.ok()?;
@@ -191,27 +193,32 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
         (Some(queue), Some(name)) if exclusive => Some(Lease::beside(queue, name.clone())),
         _ => lease.ok()?,
     };
+    let data_dir = data_dir?;
+    let identities = sessions.iter().map(|session| {
+        let name = &session.config.name;
+        let both = read.contains(name) && written.contains(name);
+        (name.clone(), session.identity(both))
+    });
+    let identities = identities.collect();
+    let mut all: BTreeMap<Name, Arc<dyn Session>> = BTreeMap::new();
+    for session::Checked { mut config, .. } in sessions {
+        let filters = format!("{}.filters", config.name);
+        config.filters_file = Some(data_dir.join("sessions").join(filters));
+        all.insert(config.name.clone(), Arc::new(config));
+    }
+    for (name, session) in batch_sessions {
+        all.insert(name, Arc::new(session));
+    }
     Some(Config {
         log_level: log_level?.value,
         bridge_id: bridge_id?,
-        data_dir: data_dir?,
+        data_dir,
         journal: JournalOptions {
             segment_size: segment_size?.value,
         },
         trail: trail?,
-        identities: sessions
-            .iter()
-            .map(|session| {
-                let name = &session.config.name;
-                let both = read.contains(name) && written.contains(name);
-                (name.clone(), session.identity(both))
-            })
-            .collect(),
-        sessions: sessions
-            .into_iter()
-            .map(|session| (session.config.name.clone(), session.config))
-            .collect::<BTreeMap<_, _>>(),
-        other_sessions,
+        identities,
+        sessions: all,
         lease,
         shared_queue,
         routes: routes.into_iter().map(|route| route.spec).collect(),
@@ -269,7 +276,7 @@ fn alone<T>(
     field: &fields::Field,
     take: impl FnOnce(&mut Reader<'_>, &Map<'_>) -> Option<T>,
 ) -> Result<Option<T>, Vec<Diagnostic>> {
-    let mut reader = Reader::new(source, host);
+    let mut reader = Reader::new(source, host, &[]);
     let taken = reader
         .root(root, &fields::ROOT)
         .and_then(|root| take(&mut reader, &root));
@@ -292,7 +299,7 @@ fn monitor(reader: &mut Reader<'_>, root: &Map<'_>) -> Option<SocketAddr> {
 fn report_loops(
     reader: &mut Reader<'_>,
     sessions: &[session::Checked],
-    others: &BTreeMap<Name, OtherSession>,
+    others: &BTreeMap<Name, BatchSession>,
     routes: &[route::Checked],
 ) {
     let brokers: BTreeMap<Name, Vec<String>> = sessions

@@ -30,12 +30,14 @@ mod yaml;
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::Name;
 use bridge_dlq_admin::AdminOptions;
 use bridge_runtime::RouteSpec;
-use bridge_transport::{Secret, SessionConfig};
+use bridge_transport::Secret;
+use bridge_transport_kit::{Session, Transport};
 
 use env::Host;
 pub use identity::{Identity, Mode, Suffix};
@@ -44,12 +46,10 @@ use machine::{Machine, WatchedMachine};
 pub use quantity::{show_duration, show_size};
 use report::Diagnostic;
 pub use report::{ConfigErrors, Paint, Report, Warning};
-pub use schema::json_schema;
 pub use secrets::is_credential_header;
-pub use transports::{OtherSession, use_transports};
 
 /// A checked configuration.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone)]
 pub struct Config {
     /// The name of this bridge.
     pub bridge_id: Name,
@@ -61,10 +61,8 @@ pub struct Config {
     pub journal: JournalOptions,
     /// How much of the trail is kept; `None` if the trail is off.
     pub trail: Option<bridge_trail::Limits>,
-    /// The MQTT sessions, by their names.
-    pub sessions: BTreeMap<Name, SessionConfig>,
-    /// The sessions of all other transports, by their names.
-    pub other_sessions: BTreeMap<Name, OtherSession>,
+    /// The sessions, by their names.
+    pub sessions: BTreeMap<Name, Arc<dyn Session>>,
     /// The client ids and the mode of each MQTT session.
     pub identities: BTreeMap<Name, Identity>,
     /// The lease. It is always set if a session is exclusive.
@@ -122,7 +120,7 @@ pub struct JournalOptions {
 /// wrong: the running bridge still uses the configuration that it has read before.
 pub fn monitor(path: &Path) -> Result<Option<SocketAddr>, ConfigErrors> {
     read_section(path, "monitor", |root, source, _| {
-        check::monitor_alone(root, source, &Machine)
+        check::monitor_alone(root, source, &Machine::default())
     })
 }
 
@@ -130,7 +128,7 @@ pub fn monitor(path: &Path) -> Result<Option<SocketAddr>, ConfigErrors> {
 /// wrong.
 pub fn admin(path: &Path) -> Result<Option<AdminAccess>, ConfigErrors> {
     read_section(path, "admin", |root, source, folder| {
-        check::admin_alone(root, source, folder, &Machine)
+        check::admin_alone(root, source, folder, &Machine::default())
     })
 }
 
@@ -195,31 +193,55 @@ impl Config {
         let identity = self.identities.get(session);
         identity.is_some_and(|identity| identity.mode == Mode::Exclusive)
     }
+}
+
+/// Reads configuration files. All files that one loader reads get the same hostname and the same
+/// nonce in their client ids, so a reload has to use the loader of the start.
+#[derive(Debug, Default)]
+pub struct ConfigLoader {
+    transports: Vec<&'static dyn Transport>,
+    machine: Machine,
+}
+
+impl ConfigLoader {
+    /// A loader that knows MQTT and `transports`. Of two transports with the same scheme, the first
+    /// one is used.
+    pub fn new(transports: Vec<&'static dyn Transport>) -> Self {
+        Self {
+            transports,
+            machine: Machine::default(),
+        }
+    }
+
+    /// The JSON Schema (draft 2020-12) of the file, for editors.
+    pub fn json_schema(&self) -> serde_json::Value {
+        schema::json_schema(&self.transports)
+    }
 
     /// Reads and checks the file at `path`.
-    pub fn load(path: &Path) -> Result<(Self, Vec<Warning>), ConfigErrors> {
-        let (config, report) = Self::examine(path);
+    pub fn load(&self, path: &Path) -> Result<(Config, Vec<Warning>), ConfigErrors> {
+        let (config, report) = self.examine(path);
         match config {
             Some(config) => Ok((config, report.to_warnings())),
             None => Err(ConfigErrors(report)),
         }
     }
 
-    /// Like [`Config::load`], for a file that is going to replace the file at `place`: relative
+    /// Like [`Self::load`], for a file that is going to replace the file at `place`: relative
     /// paths begin at the folder of `place`.
-    pub fn load_for(path: &Path, place: &Path) -> Result<Self, ConfigErrors> {
-        let (config, report) = Self::examine_for(path, place);
+    pub fn load_for(&self, path: &Path, place: &Path) -> Result<Config, ConfigErrors> {
+        let (config, report) = self.examine_for(path, place);
         config.ok_or(ConfigErrors(report))
     }
 
-    /// Like [`Config::load_for`], for a text from a client that may not see the environment of this
+    /// Like [`Self::load_for`], for a text from a client that may not see the environment of this
     /// process. Returns one line for each error. If the text uses environment variables, the lines
     /// only say where the errors are, because a message could contain the value of a variable.
-    pub fn parse_for(text: Vec<u8>, place: &Path) -> Result<Self, Vec<String>> {
+    pub fn parse_for(&self, text: Vec<u8>, place: &Path) -> Result<Config, Vec<String>> {
         let name = "configuration".to_owned();
-        let host = WatchedMachine::default();
+        let host = WatchedMachine::new(&self.machine);
         let (config, report) = match source::Source::decode(name, text) {
-            Ok(source) => Self::examine_source(source, place, &host),
+            Ok(source) => self.examine_source(source, place, &host),
             Err(unusable) => (None, unusable.report()),
         };
         config.ok_or_else(|| {
@@ -231,30 +253,31 @@ impl Config {
         })
     }
 
-    /// Like [`Config::load`], but always returns the whole report.
-    pub fn examine(path: &Path) -> (Option<Self>, Report) {
-        Self::examine_for(path, path)
+    /// Like [`Self::load`], but always returns the whole report.
+    pub fn examine(&self, path: &Path) -> (Option<Config>, Report) {
+        self.examine_for(path, path)
     }
 
-    fn examine_for(path: &Path, place: &Path) -> (Option<Self>, Report) {
+    fn examine_for(&self, path: &Path, place: &Path) -> (Option<Config>, Report) {
         match source::Source::read(path) {
-            Ok(source) => Self::examine_source(source, place, &Machine),
+            Ok(source) => self.examine_source(source, place, &self.machine),
             Err(unusable) => (None, unusable.report()),
         }
     }
 
     /// Checks a text as if it were the file at `path`.
     fn examine_source(
+        &self,
         source: source::Source,
         path: &Path,
         host: &dyn Host,
-    ) -> (Option<Self>, Report) {
+    ) -> (Option<Config>, Report) {
         let (root, source) = match tree(source) {
             Ok(tree) => tree,
             Err(report) => return (None, report),
         };
         let folder = path.parent().unwrap_or(Path::new(""));
-        let (config, problems) = check::config(&root, &source, folder, host);
+        let (config, problems) = check::config(&root, &source, folder, host, &self.transports);
         (config, Report::new(source, problems))
     }
 }

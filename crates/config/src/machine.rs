@@ -14,10 +14,13 @@ use super::nonce::{Circumstances, Nonce};
 
 /// The real environment, hostname and source of randomness.
 ///
-/// The hostname and the nonce are determined once for each process, so that a reload of the
-/// configuration does not change the client ids.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Machine;
+/// The hostname and the nonce are determined once, so that a reload of the configuration does not
+/// change the client ids.
+#[derive(Debug, Default)]
+pub(crate) struct Machine {
+    hostname: OnceLock<Result<String, String>>,
+    nonce: OnceLock<Nonce>,
+}
 
 impl Host for Machine {
     fn variable(&self, name: &str) -> Option<Result<String, ()>> {
@@ -29,8 +32,7 @@ impl Host for Machine {
     }
 
     fn hostname(&self) -> Result<String, String> {
-        static HOSTNAME: OnceLock<Result<String, String>> = OnceLock::new();
-        let found = HOSTNAME.get_or_init(|| {
+        let found = self.hostname.get_or_init(|| {
             let name = hostname::get().map_err(|error| error.to_string())?;
             name.into_string()
                 .map_err(|_| "it is not valid UTF-8".to_owned())
@@ -39,8 +41,7 @@ impl Host for Machine {
     }
 
     fn nonce(&self) -> Nonce {
-        static NONCE: OnceLock<Nonce> = OnceLock::new();
-        let drawn = NONCE.get_or_init(|| {
+        let drawn = self.nonce.get_or_init(|| {
             Nonce::draw(SysRng.try_next_u32(), || Circumstances {
                 wall: SystemClock::new().wall(),
                 process: std::process::id(),
@@ -52,27 +53,31 @@ impl Host for Machine {
 }
 
 /// The real machine, which also notes whether an environment variable was read.
-#[derive(Debug, Default)]
-pub(crate) struct WatchedMachine(Cell<bool>);
+#[derive(Debug)]
+pub(crate) struct WatchedMachine<'a>(Cell<bool>, &'a Machine);
 
-impl WatchedMachine {
+impl<'a> WatchedMachine<'a> {
+    pub(crate) const fn new(machine: &'a Machine) -> Self {
+        Self(Cell::new(false), machine)
+    }
+
     pub(crate) fn has_read_variables(&self) -> bool {
         self.0.get()
     }
 }
 
-impl Host for WatchedMachine {
+impl Host for WatchedMachine<'_> {
     fn variable(&self, name: &str) -> Option<Result<String, ()>> {
         self.0.set(true);
-        Machine.variable(name)
+        self.1.variable(name)
     }
 
     fn hostname(&self) -> Result<String, String> {
-        Machine.hostname()
+        self.1.hostname()
     }
 
     fn nonce(&self) -> Nonce {
-        Machine.nonce()
+        self.1.nonce()
     }
 }
 
@@ -82,10 +87,11 @@ mod tests {
 
     #[test]
     fn i15_a_process_has_one_nonce_and_one_hostname_for_as_long_as_it_lives() {
-        let nonce = Machine.nonce();
+        let machine = Machine::default();
+        let nonce = machine.nonce();
         assert_eq!(nonce.digits().len(), 8);
         assert_eq!(nonce.mixed(), None, "this machine has randomness");
-        assert_eq!(Machine.nonce(), nonce);
-        assert_eq!(Machine.hostname(), Machine.hostname());
+        assert_eq!(machine.nonce(), nonce);
+        assert_eq!(machine.hostname(), machine.hostname());
     }
 }

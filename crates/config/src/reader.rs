@@ -15,6 +15,7 @@ use super::problem::{Doubt, Problem};
 use super::report::Diagnostic;
 use super::scalar::{Plain, describe};
 use super::source::Source;
+use super::transports::Transports;
 use super::yaml::{Entry, MERGE, Node, Value};
 
 /// Further problems are not noted, so that a file of garbage is refused quickly.
@@ -149,14 +150,16 @@ const EXTENSION: &str = "x-";
 pub(crate) struct Reader<'a> {
     pub(crate) source: &'a Source,
     pub(crate) host: &'a dyn Host,
+    pub(crate) transports: &'a Transports,
     problems: Vec<Diagnostic>,
 }
 
 impl<'a> Reader<'a> {
-    pub(crate) fn new(source: &'a Source, host: &'a dyn Host) -> Self {
+    pub(crate) fn new(source: &'a Source, host: &'a dyn Host, transports: &'a Transports) -> Self {
         Self {
             source,
             host,
+            transports,
             problems: Vec::new(),
         }
     }

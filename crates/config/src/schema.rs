@@ -3,11 +3,12 @@
 use serde_json::{Map, Value, json};
 
 use super::fields::{Field, Kind, Presence, ROOT, Section};
+use super::transports::Transports;
 use super::{fields, transports};
 
 /// Generates the schema (draft 2020-12) from the descriptions of the fields.
-pub fn json_schema() -> Value {
-    let mut root = section(&ROOT);
+pub(crate) fn json_schema(known: &Transports) -> Value {
+    let mut root = section(&ROOT, known);
     if let Value::Object(object) = &mut root {
         object.insert(
             "$schema".to_owned(),
@@ -18,18 +19,19 @@ pub fn json_schema() -> Value {
     root
 }
 
-fn section(section: &Section) -> Value {
-    let own = object(section.doc, section.fields);
+fn section(section: &Section, known: &Transports) -> Value {
+    let own = object(section.doc, section.fields, known);
     let fields_of = match section {
         _ if std::ptr::eq(section, &raw const fields::SESSION) => transports::session_fields,
         _ if std::ptr::eq(section, &raw const fields::BINDING) => transports::binding_fields,
         _ => return own,
     };
-    let others = transports::all().map(|transport| {
+    let others = known.iter().map(|transport| {
         let description = transport.description();
         let mut other = object(
             &format!("For {}.", description.name),
             &fields_of(description),
+            known,
         );
         if let Some(Value::Object(url)) = other.pointer_mut("/properties/url") {
             let schemes: Vec<_> = description
@@ -46,10 +48,10 @@ fn section(section: &Section) -> Value {
     json!({ "anyOf": std::iter::once(own).chain(others).collect::<Value>() })
 }
 
-fn object(doc: &str, fields: &[&Field]) -> Value {
+fn object(doc: &str, fields: &[&Field], known: &Transports) -> Value {
     let properties: Map<String, Value> = fields
         .iter()
-        .map(|f| (f.name.to_owned(), field(f)))
+        .map(|f| (f.name.to_owned(), field(f, known)))
         .collect();
     let required: Vec<&str> = fields
         .iter()
@@ -71,8 +73,8 @@ fn object(doc: &str, fields: &[&Field]) -> Value {
     object
 }
 
-fn field(field: &Field) -> Value {
-    let mut schema = kind(&field.kind);
+fn field(field: &Field, known: &Transports) -> Value {
+    let mut schema = kind(&field.kind, known);
     if let Value::Object(object) = &mut schema {
         let description = match field.kind {
             Kind::Choice(words) => {
@@ -111,7 +113,7 @@ fn word(text: &str) -> Value {
 /// A value that is not text may also be written as a variable.
 const VARIABLE: &str = r"\$\{";
 
-fn kind(kind: &Kind) -> Value {
+fn kind(kind: &Kind, known: &Transports) -> Value {
     match kind {
         Kind::Text | Kind::Secret => json!({ "type": "string" }),
         Kind::Flag => json!({ "anyOf": [
@@ -159,13 +161,15 @@ fn kind(kind: &Kind) -> Value {
             "minProperties": 1,
             "additionalProperties": { "type": "string" },
         }),
-        Kind::Section(inner) => section(inner),
-        Kind::SectionOrOff(inner) => json!({ "anyOf": [{ "enum": ["off"] }, section(inner)] }),
+        Kind::Section(inner) => section(inner, known),
+        Kind::SectionOrOff(inner) => {
+            json!({ "anyOf": [{ "enum": ["off"] }, section(inner, known)] })
+        }
         Kind::Named(inner, _) => json!({
             "type": "object",
             "minProperties": 1,
             "propertyNames": { "pattern": "^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$" },
-            "additionalProperties": section(inner),
+            "additionalProperties": section(inner, known),
         }),
     }
 }

@@ -49,7 +49,7 @@ fn examine(text: &str) -> (Option<Config>, Report) {
 fn examine_bytes(bytes: Vec<u8>) -> (Option<Config>, Report) {
     let path = Path::new("bridge.yaml");
     match source::Source::decode(path.display().to_string(), bytes) {
-        Ok(source) => Config::examine_source(source, path, &Imagined),
+        Ok(source) => ConfigLoader::default().examine_source(source, path, &Imagined),
         Err(unusable) => {
             let at = unusable.at;
             let report = Report::single(unusable.source, &(at..at), unusable.problem);
@@ -61,6 +61,10 @@ fn examine_bytes(bytes: Vec<u8>) -> (Option<Config>, Report) {
 fn good(text: &str) -> Config {
     let (config, report) = examine(text);
     config.unwrap_or_else(|| panic!("{}", report.render(Paint::Plain)))
+}
+
+fn mqtt<'a>(config: &'a Config, session: &str) -> &'a SessionConfig {
+    config.sessions[&name(session)].downcast_ref().unwrap()
 }
 
 fn sample(name: &str) -> String {
@@ -95,7 +99,7 @@ fn the_minimal_sample_becomes_what_it_says() {
     assert_eq!(config.admin, None);
     assert_eq!(config.monitor, None);
     assert_eq!(config.drain_timeout, Duration::from_secs(30));
-    let plant = &config.sessions[&name("plant")];
+    let plant = mqtt(&config, "plant");
     assert_eq!(
         plant.brokers,
         Brokers::one(Endpoint::tcp(Address {
@@ -176,12 +180,12 @@ routes:
     assert_eq!(config.trail, None);
     assert_eq!(config.drain_timeout, Duration::from_secs(5));
     assert_eq!(config.monitor, Some("[::1]:9090".parse().unwrap()));
-    let admin = config.admin.unwrap();
+    let admin = config.admin.clone().unwrap();
     assert_eq!(admin.listen, "[::1]:8081".parse().unwrap());
     let token = Token::parse("0123456789abcdef").unwrap();
     assert_eq!(admin.token, TokenOrigin::Text(token));
     assert_eq!(admin.tls, None);
-    let a = &config.sessions[&name("a")];
+    let a = mqtt(&config, "a");
     assert_eq!(a.brokers.to_string(), "mqtt://[fe80::1%eth0]:1884");
     assert_eq!(a.client_id, "a-edge-1");
     assert_eq!(a.publisher_client_id, "a-writes-edge-1");
@@ -200,7 +204,7 @@ routes:
     assert_eq!(a.max_in_flight.get(), 5);
     assert_eq!(a.receive_maximum.get(), 6);
     assert_eq!(a.max_packet_size, 1_024);
-    let b = &config.sessions[&name("b")];
+    let b = mqtt(&config, "b");
     assert_eq!(b.client_id, "b-0badcafe");
     assert_eq!(b.publisher_client_id, "b-0badcafe-pub");
     assert_eq!(b.kind, SessionKind::Ephemeral);
@@ -381,7 +385,7 @@ routes:
   r: { from: { session: a, topics: [x] }, bindings: { one: { session: b, topic: t } } }
 "#,
     );
-    let [a, b] = ["a", "b"].map(|session| &config.sessions[&name(session)]);
+    let [a, b] = ["a", "b"].map(|session| mqtt(&config, session));
     let seconds = |session: &SessionConfig| {
         [
             session.keep_alive,
@@ -494,7 +498,8 @@ fn an_error_in_a_text_that_is_sent_shows_no_value_of_a_variable() {
             |name: &str| format!("  {name}: {{ url: \"mqtt://h\", client_id: {client_id} }}\n");
         let twice = session("one") + &session("two");
         let text = text.replacen("sessions:\n", &format!("sessions:\n{twice}"), 1);
-        Config::parse_for(text.into_bytes(), place)
+        ConfigLoader::default()
+            .parse_for(text.into_bytes(), place)
             .unwrap_err()
             .join("\n")
     };

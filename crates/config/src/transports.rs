@@ -1,40 +1,11 @@
-//! The transports of this program other than MQTT, and the fields that they have in the file.
+//! Which transport a URL means, and the fields that its sessions and bindings have in the file.
 
-use std::sync::{Arc, OnceLock};
-
-use bridge_transport_kit::{Description, SessionSettings, Transport, UrlScheme};
+use bridge_transport_kit::{Description, Transport, UrlScheme};
 
 use crate::fields::{self, Field};
 
-static TRANSPORTS: OnceLock<Vec<&'static dyn Transport>> = OnceLock::new();
-
-/// A session of a transport other than MQTT.
-#[derive(Debug, Clone)]
-pub struct OtherSession {
-    /// The transport.
-    pub transport: &'static dyn Transport,
-    /// The settings.
-    pub settings: Arc<SessionSettings>,
-}
-
-impl PartialEq for OtherSession {
-    /// The settings contain the scheme, which decides the transport.
-    fn eq(&self, other: &Self) -> bool {
-        self.settings == other.settings
-    }
-}
-
-impl Eq for OtherSession {}
-
-/// Says which transports this program has. Only the first call counts. Of two transports with the
-/// same scheme, the first one is used.
-pub fn use_transports(transports: Vec<&'static dyn Transport>) {
-    TRANSPORTS.get_or_init(|| transports);
-}
-
-pub(crate) fn all() -> impl Iterator<Item = &'static dyn Transport> {
-    TRANSPORTS.get().into_iter().flatten().copied()
-}
+/// The transports other than MQTT. Of two with the same scheme, the first one is used.
+pub(crate) type Transports = [&'static dyn Transport];
 
 /// Which protocol a URL means.
 #[derive(Debug, Clone, Copy)]
@@ -47,13 +18,13 @@ pub(crate) enum UrlKind {
 }
 
 impl UrlKind {
-    pub(crate) fn of(url: &str) -> Self {
+    pub(crate) fn of(url: &str, transports: &Transports) -> Self {
         let name = url
             .split_once("://")
             .unwrap_or_default()
             .0
             .to_ascii_lowercase();
-        let known = all().find_map(|transport| {
+        let known = transports.iter().find_map(|&transport| {
             let mut schemes = transport.description().schemes.iter();
             Some(Self::Other(
                 transport,

@@ -369,6 +369,18 @@ impl LeaseStore for PostgresLease {
     ) -> BoxFuture<'a, Result<(), TenureError>> {
         Box::pin(self.change(claim, statements::RELEASE, token, false))
     }
+
+    fn delete<'a>(
+        &'a self,
+        claim: &'a Claim,
+        token: Token,
+    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        Box::pin(self.forget(claim, token))
+    }
+
+    fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), StoreFailure>> {
+        Box::pin(self.clear(name))
+    }
 }
 
 fn millis(duration: Duration) -> i64 {

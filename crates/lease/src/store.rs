@@ -143,4 +143,19 @@ pub trait LeaseStore: Send + Sync + fmt::Debug + fmt::Display {
         claim: &'a Claim,
         token: Token,
     ) -> BoxFuture<'a, Result<(), TenureError>>;
+
+    /// Ends a tenure of a lease that nobody needs any more, and deletes the lease if the store can.
+    fn delete<'a>(
+        &'a self,
+        claim: &'a Claim,
+        token: Token,
+    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        self.release(claim, token)
+    }
+
+    /// Deletes a lease that nobody holds or needs any more, if the store can.
+    fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), StoreFailure>> {
+        let _ = name;
+        Box::pin(async { Ok(()) })
+    }
 }

@@ -5,8 +5,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, BoxFuture, GivenUp, MessageId, Placement, Quantity, ReadFrom, ReadLimit, Seated,
-    StoreError, StoredMessage, Timestamp, Topic,
+    BindingKey, BoxFuture, GivenUp, MessageId, Met, Moved, Placement, Quantity, ReadFrom,
+    ReadLimit, Seated, Seq, StoreError, StoredMessage, Timestamp, Topic,
 };
 
 /// A block has 2²⁰ numbers. The messages of one block are in one table, which is dropped as a whole.
@@ -316,4 +316,30 @@ pub trait Database: Send + Sync + fmt::Debug + fmt::Display {
         owner: &'a Owner,
         since: Option<u64>,
     ) -> BoxFuture<'a, Result<Learnt, StoreError>>;
+
+    /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show.
+    fn meet<'a>(
+        &'a self,
+        owner: &'a Owner,
+        shown: &'a str,
+    ) -> BoxFuture<'a, Result<Met, StoreError>>;
+
+    /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
+    /// changed.
+    fn pause<'a>(
+        &'a self,
+        bridge: &'a str,
+        binding: &'a BindingKey,
+        paused: bool,
+    ) -> BoxFuture<'a, Result<bool, StoreError>>;
+
+    /// Redrives a dead letter into a queue that another replica owns. The message goes to the owner
+    /// `to`, which this makes, and which nobody has a lease of: the other replica adopts it.
+    fn redrive_for<'a>(
+        &'a self,
+        to: &'a Owner,
+        binding: &'a BindingKey,
+        letter: Seq,
+        id: MessageId,
+    ) -> BoxFuture<'a, Result<Moved, StoreError>>;
 }

@@ -11,7 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bridge_core::{
-    BindingKey, BoxFuture, GivenUp, Quantity, ReadFrom, ReadLimit, Seated, StoreError,
+    BindingKey, BoxFuture, GivenUp, MessageId, Met, Moved, Quantity, ReadFrom, ReadLimit, Seated,
+    Seq, StoreError,
 };
 use bridge_postgres::{Connection, Connector, Failure, PostgresSettings, Prepare, cause};
 use futures_util::future::{try_join, try_join3, try_join5};
@@ -424,6 +425,33 @@ impl<'a> Chosen<'a> {
 }
 
 impl Database for Sql {
+    fn meet<'a>(
+        &'a self,
+        owner: &'a Owner,
+        shown: &'a str,
+    ) -> BoxFuture<'a, Result<Met, StoreError>> {
+        Box::pin(self.exchange_status(owner, shown))
+    }
+
+    fn pause<'a>(
+        &'a self,
+        bridge: &'a str,
+        binding: &'a BindingKey,
+        paused: bool,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        Box::pin(self.set_paused(bridge, binding, paused))
+    }
+
+    fn redrive_for<'a>(
+        &'a self,
+        to: &'a Owner,
+        binding: &'a BindingKey,
+        letter: Seq,
+        id: MessageId,
+    ) -> BoxFuture<'a, Result<Moved, StoreError>> {
+        Box::pin(self.redrive_to(to, binding, letter, id))
+    }
+
     fn open<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Opened, Refused>> {
         Box::pin(async move {
             let token = signed(owner.token);

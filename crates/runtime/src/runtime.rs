@@ -175,7 +175,7 @@ pub struct BindingStatus {
 }
 
 /// How a runtime ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Stopped {
     /// Messages that were being sent or had not settled when the time was over. They are still at
     /// their sources, or in the queue if they came from there.

@@ -1,38 +1,37 @@
-//! The bridge of a world: the real runtime with its real MQTT sessions. It can be killed and
-//! started again.
+//! The bridge of a world: the service that is shipped, with simulated clocks, network and disk. It
+//! can be killed and started again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_config::{Identity, Lease, LeaseStore, LogLevel, Mode, SharedQueue};
 use bridge_core::{
-    Backoff, BindingKey, Name, Permit, QoS, Sink, Source, Store, Subscription, TopicFilter,
-    TopicTemplate, process_task,
+    BindingKey, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate, process_task,
 };
-use bridge_lease::{Keeper, LeaseSettings, Owner};
+use bridge_lease::{LeaseSettings, Owner};
+use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{Fatal, SimDisk, Steps};
 use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::{
     BindingSpec, CatchUp, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec, JobKind,
-    OnDeadLettersFull, OnRemoved, Overview, Parts, QueueBounds, RetainPolicy, RouteSpec, Runtime,
+    OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Status,
 };
+use bridge_service::{Config, Environment, Interruption, Observer, Registry, Service};
 use bridge_testkit::{Chance, Metrics, Protocol};
-use bridge_transport::{
-    Address, Brokers, Endpoint, Network as Lines, Reader, SessionConfig, SessionKind, Writer,
-    WriterIdentity,
-};
-use prometheus::{Registry, TextEncoder};
-use tokio::task::JoinHandle;
+use bridge_transport::{Address, Brokers, Endpoint, Network as Lines, SessionConfig, SessionKind};
+use prometheus::TextEncoder;
+use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::clock::{ProcessClock, SimClock};
-use crate::database::SimDatabase;
+use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk;
 use crate::lease::{LeaseLine, SimLeases};
 use crate::network::{Network, Uplink};
 use crate::plan::{Binding, Plan, ROUTES, SOURCE};
-use crate::replica::{Change, Replica};
+use crate::storage::{SimJournal, SimStore};
 use crate::trace::Trace;
 use crate::world::Surroundings;
 
@@ -46,6 +45,8 @@ pub const OTHER_FILTER: &str = "u/#";
 pub const WINDOW: Duration = Duration::from_secs(900);
 /// How often a deferred message is retried.
 pub const RETRY_INTERVAL: Duration = Duration::from_secs(120);
+/// The folder on the simulated disk.
+const DATA_DIR: &str = "/data";
 /// The process numbers of an instance begin at a multiple of this.
 const LIVES: u32 = 1000;
 /// How often a journal may fail to open. A fault of the disk makes this many syncs fail.
@@ -54,8 +55,6 @@ const MOST_FAILURES: u32 = 5;
 const MOST_OPERATIONS: u64 = 8;
 /// How long an orderly stop may take.
 const DRAIN: Duration = Duration::from_secs(10);
-/// How long received messages may settle when another process owns the queue.
-const WITHOUT_QUEUE: Duration = Duration::from_secs(2);
 
 /// Everything that remains when a bridge process ends, and the running process.
 #[derive(Debug)]
@@ -94,33 +93,11 @@ pub struct Bridge {
 
 #[derive(Debug)]
 struct Running {
-    runtime: Runtime,
-    registry: Registry,
-    storage: Storage,
-    keeper: Option<Arc<Keeper>>,
-    /// What the sessions of a pair need.
-    permit: Option<Arc<dyn Permit>>,
+    service: Service,
     clock: Arc<ProcessClock>,
     uplink: Arc<Uplink>,
-    sources: BTreeMap<Name, Arc<dyn Source>>,
-    sinks: BTreeMap<Name, Arc<dyn Sink>>,
-}
-
-/// Where the messages of a process wait.
-#[derive(Debug)]
-enum Storage {
-    /// The journal, and the task that does the work of its threads.
-    Journal(Arc<Journal>, JoinHandle<()>),
-    Shared(Replica),
-}
-
-impl Storage {
-    fn store(&self) -> Arc<dyn Store> {
-        match self {
-            Self::Journal(journal, _) => journal.clone(),
-            Self::Shared(replica) => replica.store.clone(),
-        }
-    }
+    /// The task that does the work of the journal's threads.
+    journal: Option<AbortHandle>,
 }
 
 fn name(text: &str) -> Name {
@@ -275,113 +252,105 @@ impl Bridge {
         self.life += 1;
         self.trace
             .note("bridge", format_args!("life {} begins", self.life));
-        let owner = Owner::new(format!("bridge-{}", self.instance)).unwrap();
-        let bound_by = self.pair.then(|| (self.leases.clone(), owner.clone()));
+        let owner = Owner::new(self.instance_id()).unwrap();
+        let bound_by = self.pair.then(|| (self.leases.clone(), owner));
         let uplink = Arc::new(Uplink {
             network: Arc::clone(&self.network),
             life: self.life,
             bound_by,
         });
         let clock = Arc::new(ProcessClock::new(Arc::clone(&self.clock)));
-        let journal = match self.database {
-            None => Some(self.start_journal(&clock).await),
-            Some(_) => None,
+        let leases = Arc::new(LeaseLine {
+            leases: self.leases.clone(),
+            uplink: uplink.clone(),
+        });
+        let (store, journal) = if let Some(database) = self.database.clone() {
+            let uplink = uplink.clone();
+            let database = Arc::new(DatabaseLine { database, uplink });
+            (SimStore::Shared(database, leases.clone()), None)
+        } else {
+            let (journal, work) = self.start_journal(&clock).await;
+            (SimStore::Journal(journal), Some(work))
         };
-        let keeper = self.pair.then(|| {
-            let line = LeaseLine {
-                leases: self.leases.clone(),
-                uplink: uplink.clone(),
-            };
-            let (owner, settings) = (owner.clone(), LeaseSettings::default());
-            Keeper::start(Arc::new(line), name("pair"), owner, settings, clock.clone())
-        });
-        let mut permit = keeper.clone().map(|keeper| keeper as Arc<dyn Permit>);
-        let storage = match (journal, &self.database) {
-            (None, Some(database)) => {
-                let pair = permit.clone();
-                let replica = Replica::new(database, &self.leases, &uplink, &clock, owner, pair);
-                // The sessions of a pair also wait for their queue.
-                permit = permit.map(|_| replica.store.permit());
-                Storage::Shared(replica)
-            }
-            (journal, _) => journal.expect("a journal"),
+        let environment = Environment {
+            registry: Registry::default().with_store(Arc::new(store)),
+            clock: Some(clock.clone()),
+            lease_store: Some(leases),
+            ..Environment::default()
         };
-        let source = name(READER);
-        let reader = connect_reader(
-            &self.sessions[&source],
-            &self.routes,
-            &uplink,
-            permit.as_ref(),
-            &clock,
-        );
-        let sources = BTreeMap::from([(source.clone(), reader)]);
-        let others = self.sessions.iter().filter(|(name, _)| **name != source);
-        let sinks = others.map(|(name, config)| {
-            let writer = connect_writer(config, &uplink, permit.as_ref(), &clock);
-            (name.clone(), writer)
-        });
-        let sinks: BTreeMap<_, _> = sinks.collect();
-        let registry = Registry::new();
-        let (first, longest) = (Duration::from_millis(200), Duration::from_secs(30));
-        let runtime = Runtime::start(Parts {
-            routes: self.routes.clone(),
-            sources: sources.clone(),
-            sinks: sinks.clone(),
-            store: storage.store(),
-            clock: clock.clone(),
-            registry: registry.clone(),
-            backoff: Backoff::try_new(first, longest).unwrap(),
-            trail: bridge_runtime::Trail::default(),
-            annotate: None,
-        });
-        if let Storage::Shared(replica) = &storage {
-            replica.store.begin();
-        }
+        let service = Service::start(self.config(&uplink), environment).await;
         self.running = Some(Running {
-            runtime: runtime.unwrap(),
-            registry,
-            storage,
-            keeper,
-            permit,
+            service: service.unwrap(),
             clock,
             uplink,
-            sources,
-            sinks,
+            journal,
         });
+    }
+
+    fn instance_id(&self) -> String {
+        format!("bridge-{}", self.instance)
+    }
+
+    /// The present configuration, for the process that has `uplink`. The paths and the database in
+    /// it are not used, because the environment replaces the stores.
+    fn config(&self, uplink: &Arc<Uplink>) -> Config {
+        let sessions = self.sessions.iter().map(|(name, session)| {
+            let network = Lines::Embedded(uplink.clone());
+            let session = SessionConfig {
+                network,
+                ..session.clone()
+            };
+            (name.clone(), Arc::new(session) as _)
+        });
+        let exclusive = self.sessions.values().filter(|_| self.pair).map(|session| {
+            let identity = Identity {
+                mode: Mode::Exclusive,
+                suffix: None,
+                client_id: session.client_id.clone(),
+                publisher_client_id: None,
+            };
+            (session.name.clone(), identity)
+        });
+        Config {
+            bridge_id: name("bridge"),
+            data_dir: DATA_DIR.into(),
+            shared_queue: self.database.as_ref().map(|_| SharedQueue {
+                database: PostgresSettings::parse("postgres://bridge@database/bridge").unwrap(),
+                instance_id: self.instance_id(),
+                lease: LeaseSettings::default(),
+            }),
+            journal: bridge_config::JournalOptions {
+                segment_size: self.journal.segment_bytes,
+            },
+            trail: None,
+            sessions: sessions.collect(),
+            identities: exclusive.collect(),
+            lease: self.pair.then(|| Lease {
+                store: LeaseStore::File(DATA_DIR.into()),
+                name: name("pair"),
+                instance_id: self.instance_id(),
+                settings: LeaseSettings::default(),
+            }),
+            routes: self.routes.clone(),
+            admin: None,
+            monitor: None,
+            drain_timeout: DRAIN,
+            threads: 1,
+            log_level: LogLevel::Info,
+        }
     }
 
     /// Changes the configuration of a session, and reloads it if a process runs.
     pub async fn reload_session(&mut self, session: &str) {
-        let session = name(session);
-        let Some(config) = self.sessions.get_mut(&session) else {
-            return;
-        };
-        config.keep_alive += Duration::from_secs(1);
-        let Some(running) = self
-            .running
-            .as_mut()
-            .filter(|running| !running.clock.is_halted())
-        else {
-            return;
-        };
-        let (uplink, clock) = (running.uplink.clone(), running.clock.clone());
-        let (uplink, permit, clock) = (&uplink, running.permit.clone(), &clock);
-        if session == name(READER) {
-            let ended = BTreeSet::from([session.clone()]);
-            running.runtime.end_sources(&ended, DRAIN).await;
-            let reader = connect_reader(config, &self.routes, uplink, permit.as_ref(), clock);
-            running.sources.insert(session, reader);
-        } else {
-            running.sinks[&session].close().await;
-            let writer = connect_writer(config, uplink, permit.as_ref(), clock);
-            running.sinks.insert(session, writer);
+        if let Some(config) = self.sessions.get_mut(&name(session)) {
+            config.keep_alive += Duration::from_secs(1);
+            self.reload().await;
         }
-        self.reload();
     }
 
     /// Changes the settings of a binding, and reloads them if a process runs. If another session
     /// exists for the same host, the binding then uses that session.
-    pub fn reload_binding(&mut self, binding: &str) {
+    pub async fn reload_binding(&mut self, binding: &str) {
         let binding = name(binding);
         let mut bindings = self.routes.iter_mut().flat_map(|route| &mut route.bindings);
         let Some(spec) = bindings.find(|spec| spec.name == binding) else {
@@ -399,20 +368,17 @@ impl Bridge {
         let window = if spec.max_in_flight.get() == 1 { 5 } else { 1 };
         spec.max_in_flight = window.try_into().unwrap();
         spec.deferral.retry_interval += Duration::from_secs(1);
-        self.reload();
+        self.reload().await;
     }
 
-    fn reload(&mut self) {
-        if let Some(running) = self
-            .running
-            .as_mut()
-            .filter(|running| !running.clock.is_halted())
-        {
-            let (routes, sinks) = (self.routes.clone(), running.sinks.clone());
-            let changed = running.runtime.change(routes, &running.sources, sinks);
-            self.trace
-                .note("bridge", format_args!("reloads its settings: {changed:?}"));
-        }
+    async fn reload(&mut self) {
+        let Some(mut running) = self.running.take_if(|running| !running.clock.is_halted()) else {
+            return;
+        };
+        let changed = running.service.reload(self.config(&running.uplink)).await;
+        self.trace
+            .note("bridge", format_args!("reloads its settings: {changed:?}"));
+        self.running = Some(running);
     }
 
     /// Halts the process.
@@ -429,35 +395,25 @@ impl Bridge {
         }
     }
 
-    async fn start_journal(&mut self, clock: &Arc<ProcessClock>) -> Storage {
+    async fn start_journal(&mut self, clock: &Arc<ProcessClock>) -> (Arc<SimJournal>, AbortHandle) {
         self.fill_disk(self.disk_is_full);
         let (journal, steps) = self.open_journal().await;
         let chance = Chance::new(self.chance.below(u64::MAX));
         let work = disk::work(steps, clock.clone(), chance, self.longest_sync);
         let work = tokio::spawn(process_task(clock.clone(), work));
-        Storage::Journal(Arc::new(journal), work)
+        SimJournal::new(journal, work)
     }
 
-    /// Does what the program does when its queue changes that replicas share. Returns when another
+    /// Lets the service follow the changes of a queue that replicas share. Returns when another
     /// process owns the queue.
     pub async fn queue_lost(&mut self) {
         let Some(running) = &mut self.running else {
             return std::future::pending().await;
         };
-        let Storage::Shared(replica) = &mut running.storage else {
-            return std::future::pending().await;
-        };
-        let runtime = &running.runtime;
-        let watching = async {
-            while replica.changed().await == Change::More {
-                let is_open = replica.store.is_open();
-                runtime.read_again();
-                if is_open {
-                    replica.store.announced();
-                }
-            }
-        };
-        process_task(running.clock.clone(), watching).await;
+        let interrupted = process_task(running.clock.clone(), running.service.interrupted());
+        if let Interruption::Failed(failure) = interrupted.await {
+            panic!("the service has failed: {}", failure.with_sources());
+        }
     }
 
     /// Starts again with an empty queue after the queue was lost.
@@ -466,7 +422,8 @@ impl Bridge {
             "bridge",
             format_args!("life {} has lost its queue", self.life),
         );
-        self.stop_within(WITHOUT_QUEUE).await;
+        self.stop_with(async |service| drop(service.stop_without_queue().await))
+            .await;
         self.start().await;
     }
 
@@ -474,7 +431,7 @@ impl Bridge {
     async fn open_journal(&mut self) -> (Journal, Steps) {
         let mut failures = 0;
         loop {
-            let opened = Journal::open_in_steps(&self.disk, Path::new("/data"), self.journal);
+            let opened = Journal::open_in_steps(&self.disk, Path::new(DATA_DIR), self.journal);
             match opened {
                 Ok((journal, steps, report)) => {
                     self.trace
@@ -524,9 +481,7 @@ impl Bridge {
             self.count_dropped(&metrics);
         }
         self.network.end_process(self.life);
-        if let Some(running) = self.running.take()
-            && let Storage::Journal(_, work) = running.storage
-        {
+        if let Some(work) = self.running.take().and_then(|running| running.journal) {
             work.abort();
         }
     }
@@ -557,41 +512,23 @@ impl Bridge {
 
     /// Stops the process in an orderly way.
     pub async fn stop(&mut self) {
-        self.stop_within(DRAIN).await;
+        // The service logs how its stop has ended.
+        self.stop_with(async |service| drop(service.shutdown().await))
+            .await;
     }
 
-    async fn stop_within(&mut self, drain: Duration) {
+    async fn stop_with(&mut self, stop: impl AsyncFnOnce(Service)) {
         self.trace
             .note("bridge", format_args!("life {} is stopped", self.life));
         // A halted process has to continue before it can stop.
         self.go_on();
-        // Messages that are dropped during the stop are counted too.
-        let registry = self
-            .running
-            .as_ref()
-            .map(|running| running.registry.clone());
         if let Some(running) = self.running.take() {
-            let stopped = running.runtime.shutdown(drain).await;
-            if let Storage::Shared(replica) = &running.storage {
-                replica.close().await;
-            }
-            if let Some(keeper) = running.keeper {
-                keeper.release().await;
-            }
-            if let Storage::Journal(journal, work) = running.storage {
-                journal.close();
-                // Do not wait any longer for a disk that does not answer.
-                let closed = timeout(DRAIN, work).await;
-                self.trace
-                    .note("disk", format_args!("the journal is closed: {closed:?}"));
-            }
-            self.trace.note(
-                "bridge",
-                format_args!("life {} has ended: {stopped:?}", self.life),
-            );
-        }
-        if let Some(registry) = registry {
-            self.count_dropped(&read(&registry));
+            let observer = running.service.observer();
+            stop(running.service).await;
+            self.trace
+                .note("bridge", format_args!("life {} has ended", self.life));
+            // Messages that are dropped during the stop are counted too.
+            self.count_dropped(&read(&observer));
         }
         self.network.end_process(self.life);
     }
@@ -609,7 +546,7 @@ impl Bridge {
 
     fn control(&self) -> Option<Control> {
         let running = self.running.as_ref();
-        running.map(|running| running.runtime.control())
+        running.map(|running| running.service.control())
     }
 
     /// An operator pauses or resumes a binding, if a process runs.
@@ -658,13 +595,7 @@ impl Bridge {
 
     /// The metrics of the running process.
     pub fn metrics(&self) -> Option<Metrics> {
-        let running = self.running.as_ref()?;
-        let overview = running.runtime.overview();
-        if let Storage::Shared(replica) = &running.storage {
-            overview.carry_over(&replica.store.take_carried_over());
-        }
-        overview.refresh_metrics(&|_| false);
-        Some(read(&running.registry))
+        Some(read(&self.running.as_ref()?.service.observer()))
     }
 
     /// Keeps the metrics of this moment for the judge.
@@ -694,49 +625,15 @@ impl Bridge {
         self.earlier_writes += self.writes();
     }
 
-    /// The overview of the running process.
-    pub fn overview(&self) -> Option<Overview> {
-        self.running
-            .as_ref()
-            .map(|running| running.runtime.overview())
+    /// The status of the running process.
+    pub fn status(&self) -> Option<Status> {
+        Some(self.running.as_ref()?.service.observer().snapshot())
     }
 
     /// The store of the running process.
     pub fn store(&self) -> Option<Arc<dyn Store>> {
-        let running = self.running.as_ref()?;
-        Some(running.storage.store())
+        Some(self.running.as_ref()?.service.store())
     }
-}
-
-fn connect_reader(
-    config: &SessionConfig,
-    routes: &[RouteSpec],
-    uplink: &Arc<Uplink>,
-    permit: Option<&Arc<dyn Permit>>,
-    clock: &Arc<ProcessClock>,
-) -> Arc<dyn Source> {
-    let mut config = config.clone();
-    config.network = Lines::Embedded(uplink.clone());
-    let asked = bridge_runtime::subscriptions_of(routes);
-    Arc::new(match permit {
-        Some(permit) => Reader::start_with_permit(config, asked, clock.clone(), permit.clone()),
-        None => Reader::start(config, asked, clock.clone()),
-    })
-}
-
-fn connect_writer(
-    config: &SessionConfig,
-    uplink: &Arc<Uplink>,
-    permit: Option<&Arc<dyn Permit>>,
-    clock: &Arc<ProcessClock>,
-) -> Arc<dyn Sink> {
-    let mut config = config.clone();
-    config.network = Lines::Embedded(uplink.clone());
-    let identity = WriterIdentity::ClientId;
-    Arc::new(match permit {
-        Some(permit) => Writer::start_with_permit(config, identity, clock.clone(), permit.clone()),
-        None => Writer::start(config, identity, clock.clone()),
-    })
 }
 
 fn dropped(metrics: &Metrics, binding: &str) -> u64 {
@@ -746,7 +643,7 @@ fn dropped(metrics: &Metrics, binding: &str) -> u64 {
     counts.iter().sum()
 }
 
-fn read(registry: &Registry) -> Metrics {
-    let text = TextEncoder::new().encode_to_string(&registry.gather());
+fn read(observer: &Observer) -> Metrics {
+    let text = TextEncoder::new().encode_to_string(&observer.metrics());
     Metrics::parse(&text.expect("metrics as text")).expect("metrics that can be read")
 }

@@ -11,7 +11,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{BindingKey, BoxFuture, GivenUp, ReadFrom, ReadLimit, Seated, StoreError};
+use bridge_core::{
+    BindingKey, BoxFuture, GivenUp, MessageId, Met, Moved, ReadFrom, ReadLimit, Seated, Seq,
+    StoreError,
+};
 use bridge_queue_postgres::{
     Batch, Committed, Content, Database, Learnt, Opened, Owner, Refused, Total,
 };
@@ -227,6 +230,34 @@ impl DatabaseLine {
 }
 
 impl Database for DatabaseLine {
+    fn meet<'a>(&'a self, _: &'a Owner, _: &'a str) -> BoxFuture<'a, Result<Met, StoreError>> {
+        unreachable!("only the admin API asks this, and a world has none")
+    }
+
+    fn pause<'a>(
+        &'a self,
+        _: &'a str,
+        _: &'a BindingKey,
+        _: bool,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        unreachable!("only the admin API asks this, and a world has none")
+    }
+
+    fn redrive_for<'a>(
+        &'a self,
+        to: &'a Owner,
+        binding: &'a BindingKey,
+        letter: Seq,
+        id: MessageId,
+    ) -> BoxFuture<'a, Result<Moved, StoreError>> {
+        let (to, key) = (to.clone(), (binding.clone(), letter.get()));
+        Box::pin(async move {
+            let sent = self.send(move |tables| Some(tables.redrive_for(&to, &key, id)));
+            let seq = sent.await.map_err(Refused::into_error)?.map(Seq::new);
+            Ok(seq.map_or(Moved::NotThere, |seq| Moved::Done { seq }))
+        })
+    }
+
     fn open<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Opened, Refused>> {
         let new = owner.clone();
         Box::pin(async {

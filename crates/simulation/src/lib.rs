@@ -25,7 +25,7 @@ pub mod lease;
 pub mod machine;
 pub mod network;
 pub mod plan;
-pub mod replica;
+pub mod storage;
 pub mod trace;
 pub mod world;
 

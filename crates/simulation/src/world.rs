@@ -291,7 +291,7 @@ impl Surroundings {
             Trouble::AnswersLost => self.database.lose_answers(begins),
             Trouble::Paused(binding) => bridge.set_paused(binding, begins),
             Trouble::SessionChanges(host) => bridge.reload_session(&session_to(host)).await,
-            Trouble::BindingChanges(binding) => bridge.reload_binding(binding),
+            Trouble::BindingChanges(binding) => bridge.reload_binding(binding).await,
             Trouble::Redrive if begins => bridge.start_job(JobKind::Redrive),
             Trouble::Delete if begins => bridge.start_job(JobKind::Delete),
             Trouble::Cut(_)

@@ -16,7 +16,8 @@ use bridge_testkit::transport_conformance::PATIENCE;
 use bridge_testkit::{ScriptedPermit, wait_until};
 use bridge_transport_kafka::Kafka;
 use bridge_transport_kit::{
-    Address, BatchSink, ReceiverSource, SessionSettings, Setting, Transport as _,
+    Address, BatchSink, ReceiverSource, SessionSettings, SessionWriter as _, Setting,
+    Transport as _,
 };
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::mocking::MockCluster;
@@ -116,7 +117,7 @@ async fn i01_an_error_of_a_topic_is_a_verdict_and_a_lack_of_replicas_is_an_overl
     assert_eq!(sink.link(), Link::Overloaded);
     cluster.clear_request_errors(RDKafkaApiKey::Produce);
     assert_eq!(send(&sink, "t").await, Answer::Accepted);
-    assert_eq!(sink.counts().connects, 1);
+    assert_eq!(sink.stats().connects, 1);
 }
 
 #[tokio::test]

@@ -8,7 +8,7 @@ use bridge_core::{Clock, Outage};
 use futures_util::FutureExt as _;
 use tracing::{info, warn};
 
-use crate::{LinkFault, SessionSettings};
+use crate::{LinkFault, SessionSettings, SessionStats};
 
 /// A fault after this time without one begins a new outage.
 const STABLE: Duration = Duration::from_secs(5);
@@ -20,19 +20,6 @@ const PAUSE: (Duration, Duration) = (Duration::from_millis(100), Duration::from_
 /// How many characters of a server's words are kept.
 const WORDS: usize = 500;
 
-/// The connections of a source or a sink, for the metrics.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ConnectionCounts {
-    /// Whether there is a connection now.
-    pub connected: bool,
-    /// Connections that were established.
-    pub connects: u64,
-    /// Attempts to connect that failed.
-    pub connect_failures: u64,
-    /// Connections that were lost.
-    pub connection_losses: u64,
-}
-
 #[derive(Debug)]
 pub(crate) struct Health {
     pub(crate) settings: Arc<SessionSettings>,
@@ -43,7 +30,7 @@ pub(crate) struct Health {
 
 #[derive(Debug, Default)]
 struct FaultHistory {
-    counts: ConnectionCounts,
+    counts: SessionStats,
     /// The current outage. A connection alone does not end it: a proxy accepts connections for a
     /// server that is away.
     outage: Option<Outage>,
@@ -77,7 +64,7 @@ impl Health {
         self.history.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn counts(&self) -> ConnectionCounts {
+    pub(crate) fn counts(&self) -> SessionStats {
         self.history().counts
     }
 

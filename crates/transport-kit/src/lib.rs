@@ -9,31 +9,41 @@
 //! [`BatchSink`] and [`ReceiverSource`] add reconnects, back-off, batches, the log and the state of the
 //! link. Nothing here counts attempts or gives up a message (I19).
 //!
-//! The chapter "Write a transport" of the book has a complete example. MQTT uses only [`keys`],
-//! [`fields`] and [`configure_socket`]: its sessions need more rules than this crate has
-//! (decision 22).
+//! The service knows every session only as a [`Session`]. [`BatchSession`] is that for a
+//! [`Transport`]; MQTT has its own, because its sessions need more rules (decision 22).
+//!
+//! The chapter "Write a transport" of the book has a complete example.
 
 pub mod fields;
 pub mod headers;
 pub mod keys;
 
+mod batch_session;
 mod dial;
 mod health;
 mod inbox;
+mod probe;
 mod progress;
+mod session;
 mod settings;
 mod sink;
 mod source;
+mod stats;
 mod transport;
+mod wanted;
 
+pub use batch_session::BatchSession;
 pub use dial::{Address, configure_socket};
-pub use health::ConnectionCounts;
 pub use inbox::{SettleState, SourceInbox};
+pub use probe::{BrokerLimits, ProbeReport};
 pub use progress::{Activity, MonitoredStream};
+pub use session::{Roles, Session, SessionInfo, SessionReader, SessionUse, SessionWriter, Side};
 pub use settings::{SessionSettings, Setting, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;
+pub use stats::SessionStats;
 pub use transport::{
-    BatchSlot, Batching, Description, LinkFault, Mistake, Receiver, RefusedFilters, Roles, Sender,
+    BatchSlot, Batching, Description, LinkFault, Mistake, Receiver, RefusedFilters, Sender,
     Transport, UrlScheme,
 };
+pub use wanted::Wanted;

@@ -14,7 +14,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, shorten, without_panic};
-use crate::{BatchSlot, Batching, ConnectionCounts, LinkFault, Sender, SessionSettings, Transport};
+use crate::{
+    BatchSlot, Batching, LinkFault, Sender, SessionSettings, SessionStats, SessionWriter, Transport,
+};
 
 /// How many admitted messages may wait for their batch, and the largest number in one batch.
 pub(crate) const WINDOW: u16 = 1_000;
@@ -75,9 +77,10 @@ impl BatchSink {
             task,
         }
     }
+}
 
-    /// The numbers for the metrics.
-    pub fn counts(&self) -> ConnectionCounts {
+impl SessionWriter for BatchSink {
+    fn stats(&self) -> SessionStats {
         self.driver.health.counts()
     }
 }

@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, without_panic};
-use crate::{ConnectionCounts, Receiver, SessionSettings, SourceInbox, Transport};
+use crate::{Receiver, SessionReader, SessionSettings, SessionStats, SourceInbox, Transport};
 
 /// How long a close waits for the last acknowledgements.
 const CLOSING: Duration = Duration::from_secs(5);
@@ -57,10 +57,14 @@ impl ReceiverSource {
             task,
         })
     }
+}
 
-    /// The numbers for the metrics.
-    pub fn counts(&self) -> ConnectionCounts {
-        self.inbox.0.health.counts()
+impl SessionReader for ReceiverSource {
+    fn stats(&self) -> SessionStats {
+        SessionStats {
+            refused_subscriptions: self.refused().len() as u64,
+            ..self.inbox.0.health.counts()
+        }
     }
 }
 
@@ -99,7 +103,7 @@ impl Source for ReceiverSource {
     }
 
     fn state(&self) -> SourceState {
-        if self.inbox.is_closed() || !self.counts().connected {
+        if self.inbox.is_closed() || !self.stats().connected {
             SourceState::Down
         } else if self.refused().is_empty() {
             SourceState::Subscribed
@@ -113,7 +117,7 @@ impl Source for ReceiverSource {
             .0
             .health
             .outage()
-            .filter(|_| !self.counts().connected)
+            .filter(|_| !self.stats().connected)
     }
 
     fn refused(&self) -> Vec<TopicFilter> {

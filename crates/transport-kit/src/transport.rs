@@ -9,7 +9,7 @@ use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Topic, TopicFilter};
 
 use crate::fields::Field;
 use crate::keys::KeyError;
-use crate::{SessionSettings, SourceInbox};
+use crate::{Roles, SessionSettings, SourceInbox};
 
 /// One protocol. The checks do no I/O: they run whenever the configuration is read.
 pub trait Transport: Send + Sync + fmt::Debug {
@@ -108,15 +108,6 @@ impl Batching {
             Self::Single => NonZeroU16::MIN,
         }
     }
-}
-
-/// How the routes use a session.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Roles {
-    /// A route reads from the session.
-    pub source: bool,
-    /// A binding sends to the session.
-    pub destination: bool,
 }
 
 /// Something that is wrong in the configuration. The texts must not contain a secret.

@@ -16,6 +16,7 @@
 //! | to find | look at |
 //! |---|---|
 //! | the settings of a session | [`SessionConfig`], `config` |
+//! | how the service starts and tests a session | `adapter`, `probe` |
 //! | opening a connection: TCP, TLS, WebSocket, proxy | `dial` |
 //! | passwords, certificates, and their renewal | `keys` |
 //! | the life of a session: back-off, collisions, failover, lease | `session` |
@@ -44,11 +45,13 @@
 //! # }
 //! ```
 
+mod adapter;
 mod config;
 mod connection;
 mod dial;
 mod keys;
 mod link;
+mod probe;
 mod reader;
 mod session;
 mod stats;
@@ -57,12 +60,12 @@ mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
 pub use bridge_transport_kit::keys::certificate_unusable;
+pub use bridge_transport_kit::{BrokerLimits, SessionStats, Wanted};
 pub use config::{
     Address, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint, HttpProxy, Network,
     Oversized, Password, Place, QosUnavailable, RetainUnavailable, Secret, SessionConfig,
     SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
-pub use reader::{DowngradedSubscription, Reader, ReaderTuning, RefusedSubscription, Wanted};
-pub use stats::SessionStats;
-pub use trial::{BrokerLimits, Trial};
+pub use reader::{DowngradedSubscription, Reader, ReaderTuning, RefusedSubscription};
+pub use trial::Trial;
 pub use writer::{Writer, WriterIdentity};

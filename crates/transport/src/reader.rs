@@ -12,7 +12,6 @@ mod leftovers;
 mod receipt;
 mod receiving;
 mod subscribing;
-mod wanted;
 mod winding;
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -24,6 +23,7 @@ use bridge_core::{
     TopicFilter,
 };
 use bridge_mqtt::ConnAck;
+use bridge_transport_kit::Wanted;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
@@ -44,7 +44,6 @@ use receipt::Acks;
 use receiving::Receiver;
 use subscribing::SubscriptionStatus;
 pub use subscribing::{DowngradedSubscription, RefusedSubscription};
-pub use wanted::Wanted;
 
 /// How many QoS 0 messages may wait in the inbox.
 const QOS0_ROOM: usize = 4096;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Clock, QoS, ReasonCode};
+use bridge_core::{Clock, ReasonCode};
 use bridge_mqtt::{Publish, Ticket, Welcome};
+use bridge_transport_kit::BrokerLimits;
 
 use crate::SessionConfig;
 use crate::connection::{Connection, Line, Opening, Receive};
@@ -20,25 +21,6 @@ pub struct Trial {
     pub steps: Vec<(&'static str, Duration)>,
     /// The limits of the broker, or why it could not be connected to.
     pub result: Result<BrokerLimits, String>,
-}
-
-/// The limits that a broker announces when a client connects.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct BrokerLimits {
-    /// The highest QoS.
-    pub maximum_qos: QoS,
-    /// Whether the broker supports retained messages.
-    pub retain_available: bool,
-    /// How many messages may be unanswered at a time.
-    pub receive_maximum: u16,
-    /// The largest packet in bytes; `None` if the broker announces no limit.
-    pub maximum_packet_size: Option<u32>,
-    /// Whether the broker supports filters with wildcards.
-    pub wildcards_available: bool,
-    /// Whether the broker supports shared subscriptions.
-    pub shared_available: bool,
-    /// The keep-alive in seconds, if the broker sets another value than the session requested.
-    pub keep_alive: Option<u16>,
 }
 
 /// The connection subscribes to nothing, so no message arrives.

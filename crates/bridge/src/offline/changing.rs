@@ -13,13 +13,14 @@ use bridge_core::Clock;
 use bridge_dlq_admin::{Described, LeaseFacts, Observed, Offline};
 use bridge_queue::{Journal, OpenError};
 use bridge_runtime::{AtRest, Status, Trail};
+use bridge_service::TRAIL;
+use bridge_service::TrackedClock;
 use prometheus::proto::MetricFamily;
 
 use super::needs_journal;
-use crate::clock::TrackedClock;
 use crate::logging;
+use crate::registry::registry;
 use crate::running::{self, Client, Failure, Running};
-use crate::service::{self, TRAIL};
 
 /// The log filter. Besides the audit log, standard error gets what was found when the journal was
 /// opened, for example damage.
@@ -33,7 +34,7 @@ pub(crate) fn changing(
 ) -> anyhow::Result<ExitCode> {
     let changed = || {
         let path = running.config_file()?;
-        let config = needs_journal(Config::load(&path)?.0)?;
+        let config = needs_journal(registry().load(&path)?.0)?;
         logging::start_unbuffered(LOG.parse()?)?;
         let journal = Arc::new(open(&config)?);
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -49,7 +50,7 @@ pub(crate) fn changing(
 
 fn open(config: &Config) -> anyhow::Result<Journal> {
     let folder = &config.data_dir;
-    match Journal::open_existing(folder, service::journal_options(config)) {
+    match Journal::open_existing(folder, bridge_service::journal_options(config)) {
         // As at a start of the bridge, damage is logged, and the damaged parts go to `quarantine/`.
         Ok((journal, _)) => Ok(journal),
         Err(OpenError::Locked { holder, .. }) => Err(Failure::AtWork {
@@ -72,7 +73,7 @@ async fn answered(
     let trail = Trail::reading(&config.data_dir.join(TRAIL), false);
     let at_rest = AtRest::over(&config.routes, journal, clock.clone(), trail)?;
     let user = rustix::process::getuid().as_raw();
-    let stopped = Arc::new(StoppedBridge(Arc::new(service::describe(config))));
+    let stopped = Arc::new(StoppedBridge(Arc::new(bridge_service::describe(config))));
     let who = format!("user {user}, offline");
     let offline = Arc::new(Offline::new(who, stopped, at_rest.control(), clock));
     let folder = config.data_dir.clone();

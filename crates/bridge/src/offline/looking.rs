@@ -11,12 +11,12 @@ use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{Described, Offline};
 use bridge_queue::{Holder, ReadOnlyStore, Snapshot};
 use bridge_runtime::{AtRest, RouteSpec, Trail};
+use bridge_service::TRAIL;
 
 use super::changing::StoppedBridge;
 use super::damage_line;
 use crate::cli;
 use crate::running::Client;
-use crate::service::{self, TRAIL};
 
 /// How long an answer may take. Reading a large folder from a slow disk can take minutes.
 const PATIENCE: Duration = Duration::from_secs(600);
@@ -41,7 +41,7 @@ pub(crate) fn looking(
     })?;
     cli::eprint(damage_line(&snapshot))?;
     let described = match config {
-        Some(config) => service::describe(config),
+        Some(config) => bridge_service::describe(config),
         None => Described {
             bridge: Name::parse("offline")?,
             version: env!("CARGO_PKG_VERSION"),

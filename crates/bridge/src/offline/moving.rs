@@ -41,8 +41,8 @@ use self::folder::{Begun, Folder};
 use self::progress::Progress;
 use crate::cli;
 use crate::logging;
+use crate::registry::registry;
 use crate::running::{self, HEADING};
-use crate::service;
 use crate::show::{self, Column};
 
 /// The log filter: standard error gets what was found when the journal was opened, for example
@@ -88,7 +88,7 @@ type Moved = BTreeMap<BindingKey, Counts>;
 pub(crate) fn move_messages(args: &MoveArgs) -> anyhow::Result<ExitCode> {
     let moved = || {
         let path = cli::config_file(args.config.as_deref());
-        let (config, _) = Config::load(&path)?;
+        let (config, _) = registry().load(&path)?;
         let Some(queue) = &config.shared_queue else {
             bail!(
                 "{} has no `store.postgres`, which names the database; add it, also to move \
@@ -115,7 +115,7 @@ pub(crate) fn move_messages(args: &MoveArgs) -> anyhow::Result<ExitCode> {
 
 /// Opens the journal in the data folder. If messages go there, it may be missing.
 fn open(config: &Config, to: Side) -> anyhow::Result<Journal> {
-    let (folder, options) = (&config.data_dir, service::journal_options(config));
+    let (folder, options) = (&config.data_dir, bridge_service::journal_options(config));
     let opened = if to == Side::Journal && !folder.join("lock").exists() {
         not_for_root(folder).and_then(|()| Journal::open(folder, options))
     } else {
@@ -273,7 +273,7 @@ impl<'a> Moving<'a> {
     }
 
     async fn copy_to_journal(&mut self, journal: &Journal, begun: &Begun) -> anyhow::Result<Moved> {
-        let options = service::journal_options(self.config);
+        let options = bridge_service::journal_options(self.config);
         // This journal has to be there before the database is changed: see `Folder`.
         let (aside, _) = Journal::open(&self.folder.moving(), options)?;
         let written = self.folder.begin(begun);

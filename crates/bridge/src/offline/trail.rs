@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
+use bridge_service::TRAIL;
 use bridge_trail::{Record, Verified, verify, visit};
 use clap::{Subcommand, ValueEnum};
 use serde_json::{Value, json};
@@ -13,7 +14,6 @@ use serde_json::{Value, json};
 use super::{EXIT_BAD, Folder, Where};
 use crate::cli;
 use crate::running;
-use crate::service::TRAIL;
 use crate::show;
 
 const VERIFY_HELP: &str = "Exit status: 0 if nothing was changed or removed, 1 if something was, 2 \

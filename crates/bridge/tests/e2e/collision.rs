@@ -20,8 +20,8 @@ const LONGEST_PENALTY: Duration = Duration::from_secs(66);
 /// The connections that collide.
 const SESSIONS: [&str; 2] = ["plant", "cloud"];
 
-const TAKEOVERS: &str = "bridge_mqtt_session_takeover_total";
-const SUSPECTED: &str = "bridge_mqtt_session_collision_suspected_total";
+const TAKEOVERS: &str = "bridge_session_takeover_total";
+const SUSPECTED: &str = "bridge_session_collision_suspected_total";
 
 /// How a broker ends the older of two connections.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -61,7 +61,7 @@ fn used(bridge: &BridgeProcess) -> Duration {
 async fn connected(bridge: &BridgeProcess) -> bool {
     let metrics = bridge.metrics().await;
     SESSIONS.iter().all(|session| {
-        metrics.whole("bridge_mqtt_session_connected", &[("session", session)]) == Some(1)
+        metrics.whole("bridge_session_connected", &[("session", session)]) == Some(1)
     })
 }
 
@@ -119,7 +119,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
         let busy = after.saturating_sub(before);
         assert!(busy < lasts / 10, "{busy:?} of {lasts:?}");
         for session in SESSIONS {
-            let connects = of_session(bridge, "bridge_mqtt_session_connects_total", session).await;
+            let connects = of_session(bridge, "bridge_session_connects_total", session).await;
             let takeovers = of_session(bridge, TAKEOVERS, session).await;
             let suspected = of_session(bridge, SUSPECTED, session).await;
             println!(
@@ -153,7 +153,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
     }
 
     // Stop the bridge that is connected. The other one connects when its penalty is over.
-    let reads = of_session(&one, "bridge_mqtt_session_connected", "plant").await == 1;
+    let reads = of_session(&one, "bridge_session_connected", "plant").await == 1;
     let (mut stops, mut stays) = if reads { (one, other) } else { (other, one) };
     stops.sigterm();
     assert!(stops.wait().await.success());

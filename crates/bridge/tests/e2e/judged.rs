@@ -45,7 +45,7 @@ impl Judged {
         self.line.refuse().await;
         self.line.cut(Cut::Reset);
         wait_for("the line is down", PATIENCE, async || {
-            let connected = of_session(&self.bridge, "bridge_mqtt_session_connected", "cloud");
+            let connected = of_session(&self.bridge, "bridge_session_connected", "cloud");
             (connected.await == 0).then_some(())
         })
         .await;

@@ -24,7 +24,7 @@ async fn denying(lines: &[&str]) -> Line {
 async fn connected_once(line: &Line) {
     let log = line.destination.log();
     assert_eq!(log.matches(" as bridge-cloud ").count(), 1, "{log}");
-    let connects = of_session(&line.bridge, "bridge_mqtt_session_connects_total", "cloud");
+    let connects = of_session(&line.bridge, "bridge_session_connects_total", "cloud");
     assert_eq!(connects.await, 1);
 }
 

@@ -172,12 +172,7 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     publish(source.port(), [Publish::new("a", "1")]).await;
     let came = at_second.recv(PATIENCE).await.unwrap();
     assert_eq!(came.payload.as_ref(), b"1");
-    let failures = of_session(
-        &bridge,
-        "bridge_mqtt_session_connect_failures_total",
-        "cloud",
-    )
-    .await;
+    let failures = of_session(&bridge, "bridge_session_connect_failures_total", "cloud").await;
     assert_eq!(failures, 1, "the first was tried once, and then the second");
     first.restart().await;
     let mut at_first = subscriber(first.port()).await;
@@ -195,7 +190,7 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     // On a slow machine this may not be the latest message.
     let back = back.text().parse::<u64>().unwrap();
     assert!((2..=number).contains(&back), "{back} of {number}");
-    let connects = of_session(&bridge, "bridge_mqtt_session_connects_total", "cloud").await;
+    let connects = of_session(&bridge, "bridge_session_connects_total", "cloud").await;
     assert_eq!(connects, 2, "{}", bridge.output());
     // When the first broker is away again, messages go to the second one.
     first.stop().await;
@@ -220,7 +215,7 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
     publish(source.port(), [Publish::new("a", "1")]).await;
     until_queued(&bridge, 1).await;
     assert_eq!(
-        of_session(&bridge, "bridge_mqtt_session_connects_total", "cloud").await,
+        of_session(&bridge, "bridge_session_connects_total", "cloud").await,
         0
     );
     wait_until("why is told", PATIENCE, || {
@@ -264,7 +259,7 @@ async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
     let bridge = installation.bridge(BRIDGE).start().await;
     let collector = Collector::start(destination.port(), "load/#").await;
     let feeder = Feeder::start(source.port(), "load/a", load);
-    let connects = || of_session(&bridge, "bridge_mqtt_session_connects_total", "cloud");
+    let connects = || of_session(&bridge, "bridge_session_connects_total", "cloud");
     for (renewed, at) in [("second", 2_000), ("third", 5_000)] {
         collector.until(at, PATIENCE).await;
         let before = connects().await;

@@ -112,7 +112,7 @@ async fn case_33_a_wrong_password_is_not_shown_either() {
     bridge_testkit::wait_for("the broker turns us away", PATIENCE, async || {
         let failures = bridge.metrics().await;
         let failures = failures.whole(
-            "bridge_mqtt_session_connect_failures_total",
+            "bridge_session_connect_failures_total",
             &[("session", "plant")],
         );
         (failures? > 1).then_some(())

@@ -192,7 +192,7 @@ async fn share_the_work(
         assert_eq!(ledger.received, ledger.delivered, "{ledger}");
         received += ledger.received;
         let metrics = bridge.metrics().await;
-        let takeovers = metrics.whole("bridge_mqtt_session_takeover_total", &[]);
+        let takeovers = metrics.whole("bridge_session_takeover_total", &[]);
         assert_eq!(takeovers, Some(0));
     }
     assert_eq!(received, MESSAGES, "each was one replica's");

@@ -113,7 +113,7 @@ async fn i10_a_bridge_that_cannot_reach_its_broker_for_longer_than_the_window_di
     assert_eq!(deferred.deferred + deferred.dead_letters, 3, "{deferred}");
     // On a slow machine, the window may have ended for some messages before the connection was cut.
     // The others have to stay deferred.
-    let name = "bridge_mqtt_session_connect_failures_total";
+    let name = "bridge_session_connect_failures_total";
     wait_for("the window passes in vain", PATIENCE, async || {
         let failures = of_session(&judged.bridge, name, "cloud").await;
         let over = began.elapsed() > WINDOW + Duration::from_secs(1);

@@ -92,7 +92,7 @@ async fn case_51_a_message_over_the_limit_is_reported_with_its_topic_and_size() 
     let large = Publish::new("big/one", vec![7; 5_000_000]);
     line.publish([large, Publish::new("small", "1")]).await;
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "small");
-    let counted = of_session(&line.bridge, "bridge_mqtt_session_too_large_total", "plant").await;
+    let counted = of_session(&line.bridge, "bridge_session_too_large_total", "plant").await;
     assert_eq!(counted, 1);
     let log = line.bridge.output();
     let told = log
@@ -119,7 +119,7 @@ async fn case_18_a_message_over_the_limit_is_no_endless_redelivery() {
         .await;
     let arrived = subscriber.collect(2, PATIENCE).await.unwrap();
     assert!(arrived.iter().all(|message| message.topic == "small"));
-    let connects = of_session(&line.bridge, "bridge_mqtt_session_connects_total", "plant");
+    let connects = of_session(&line.bridge, "bridge_session_connects_total", "plant");
     assert_eq!(connects.await, 1);
 }
 
@@ -170,7 +170,7 @@ async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() 
 
 #[tokio::test]
 async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_counted() {
-    const LOST: &str = "bridge_mqtt_session_lost_total";
+    const LOST: &str = "bridge_session_lost_total";
     let source = Mosquitto::start().await;
     let mut line = Line::between(source, Mosquitto::start().await, |config| config).await;
     let mut subscriber = line.subscriber().await;
@@ -270,7 +270,7 @@ fn publish_bytes(id: u16, topic: &[u8], payload: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn case_31_a_topic_that_is_none_is_set_aside_and_what_is_behind_it_crosses() {
-    const INVALID: &str = "bridge_mqtt_session_invalid_topics_total";
+    const INVALID: &str = "bridge_session_invalid_topics_total";
     const BROKEN: [&[u8]; 6] = [
         b"nul\0nul",
         b"not/\xC3\x28/utf-8",

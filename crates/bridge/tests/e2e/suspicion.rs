@@ -116,7 +116,7 @@ async fn case_13_an_outage_with_the_same_head_condemns_nobody() {
     .await;
     // Then the broker is completely away.
     judged.lose_the_line().await;
-    let name = "bridge_mqtt_session_connect_failures_total";
+    let name = "bridge_session_connect_failures_total";
     let before = of_session(&judged.bridge, name, "cloud").await;
     wait_for("it is tried in vain", PATIENCE, async || {
         let failures = of_session(&judged.bridge, name, "cloud").await;

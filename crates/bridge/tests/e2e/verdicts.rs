@@ -191,7 +191,7 @@ async fn case_02_a_destination_that_pings_and_never_answers_a_message_is_noticed
     );
     let timeouts = of_session(
         &judged.bridge,
-        "bridge_mqtt_session_answer_timeouts_total",
+        "bridge_session_answer_timeouts_total",
         "cloud",
     );
     assert_eq!(timeouts.await, 1);

@@ -26,9 +26,7 @@ async fn seen(judged: &Judged) -> Seen {
     let whole = |name: &str| metrics.whole(name, &[]).unwrap();
     let cloud = [("session", "cloud")];
     Seen {
-        connected: metrics
-            .whole("bridge_mqtt_session_connected", &cloud)
-            .unwrap(),
+        connected: metrics.whole("bridge_session_connected", &cloud).unwrap(),
         depth: whole("bridge_queue_depth"),
         deferred: whole("bridge_queue_deferred"),
         blocked: whole("bridge_queue_blocked"),

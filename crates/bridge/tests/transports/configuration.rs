@@ -36,15 +36,15 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
     for (text, description) in [
         (
             include_str!("../../../../config/http.yaml"),
-            bridge_transport_http::Http.description(),
+            bridge_service::Http.description(),
         ),
         (
             include_str!("../../../../config/kafka.yaml"),
-            bridge_transport_kafka::Kafka.description(),
+            bridge_service::Kafka.description(),
         ),
         (
             include_str!("../../../../config/redis.yaml"),
-            bridge_transport_redis::Redis.description(),
+            bridge_service::Redis.description(),
         ),
     ] {
         assert!(check(text).starts_with("ok: "), "{}", check(text));

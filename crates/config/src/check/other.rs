@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use bridge_core::Name;
 use bridge_transport::{Password, Secret, Tls};
-use bridge_transport_kit::{Mistake, Roles, SessionSettings, Setting, Transport, Url, UrlScheme};
+use bridge_transport_kit::{
+    BatchSession, Mistake, Roles, SessionSettings, Setting, Transport, Url, UrlScheme,
+};
 
 use super::{credentials, session, tls, url};
-use crate::OtherSession;
 use crate::fields::{self, Field, Kind};
 use crate::problem::{Doubt, Exposed, Problem, UrlProblem};
 use crate::reader::{Map, Reader};
@@ -30,8 +31,10 @@ pub(super) fn check(
     name: &Name,
     map: &Map<'_>,
     around: &SessionContext<'_>,
-) -> Option<OtherSession> {
-    let UrlKind::Other(transport, scheme) = UrlKind::of(&reader.peek(map, &fields::URL)) else {
+) -> Option<BatchSession> {
+    let UrlKind::Other(transport, scheme) =
+        UrlKind::of(&reader.peek(map, &fields::URL), reader.transports)
+    else {
         return None;
     };
     let errors_before = reader.errors();
@@ -81,7 +84,7 @@ pub(super) fn check(
             Mistake::new("url", problem, "use the session in a binding"),
         );
     }
-    Some(OtherSession {
+    Some(BatchSession {
         transport,
         settings,
     })
@@ -109,8 +112,7 @@ fn urls(
             "write it like {}://example.com:{}",
             scheme.name, scheme.port
         );
-        let same =
-            matches!(UrlKind::of(&text.value.value), UrlKind::Other(_, own) if own == scheme);
+        let same = matches!(UrlKind::of(&text.value.value, reader.transports), UrlKind::Other(_, own) if own == scheme);
         let mistake = |problem: String, remedy: &str| {
             Problem::Transport(Mistake::new("url", problem, remedy))
         };

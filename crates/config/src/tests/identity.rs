@@ -65,7 +65,7 @@ fn i16_every_combination_of_mode_suffix_and_assertion() {
                 let outcome = match &config {
                     Some(config) => {
                         let identity = &config.identities[&name("a")];
-                        let session = &config.sessions[&name("a")];
+                        let session = mqtt(&config, "a");
                         assert_eq!(identity.client_id, session.client_id);
                         assert_eq!(identity.publisher_client_id, None, "it is only read from");
                         format!("{} as {}", identity.mode.as_str(), identity.client_id)
@@ -198,7 +198,8 @@ impl Host for Odd {
 fn said_on(host: &dyn Host, suffix: &str) -> Vec<(bool, String)> {
     let text = session(&format!(", client_id_suffix: {suffix}"), "x");
     let source = source::Source::new("bridge.yaml".to_owned(), text);
-    let (_, report) = Config::examine_source(source, Path::new("bridge.yaml"), host);
+    let (_, report) =
+        ConfigLoader::default().examine_source(source, Path::new("bridge.yaml"), host);
     let errors = report.errors().map(|d| (true, d.problem.to_string()));
     let warnings = report.warnings().map(|d| (false, d.problem.to_string()));
     errors.chain(warnings).collect()

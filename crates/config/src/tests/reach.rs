@@ -21,7 +21,7 @@ fn text(fields: &str) -> String {
 }
 
 fn session(fields: &str) -> SessionConfig {
-    good(&text(fields)).sessions[&name("s")].clone()
+    mqtt(&good(&text(fields)), "s").clone()
 }
 
 /// The warnings about a configuration that can be used.
@@ -190,7 +190,7 @@ fn what_mqtt_3_1_1_cannot_say_is_said_of_what_it_touches() {
         notes.collect()
     };
     let written = text("url: mqtts://h\nprotocol: 3.1.1");
-    assert_eq!(good(&written).sessions[&name("s")].protocol, Protocol::V311);
+    assert_eq!(mqtt(&good(&written), "s").protocol, Protocol::V311);
     for (qos, blind) in [("keep", true), ("0", false), ("1", true), ("2", true)] {
         let with = written.replace("{ session: s }", &format!("{{ session: s, qos: {qos} }}"));
         assert_eq!(unsaid(&with).contains("refusals"), blind, "{qos}");

@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn every_sample_is_good_and_matches_the_schema() {
-    let schema = json_schema();
+    let schema = ConfigLoader::default().json_schema();
     let names = samples();
     assert!(names.len() >= 5, "{names:?}");
     for name in names {
@@ -21,7 +21,7 @@ fn every_sample_is_good_and_matches_the_schema() {
 
 #[test]
 fn the_schema_refuses_what_the_reader_refuses() {
-    let schema = json_schema();
+    let schema = ConfigLoader::default().json_schema();
     let minimal = sample("minimal.yaml");
     for (from, to) in [
         ("data_dir", "data_dri"),

@@ -14,7 +14,11 @@ use crate::database::{Owner, Refused};
 impl Sql {
     /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show. It
     /// is deleted with the owner.
-    pub async fn meet(&self, owner: &Owner, shown: &str) -> Result<Met, StoreError> {
+    pub(super) async fn exchange_status(
+        &self,
+        owner: &Owner,
+        shown: &str,
+    ) -> Result<Met, StoreError> {
         self.query(async |connection: Arc<Connection>| {
             let (show, names): ([Parameter<'_>; 2], [Parameter<'_>; 2]) = (
                 [(&owner.name, Type::TEXT), (&shown, Type::TEXT)],
@@ -58,7 +62,7 @@ impl Sql {
 
     /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
     /// changed.
-    pub async fn pause(
+    pub(super) async fn set_paused(
         &self,
         bridge: &str,
         binding: &BindingKey,
@@ -80,7 +84,7 @@ impl Sql {
 
     /// Redrives a dead letter into a queue that another replica owns. The message goes to the owner
     /// `to`, which this makes, and which nobody has a lease of: the other replica adopts it.
-    pub async fn redrive_for(
+    pub(super) async fn redrive_to(
         &self,
         to: &Owner,
         binding: &BindingKey,

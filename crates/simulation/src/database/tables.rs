@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, GivenUp, Placement, ReadFrom, ReadLimit, Seated, Seq,
+    BindingKey, DeadLetterInfo, GivenUp, MessageId, Placement, ReadFrom, ReadLimit, Seated, Seq,
     StoredMessage, Timestamp, Topic,
 };
 use bridge_queue_postgres::{
@@ -270,6 +270,29 @@ impl Tables {
         let message = (*kept.message).clone().redriven(id);
         self.put(number, vec![binding], Arc::new(message));
         Some(kept.gone(name))
+    }
+
+    /// Moves a dead letter into a queue of `to`, and returns its new number.
+    pub(super) fn redrive_for(
+        &mut self,
+        to: &Owner,
+        key: &(BindingKey, u64),
+        id: MessageId,
+    ) -> Option<u64> {
+        let letter = self.take_dead_letter(key)?;
+        self.owners
+            .entry(to.name.clone())
+            .or_insert_with(|| (to.clone(), 0));
+        // The number is the first of a block without a table.
+        self.latest_block += 1;
+        let number = self.latest_block << 20;
+        let kept = KeptMessage {
+            owner: to.name.clone(),
+            place: Placement::Queue,
+            message: Arc::new((*letter.message).clone().redriven(id)),
+        };
+        self.kept.insert((key.0.clone(), number), kept);
+        Some(number)
     }
 
     // === reading ===

@@ -81,11 +81,10 @@ impl Judge<'_> {
     /// I11, I12, I20, I24: no message waits or is unsettled, no count is left over, and the ledger
     /// balances.
     pub(super) fn nothing_stays(&mut self, bridge: &Bridge) {
-        let (Some(overview), Some(metrics)) = (bridge.overview(), bridge.metrics()) else {
+        let (Some(status), Some(metrics)) = (bridge.status(), bridge.metrics()) else {
             self.find("I11", "the bridge does not run");
             return;
         };
-        let status = overview.status();
         let status = status.bindings.into_iter();
         let mut status = status.filter(|status| status.key == key(self.binding));
         // An outbox binding stays in the state `replaying`, because every message goes through its

@@ -60,7 +60,7 @@ impl Stage {
         wait_for("the connection is given up", PATIENCE, async || {
             let cloud = [("session", "cloud")];
             let metrics = self.bridge.metrics().await;
-            let connected = metrics.whole("bridge_mqtt_session_connected", &cloud)?;
+            let connected = metrics.whole("bridge_session_connected", &cloud)?;
             (connected == 0).then_some(())
         })
         .await;

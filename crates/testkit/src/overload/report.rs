@@ -46,7 +46,7 @@ impl OverloadReport {
         let fault = self.settings.fault;
         let unconfirmed = Metrics::parse(&self.metrics)
             .unwrap()
-            .whole("bridge_mqtt_session_unconfirmed_qos0_total", &[])
+            .whole("bridge_session_unconfirmed_qos0_total", &[])
             .filter(|_| matches!(fault, Fault::HalfOpen | Fault::Halted))
             .unwrap_or(0);
         let not_received = self.published.saturating_sub(self.ledger.received);

@@ -7,9 +7,9 @@ use bridge_core::{ReasonCode, TopicFilter};
 use tracing::{info, warn};
 
 use super::Shared;
+use super::Wanted;
 use super::asking::AT_A_TIME;
 use super::held::{Filters, KnownFilters};
-use super::wanted::Wanted;
 use crate::connection::NotGranted;
 use crate::session::Broker;
 

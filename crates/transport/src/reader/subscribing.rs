@@ -9,9 +9,9 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::Shared;
+use super::Wanted;
 use super::asking::Asking;
 use super::leftovers::Leftovers;
-use super::wanted::Wanted;
 use crate::connection::{Ending, NotGranted};
 
 /// A subscription that the broker does not grant at the moment.

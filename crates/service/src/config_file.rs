@@ -1,0 +1,208 @@
+//! Reads the configuration file again while the bridge runs, and remembers whether the file is in
+//! use.
+//!
+//! This happens when the content of the file changes, on SIGHUP, and by a call of the admin API. A
+//! file is applied as a whole or not at all: a file with an error, or with a change that needs a
+//! restart, changes nothing.
+
+use std::fs::File;
+use std::io::{self, Read as _};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_config::{Config, ConfigErrors, Warning};
+use bridge_core::{Clock as _, SystemClock};
+use bridge_dlq_admin::{ConfigurationFacts, NotReloaded};
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::sleep;
+use tracing::{error, info, warn};
+
+use crate::metrics::Samples;
+use crate::registry::Registry;
+
+/// How often the bridge checks whether the file has changed.
+const PACE: Duration = Duration::from_secs(2);
+/// How many bytes of the file are read at most: more than a configuration file may have. Without a
+/// limit, a wrong path could fill the memory.
+const MAX_BYTES: u64 = 2 << 20;
+/// How many requests for a reload can wait in the channel. Further callers wait until there is
+/// room.
+const MAX_REQUESTS: usize = 64;
+
+/// The changes that were applied, one line each, or why there are none.
+pub(crate) type Reloaded = Result<Vec<String>, NotReloaded>;
+
+/// The callers that wait for a reload, in the order of their calls.
+pub(crate) type Requests = mpsc::Receiver<oneshot::Sender<Reloaded>>;
+
+/// The configuration file of a bridge. Clones are the same file.
+#[derive(Debug, Clone)]
+pub struct ConfigFile {
+    path: PathBuf,
+    registry: Registry,
+    ask: mpsc::Sender<oneshot::Sender<Reloaded>>,
+    requests: Arc<Mutex<Option<Requests>>>,
+    facts: Arc<Mutex<ConfigurationFacts>>,
+    /// The content of the file when it was last read.
+    read: Arc<Mutex<Option<FileContent>>>,
+}
+
+impl ConfigFile {
+    /// The file at `path`, for the transports of `registry`. It is not read yet.
+    pub fn new(path: PathBuf, registry: Registry) -> Self {
+        let (ask, requests) = mpsc::channel(MAX_REQUESTS);
+        let facts = ConfigurationFacts {
+            since: SystemClock::new().wall(),
+            problems: Vec::new(),
+        };
+        Self {
+            path,
+            registry,
+            ask,
+            requests: Arc::new(Mutex::new(Some(requests))),
+            facts: Arc::new(Mutex::new(facts)),
+            read: Arc::default(),
+        }
+    }
+
+    /// Reads and checks the file. This blocks.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has errors.
+    pub fn load(&self) -> Result<(Config, Vec<Warning>), ConfigErrors> {
+        // Read the content first, so that `watch` notices a change of the file in between.
+        let content = FileContent::of(&self.path);
+        *self.content() = Some(content);
+        self.registry.load(&self.path)
+    }
+
+    /// The requests for a reload; `None` after the first call.
+    pub(crate) fn take_requests(&self) -> Option<Requests> {
+        self.requests
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take()
+    }
+
+    /// Logs and remembers the result of a reload.
+    pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
+        let mut facts = self.lock();
+        match &reloaded {
+            Ok(changes) => {
+                facts.problems.clear();
+                if !changes.is_empty() {
+                    facts.since = SystemClock::new().wall();
+                }
+                for change in changes {
+                    info!(event = "config_change", "{change}");
+                }
+                info!(
+                    event = "config_reloaded",
+                    changes = changes.len(),
+                    "the configuration file was read again and is now in use"
+                );
+            }
+            Err(why) => {
+                facts.problems = why.to_string().lines().map(str::to_owned).collect();
+                for problem in &facts.problems {
+                    error!(event = "config_not_applied", "{problem}");
+                }
+                warn!(
+                    event = "config_kept",
+                    "the bridge keeps its current configuration"
+                );
+            }
+        }
+        reloaded
+    }
+
+    pub(crate) fn metrics(&self, samples: &mut Samples) {
+        let facts = self.lock();
+        samples.gauge(
+            "bridge_config_last_reload_successful",
+            "1 while the current configuration file is in use; 0 when it has an error or needs a restart.",
+            &[],
+            facts.problems.is_empty().into(),
+        );
+        samples.gauge(
+            "bridge_config_last_reload_success_timestamp_seconds",
+            "When the configuration that is in use was read, in seconds since 1970.",
+            &[],
+            facts.since.as_millis() / 1_000,
+        );
+    }
+
+    fn lock(&self) -> MutexGuard<'_, ConfigurationFacts> {
+        self.facts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the file is in use, and why not.
+    pub(crate) fn facts(&self) -> ConfigurationFacts {
+        self.lock().clone()
+    }
+
+    /// Checks a text as if it were the content of the configuration file.
+    pub(crate) async fn parse(&self, text: Vec<u8>) -> Result<Config, NotReloaded> {
+        let (path, registry) = (self.path.clone(), self.registry.clone());
+        let parsing = tokio::task::spawn_blocking(move || registry.parse_for(text, &path)).await;
+        parsing
+            .unwrap_or_else(|failure| Err(vec![failure.to_string()]))
+            .map_err(NotReloaded::Invalid)
+    }
+
+    /// Asks [`Service::run_until`](crate::Service::run_until) for a reload, and does not wait for it.
+    pub fn request_reload(&self) {
+        // If the channel is full, one of the waiting requests will read the file anyway.
+        let _ = self.ask.try_send(oneshot::channel().0);
+    }
+
+    /// Asks for a reload and waits for its result.
+    pub(crate) async fn reload(&self) -> Reloaded {
+        let (tell, told) = oneshot::channel();
+        let asked = self.ask.send(tell).await;
+        asked.map_err(|_| NotReloaded::Stopping)?;
+        told.await.unwrap_or(Err(NotReloaded::Stopping))
+    }
+
+    /// The content of the file when it was last read.
+    fn content(&self) -> MutexGuard<'_, Option<FileContent>> {
+        self.read.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Asks for a reload whenever the file has changed. Never ends. The file must be the same in
+    /// two checks in a row, so that a file that is still being written is not read.
+    pub(crate) async fn watch(self) {
+        let mut before = self.content().clone();
+        loop {
+            sleep(PACE).await;
+            let path = self.path.clone();
+            let now = tokio::task::spawn_blocking(move || Some(FileContent::of(&path)));
+            let Ok(now) = now.await else { return };
+            if now == before && now != *self.content() {
+                self.request_reload();
+            }
+            before = now;
+        }
+    }
+}
+
+/// The content of a file, up to [`MAX_BYTES`], or why it cannot be read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct FileContent(Result<Vec<u8>, io::ErrorKind>);
+
+impl FileContent {
+    /// Reads the file. A link is followed: Kubernetes replaces the link when a `ConfigMap` changes.
+    fn of(path: &Path) -> Self {
+        let mut content = Vec::new();
+        let read = File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut content));
+        Self(read.map(|_| content).map_err(|error| error.kind()))
+    }
+}
+
+/// Logs the warnings about a configuration.
+pub fn log_warnings(warnings: &[Warning]) {
+    for warning in warnings.iter().filter(|w| !w.is_told_by_its_session()) {
+        warn!(event = "config_warning", "{warning}");
+    }
+}

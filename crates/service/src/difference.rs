@@ -1,0 +1,312 @@
+//! The difference between two configurations. `bridge plan` shows it, and a reload applies it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use bridge_config::Config;
+use bridge_core::{BindingKey, Name};
+use bridge_dlq_admin::{Planned, PlannedBinding, PlannedSession};
+use bridge_runtime::{BindingSpec, OnRemoved, RouteSpec};
+use bridge_transport_kit::Side;
+
+use crate::sessions::{keeps, roles, wanted};
+
+/// All differences between two configurations.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct Difference {
+    /// Changed fields that need a restart. If there are any, a reload changes nothing.
+    pub restart: Vec<&'static str>,
+    /// Changed fields outside of sessions and routes that a reload applies.
+    pub(crate) settings: Vec<&'static str>,
+    pub(crate) sessions: BTreeMap<Name, SessionChange>,
+    pub(crate) bindings: BTreeMap<BindingKey, BindingChange>,
+}
+
+/// What a reload does with a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SessionChange {
+    Connects,
+    Reconnects,
+    /// It reconnects, and reads as another consumer group.
+    ChangesGroup,
+    Closes,
+    /// It keeps its connection, and changes its subscriptions.
+    Subscribes,
+}
+
+/// What a reload does with a binding.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum BindingChange {
+    Added,
+    /// The changed fields of the binding or of its route.
+    Changed(Vec<&'static str>),
+    Removed(OnRemoved),
+}
+
+impl SessionChange {
+    pub(crate) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Connects => "connects",
+            Self::Reconnects | Self::ChangesGroup => "reconnects",
+            Self::Closes => "closes",
+            Self::Subscribes => "subscribes",
+        }
+    }
+}
+
+impl BindingChange {
+    pub(crate) const fn as_str(&self) -> &'static str {
+        match self {
+            Self::Added => "added",
+            Self::Changed(_) => "changed",
+            Self::Removed(_) => "removed",
+        }
+    }
+
+    /// What happens to the waiting messages of a removed binding, as a value of `on_removed` in the
+    /// configuration.
+    const fn on_removed(&self) -> Option<&'static str> {
+        match self {
+            Self::Removed(OnRemoved::Keep) => Some("keep"),
+            Self::Removed(OnRemoved::Drain) => Some("drain"),
+            Self::Removed(OnRemoved::DeadLetter) => Some("dead_letter"),
+            Self::Added | Self::Changed(_) => None,
+        }
+    }
+}
+
+impl Difference {
+    /// What changes from `old` to `new`.
+    pub fn between(old: &Config, new: &Config) -> Self {
+        let restart = [
+            ("bridge.id", old.bridge_id != new.bridge_id),
+            ("data_dir", old.data_dir != new.data_dir),
+            ("store", old.shared_queue != new.shared_queue),
+            ("journal", old.journal != new.journal),
+            ("trail", old.trail != new.trail),
+            ("admin", old.admin != new.admin),
+            (
+                "lease",
+                // A shared queue has its own lease.
+                old.lease != new.lease && old.shared_queue == new.shared_queue,
+            ),
+            ("monitor", old.monitor != new.monitor),
+            ("threads", old.threads != new.threads),
+        ];
+        let settings = [
+            ("drain_timeout", old.drain_timeout != new.drain_timeout),
+            ("log_level", old.log_level != new.log_level),
+        ];
+        Self {
+            restart: changed(&restart),
+            settings: changed(&settings),
+            sessions: sessions(old, new),
+            bindings: bindings(old, new),
+        }
+    }
+
+    /// Whether nothing changes.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The differences as text and as fields for programs. `waiting` returns how many messages wait
+    /// at a binding.
+    pub fn planned(&self, waiting: &dyn Fn(&BindingKey) -> u64) -> Planned {
+        let settings = self.settings.iter();
+        let settings = settings.map(|field| format!("{field}: changes"));
+        let sessions = self.sessions.iter();
+        let sessions = sessions.map(|(name, change)| format!("session {name}: {change}"));
+        let bindings = self.bindings.iter().map(|(key, change)| {
+            let waits = match waiting(key) {
+                0 => String::new(),
+                1 => " (1 message waits)".to_owned(),
+                count => format!(" ({count} messages wait)"),
+            };
+            format!("binding {key}: {change}{waits}")
+        });
+        let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
+        Planned {
+            restart: texts(&self.restart),
+            changes: settings.chain(sessions).chain(bindings).collect(),
+            sessions: self
+                .sessions
+                .iter()
+                .map(|(name, change)| PlannedSession {
+                    session: name.to_string(),
+                    change: change.as_str().to_owned(),
+                })
+                .collect(),
+            bindings: self
+                .bindings
+                .iter()
+                .map(|(key, change)| PlannedBinding {
+                    route: key.route.to_string(),
+                    binding: key.binding.to_string(),
+                    change: change.as_str().to_owned(),
+                    fields: match change {
+                        BindingChange::Changed(fields) => texts(fields),
+                        BindingChange::Added | BindingChange::Removed(_) => Vec::new(),
+                    },
+                    on_removed: change.on_removed().map(str::to_owned),
+                    waiting: waiting(key),
+                })
+                .collect(),
+        }
+    }
+}
+
+impl fmt::Display for SessionChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Connects => "is new and connects",
+            Self::Reconnects => "reconnects",
+Self::ChangesGroup => "reconnects as another consumer group; a new group begins at `start`, so it repeats or skips messages",
+            Self::Closes => "is no longer used and disconnects",
+            Self::Subscribes => "stays connected and changes its subscriptions",
+        })
+    }
+}
+
+impl fmt::Display for BindingChange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Self::Added => "is new",
+            Self::Changed(fields) => return write!(f, "changes ({})", fields.join(", ")),
+            Self::Removed(OnRemoved::Keep) => {
+                "is removed; its waiting messages stay on disk until it is added again"
+            }
+            Self::Removed(OnRemoved::Drain) => "is removed; its waiting messages are still sent",
+            Self::Removed(OnRemoved::DeadLetter) => {
+                "is removed; its waiting messages become dead letters"
+            }
+        })
+    }
+}
+
+fn changed(fields: &[(&'static str, bool)]) -> Vec<&'static str> {
+    let changed = fields.iter().filter(|(_, changed)| *changed);
+    changed.map(|(field, _)| *field).collect()
+}
+
+fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
+    let names: BTreeSet<&Name> = old.sessions.keys().chain(new.sessions.keys()).collect();
+    let change = |name: &Name| {
+        if keeps(old, new, name, Side::Reader) && keeps(old, new, name, Side::Writer) {
+            return subscriptions(old, new, name);
+        }
+        let is_used = |config| {
+            let roles = roles(config, name);
+            roles.source || roles.destination
+        };
+        let group = |config: &Config| {
+            let roles = Some(roles(config, name)).filter(|roles| roles.source)?;
+            config.sessions.get(name)?.info(roles).group
+        };
+        Some(match group(old).zip(group(new)) {
+            _ if !is_used(old) => SessionChange::Connects,
+            _ if !is_used(new) => SessionChange::Closes,
+            Some((old, new)) if old != new => SessionChange::ChangesGroup,
+            _ => SessionChange::Reconnects,
+        })
+    };
+    let changes = names.into_iter();
+    changes
+        .filter_map(|name| Some((name.clone(), change(name)?)))
+        .collect()
+}
+
+/// `Subscribes` if the subscriptions of the session change. Called only if its connection stays.
+fn subscriptions(old: &Config, new: &Config, name: &Name) -> Option<SessionChange> {
+    let [old, new] = [old, new].map(|config| wanted(config, name).subscriptions);
+    let changes = old.len() != new.len() || old.iter().any(|asked| !new.contains(asked));
+    changes.then_some(SessionChange::Subscribes)
+}
+
+/// A binding, and its route without the bindings.
+type WithRoute<'a> = (&'a BindingSpec, RouteSpec);
+
+fn by_key(config: &Config) -> BTreeMap<BindingKey, WithRoute<'_>> {
+    let routes = config.routes.iter().flat_map(|route| {
+        let alone = RouteSpec {
+            bindings: Vec::new(),
+            ..route.clone()
+        };
+        route.bindings.iter().map(move |spec| {
+            let key = BindingKey::new(route.name.clone(), spec.name.clone());
+            (key, (spec, alone.clone()))
+        })
+    });
+    routes.collect()
+}
+
+/// The names of the fields that differ. Without `..` in the patterns, no new field can be forgotten
+/// here.
+fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) -> Vec<&'static str> {
+    let RouteSpec {
+        name: _,
+        source,
+        subscriptions,
+        except,
+        mode,
+        bindings: _,
+    } = old_route;
+    let BindingSpec {
+        name: _,
+        sink,
+        topic,
+        qos,
+        retain,
+        max_in_flight,
+        queue,
+        deferral,
+        dead_letters,
+        max_attempts,
+        on_expired,
+        on_removed,
+        catch_up,
+        max_hops,
+        envelope,
+    } = old;
+    changed(&[
+        ("from.session", *source != new_route.source),
+        ("from.topics", *subscriptions != new_route.subscriptions),
+        ("from.except", *except != new_route.except),
+        ("delivery", *mode != new_route.mode),
+        ("session", *sink != new.sink),
+        ("topic", *topic != new.topic),
+        ("qos", *qos != new.qos),
+        ("retain", *retain != new.retain),
+        ("max_in_flight", *max_in_flight != new.max_in_flight),
+        ("queue", *queue != new.queue),
+        ("deferred", *deferral != new.deferral),
+        ("dead_letters", *dead_letters != new.dead_letters),
+        ("on_expired", *on_expired != new.on_expired),
+        ("on_removed", *on_removed != new.on_removed),
+        ("catch_up", *catch_up != new.catch_up),
+        ("max_hops", *max_hops != new.max_hops),
+        ("max_attempts", *max_attempts != new.max_attempts),
+        ("id_header", envelope.id_header != new.envelope.id_header),
+        ("headers", envelope.headers != new.envelope.headers),
+        (
+            "settings of its transport",
+            envelope.parameters != new.envelope.parameters,
+        ),
+    ])
+}
+
+fn bindings(old: &Config, new: &Config) -> BTreeMap<BindingKey, BindingChange> {
+    let (before, after) = (by_key(old), by_key(new));
+    let removed = before.iter().filter(|(key, _)| !after.contains_key(*key));
+    let removed =
+        removed.map(|(key, (spec, _))| (key.clone(), BindingChange::Removed(spec.on_removed)));
+    let others = after.iter().filter_map(|(key, now)| {
+        let change = match before.get(key) {
+            None => BindingChange::Added,
+            Some(known) if known != now => BindingChange::Changed(fields(known, now)),
+            Some(_) => return None,
+        };
+        Some((key.clone(), change))
+    });
+    removed.chain(others).collect()
+}

@@ -1,0 +1,64 @@
+//! Why a service does not start, or does not go on.
+
+use std::error::Error;
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use bridge_core::StoreError;
+use bridge_lease::InvalidOwner;
+use bridge_queue::OpenError;
+use tokio::task::JoinError;
+
+/// Why a service does not start, or does not go on. Show it together with its sources.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum ServiceError {
+    /// The data folder is in use, or cannot be read or written.
+    #[error("cannot use the folder {} (data_dir)", folder.display())]
+    DataDir {
+        /// The folder.
+        folder: PathBuf,
+        /// What is wrong with it.
+        source: OpenError,
+    },
+    /// A store cannot be opened or closed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The name of this replica cannot be the owner of a lease.
+    #[error("bridge.instance_id")]
+    InstanceId(#[from] InvalidOwner),
+    /// A listener cannot be opened.
+    #[error(transparent)]
+    Listen(#[from] bridge_dlq_admin::StartError),
+    /// The routes cannot be started.
+    #[error(transparent)]
+    Routes(#[from] bridge_runtime::StartError),
+    /// A route or a source has failed, which is a defect.
+    #[error(transparent)]
+    Runtime(#[from] bridge_runtime::Failure),
+    /// A listener has ended, which is a defect.
+    #[error("the {0} listener failed")]
+    Listener(&'static str, #[source] Option<JoinError>),
+    /// A task has panicked, which is a defect.
+    #[error("a task of the service failed")]
+    Task(#[from] JoinError),
+    /// The operating system has refused a thread or a socket.
+    #[error(transparent)]
+    System(#[from] io::Error),
+    /// The store has failed during a stop.
+    #[error("the waiting messages could not be written")]
+    Flush(#[source] StoreError),
+    /// The disk does not answer during a stop.
+    #[error("the journal was flushed, but not closed within {0:?}: the disk does not answer")]
+    CloseTimeout(Duration),
+}
+
+impl ServiceError {
+    /// The error and all its sources, in one line.
+    pub fn with_sources(&self) -> String {
+        let chain = std::iter::successors(Some(self as &dyn Error), |&error| error.source());
+        let texts: Vec<_> = chain.map(ToString::to_string).collect();
+        texts.join(": ")
+    }
+}

@@ -1,0 +1,178 @@
+//! The lease of the exclusive sessions: the bridge asks for it, renews it, shows it in metrics and
+//! in the admin API, and gives it back when the sessions have closed.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
+
+use bridge_config::{Config, LeaseStore as Configured};
+use bridge_core::{Clock, Name, Permit};
+use bridge_dlq_admin::{LeaseFacts, LeaseHolder};
+use bridge_lease::{
+    FileLease, InvalidOwner, Keeper, LeaseSettings, LeaseStats, LeaseStore, Owner, PostgresLease,
+    Role,
+};
+use tracing::info;
+
+use crate::metrics::{Metric, Samples};
+
+/// The lease, and the sessions that need it.
+pub(crate) struct Lease {
+    store: Arc<dyn LeaseStore>,
+    name: Name,
+    owner: Owner,
+    settings: LeaseSettings,
+    clock: Arc<dyn Clock>,
+    sessions: RwLock<BTreeSet<Name>>,
+    keeper: OnceLock<Arc<Keeper>>,
+}
+
+impl Lease {
+    /// Prepares the lease, in `store` or else in the store of the configuration. Returns `None` if
+    /// the configuration has no lease.
+    pub(crate) fn new(
+        config: &Config,
+        store: Option<Arc<dyn LeaseStore>>,
+        clock: &Arc<dyn Clock>,
+    ) -> Result<Option<Self>, InvalidOwner> {
+        let Some(lease) = &config.lease else {
+            return Ok(None);
+        };
+        let store = store.unwrap_or_else(|| match &lease.store {
+            Configured::File(path) => Arc::new(FileLease::new(path, clock.clone())),
+            Configured::Postgres(settings) => {
+                Arc::new(PostgresLease::new(settings.as_ref().clone(), clock.clone()))
+            }
+        });
+        Ok(Some(Self {
+            store,
+            name: lease.name.clone(),
+            owner: Owner::new(lease.instance_id.as_str())?,
+            settings: lease.settings,
+            clock: clock.clone(),
+            sessions: RwLock::new(exclusive(config)),
+            keeper: OnceLock::new(),
+        }))
+    }
+
+    /// Begins to ask for the lease, unless that has begun already, and returns its permit. If the
+    /// store of the lease does not answer, this replica is on standby until it does.
+    pub(crate) fn start(&self) -> Arc<dyn Permit> {
+        self.keeper().clone()
+    }
+
+    fn keeper(&self) -> &Arc<Keeper> {
+        self.keeper.get_or_init(|| {
+            info!(
+                event = "lease",
+                lease = %self.name,
+                store = %self.store,
+                owner = %self.owner,
+                sessions = self.sessions().iter().map(Name::as_str).collect::<Vec<_>>().join(","),
+                lease_ttl_ms = millis(self.settings.lease_ttl()),
+                "the exclusive sessions wait for the lease: this replica is on standby until it has it"
+            );
+            let (store, name, owner) = (self.store.clone(), self.name.clone(), self.owner.clone());
+            Keeper::start(store, name, owner, self.settings, self.clock.clone())
+        })
+    }
+
+    /// Called at a reload: the exclusive sessions of `config` need the lease from now on.
+    pub(crate) fn reconfigure(&self, config: &Config) {
+        let sessions = self.sessions.write();
+        *sessions.unwrap_or_else(PoisonError::into_inner) = exclusive(config);
+    }
+
+    fn sessions(&self) -> RwLockReadGuard<'_, BTreeSet<Name>> {
+        self.sessions.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the session is exclusive and this replica is on standby, so that the session is not
+    /// expected to be connected.
+    pub(crate) fn is_on_standby(&self, session: &Name) -> bool {
+        self.sessions().contains(session) && !self.is_active()
+    }
+
+    /// The state of the lease for the monitor and the admin API.
+    pub(crate) fn facts(&self) -> LeaseFacts {
+        let held = |owner: &Owner, token| LeaseHolder {
+            owner: owner.instance().to_owned(),
+            token,
+        };
+        match self.keeper().role() {
+            Role::Active { token } => LeaseFacts {
+                active: true,
+                holder: Some(held(&self.owner, token)),
+            },
+            Role::Standby { holder } => LeaseFacts {
+                active: false,
+                holder: holder.map(|holder| held(&holder.owner, holder.token)),
+            },
+        }
+    }
+
+    fn is_active(&self) -> bool {
+        matches!(self.keeper().role(), Role::Active { .. })
+    }
+
+    pub(crate) fn metrics(&self, samples: &mut Samples) {
+        let token = match self.keeper().role() {
+            Role::Active { token } => Some(token),
+            Role::Standby { .. } => None,
+        };
+        samples.gauge(
+            "bridge_lease_held",
+            "1 while this replica holds the lease of the exclusive sessions, and so is active.",
+            &[],
+            token.is_some().into(),
+        );
+        samples.gauge(
+            "bridge_lease_token",
+            "A number that increases each time that any replica gets the lease; 0 on standby.",
+            &[],
+            token.unwrap_or_default(),
+        );
+        let stats = self.keeper().stats();
+        for (name, help, value) in COUNTERS {
+            samples.counter(&format!("bridge_lease_{name}"), help, &[], value(&stats));
+        }
+    }
+
+    /// Gives the lease back. Call this only after the exclusive sessions have closed.
+    pub(crate) async fn release(&self) {
+        self.keeper().release().await;
+    }
+}
+
+/// The exclusive sessions of a configuration.
+fn exclusive(config: &Config) -> BTreeSet<Name> {
+    let sessions = config.sessions.keys();
+    let exclusive = sessions.filter(|session| config.is_exclusive(session));
+    exclusive.cloned().collect()
+}
+
+fn millis(duration: std::time::Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
+const COUNTERS: [Metric<LeaseStats>; 4] = [
+    (
+        "acquired_total",
+        "How often this replica got the lease.",
+        |stats| stats.acquired,
+    ),
+    (
+        "lost_total",
+        "How often this replica lost the lease: not renewed in time, or taken by another replica.",
+        |stats| stats.lost,
+    ),
+    (
+        "renew_failures_total",
+        "Failed renewals, for any reason.",
+        |stats| stats.renew_failures,
+    ),
+    (
+        "store_errors_total",
+        "Requests that the file or database with the lease did not answer, or with an error.",
+        |stats| stats.store_errors,
+    ),
+];

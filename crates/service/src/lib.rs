@@ -1,0 +1,46 @@
+//! The bridge as a library. The executable, the demo and the simulator all start it through this
+//! crate.
+//!
+//! A [`Registry`] says which transports and stores a program has, and reads configuration files.
+//! [`Service`] runs one configuration. The crate has no global state, so one process can run several
+//! bridges. It never installs a log subscriber or a signal handler.
+//!
+//! ```no_run
+#![doc = include_str!("../examples/embed.rs")]
+//! ```
+
+mod clock;
+mod config_file;
+mod difference;
+mod environment;
+mod error;
+mod lease;
+mod listener;
+mod metrics;
+mod observer;
+mod registry;
+mod run;
+mod service;
+mod sessions;
+mod storage;
+
+pub use bridge_config::Config;
+#[cfg(feature = "http")]
+pub use bridge_transport_http::Http;
+#[cfg(feature = "kafka")]
+pub use bridge_transport_kafka::Kafka;
+#[cfg(feature = "redis")]
+pub use bridge_transport_redis::Redis;
+pub use clock::TrackedClock;
+pub use config_file::{ConfigFile, log_warnings};
+pub use difference::Difference;
+pub use environment::{Environment, Log, TraceExporter};
+pub use error::ServiceError;
+pub use metrics::Samples;
+pub use observer::{Observer, describe};
+pub use registry::Registry;
+pub use service::{Interruption, Service, TRAIL};
+pub use sessions::session_use;
+pub use storage::journal::journal_options;
+pub use storage::shared::{Replica, SharedDatabase};
+pub use storage::{Storage, StorageChange, StoreContext, StoreProvider};

@@ -1,0 +1,264 @@
+//! The state of a service for the admin API, the monitor, and the program that runs it.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
+
+use bridge_config::Config;
+use bridge_core::{BoxFuture, Name, Replicas, Timestamp};
+use bridge_dlq_admin::{
+    ConfigurationFacts, Described, LeaseFacts, LogEvent, NotReloaded, Observed, Planned,
+    SessionFacts,
+};
+use bridge_runtime::{Obstacle, Overview, Status};
+use bridge_transport_kit::{SessionReader, SessionWriter};
+use prometheus::proto::MetricFamily;
+
+use crate::config_file::{ConfigFile, Reloaded};
+use crate::difference::Difference;
+use crate::environment::{Environment, Log};
+use crate::lease::Lease;
+use crate::metrics::{Samples, process};
+use crate::sessions::{Sessions, roles};
+use crate::storage::Storage;
+
+/// Reads the status and the metrics of a service.
+pub struct Observer {
+    overview: Overview,
+    /// The metrics of the routes.
+    metrics: prometheus::Registry,
+    storage: Arc<dyn Storage>,
+    lease: Option<Arc<Lease>>,
+    file: Option<ConfigFile>,
+    log: Option<Arc<dyn Log>>,
+    applied: RwLock<Arc<Applied>>,
+    /// When the process started, in seconds since 1970.
+    start_time: u64,
+    stopping: AtomicBool,
+    /// Held while the metrics of the routes are updated. Two updates at the same time would count
+    /// twice, because each adds the difference to the last value.
+    scraping: Mutex<()>,
+}
+
+/// The configuration that is in use, and its connections.
+struct Applied {
+    config: Arc<Config>,
+    described: Arc<Described>,
+    /// The source session of each route.
+    sources: BTreeMap<Name, Name>,
+    readers: BTreeMap<Name, Arc<dyn SessionReader>>,
+    writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
+}
+
+impl Applied {
+    fn new(config: &Config, sessions: &Sessions) -> Arc<Self> {
+        let routes = config.routes.iter();
+        Arc::new(Self {
+            config: Arc::new(config.clone()),
+            described: Arc::new(describe(config)),
+            sources: routes
+                .map(|route| (route.name.clone(), route.source.clone()))
+                .collect(),
+            readers: sessions.readers.clone(),
+            writers: sessions.writers.clone(),
+        })
+    }
+}
+
+impl Observer {
+    pub(crate) fn new(
+        environment: &Environment,
+        overview: Overview,
+        metrics: prometheus::Registry,
+        (storage, lease): (Arc<dyn Storage>, Option<Arc<Lease>>),
+        (config, sessions): (&Config, &Sessions),
+        now: Timestamp,
+    ) -> Self {
+        Self {
+            overview,
+            metrics,
+            storage,
+            lease,
+            file: environment.file.clone(),
+            log: environment.log.clone(),
+            applied: RwLock::new(Applied::new(config, sessions)),
+            start_time: process::start_time(now),
+            stopping: AtomicBool::new(false),
+            scraping: Mutex::new(()),
+        }
+    }
+
+    /// The configuration that is in use.
+    pub fn config(&self) -> Arc<Config> {
+        self.applied().config.clone()
+    }
+
+    /// The state of all sessions and bindings, also on standby and during a stop.
+    pub fn snapshot(&self) -> Status {
+        self.overview.status()
+    }
+
+    /// The current values of all metrics, in the order of their names.
+    pub fn metrics(&self) -> Vec<MetricFamily> {
+        let (mut samples, applied) = (Samples::default(), self.applied());
+        {
+            let _one = self.scraping.lock().unwrap_or_else(PoisonError::into_inner);
+            self.overview.carry_over(&self.storage.take_carried_over());
+            let lease = self.lease.as_ref();
+            let on_standby =
+                |session: &Name| lease.is_some_and(|lease| lease.is_on_standby(session));
+            self.overview.refresh_metrics(&on_standby);
+            samples.extend(self.metrics.gather());
+        }
+        for (session, reader) in &applied.readers {
+            samples.session(session, "reader", &reader.stats());
+        }
+        for (session, writer) in &applied.writers {
+            samples.session(session, "writer", &writer.stats());
+        }
+        samples.process(&applied.config.bridge_id, self.start_time);
+        self.storage.metrics(&mut samples);
+        if let Some(lease) = &self.lease {
+            lease.metrics(&mut samples);
+        }
+        if let Some(file) = &self.file {
+            file.metrics(&mut samples);
+        }
+        if let Some(log) = &self.log {
+            samples.counter(
+                "bridge_log_lines_lost_total",
+                "Lines of the log that are lost, because the output was too slow or failed.",
+                &[],
+                log.lost_lines(),
+            );
+        }
+        samples.into_families()
+    }
+
+    /// The differences, with the number of messages that wait at each binding.
+    pub(crate) fn planned(&self, difference: &Difference) -> Planned {
+        let store = self.storage.store();
+        difference.planned(&|binding| {
+            let usage = store.usage(binding);
+            usage.queue.entries + usage.deferred.entries
+        })
+    }
+
+    /// Called after a reload: from now on, `config` is the configuration in use.
+    pub(crate) fn set_config(&self, config: &Config, sessions: &Sessions) {
+        let applied = Applied::new(config, sessions);
+        *self.applied.write().unwrap_or_else(PoisonError::into_inner) = applied;
+    }
+
+    pub(crate) fn set_stopping(&self) {
+        self.stopping.store(true, Ordering::SeqCst);
+    }
+
+    fn applied(&self) -> Arc<Applied> {
+        let applied = self.applied.read();
+        applied.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl fmt::Debug for Observer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Observer({})", self.config().bridge_id)
+    }
+}
+
+impl Observed for Observer {
+    fn status(&self) -> Option<Status> {
+        if self.stopping.load(Ordering::SeqCst) {
+            return None;
+        }
+        let mut status = self.overview.status();
+        if let Some(lease) = &self.lease {
+            let expected = |session: &Name| !lease.is_on_standby(session);
+            status.sources.retain(|session, _| expected(session));
+            status.sinks.retain(|session, _| expected(session));
+            for binding in &mut status.bindings {
+                if let Some(Obstacle::NotConnected { session, .. }) = &binding.obstacle
+                    && !expected(session)
+                {
+                    (binding.obstacle, binding.blocked, binding.held) = (None, false, None);
+                }
+            }
+            let applied = self.applied();
+            let source = |route: &Name| applied.sources.get(route);
+            status
+                .refused
+                .retain(|route, _| source(route).is_none_or(expected));
+        }
+        Some(status)
+    }
+
+    fn metrics(&self) -> Vec<MetricFamily> {
+        Self::metrics(self)
+    }
+
+    fn described(&self) -> Arc<Described> {
+        self.applied().described.clone()
+    }
+
+    fn lease(&self) -> Option<LeaseFacts> {
+        self.lease.as_ref().map(|lease| lease.facts())
+    }
+
+    fn replicas(&self) -> Option<Arc<dyn Replicas>> {
+        self.storage.replicas()
+    }
+
+    fn events(&self) -> Vec<LogEvent> {
+        let log = self.log.as_ref();
+        log.map(|log| log.latest_events()).unwrap_or_default()
+    }
+
+    fn configuration(&self) -> Option<ConfigurationFacts> {
+        self.file.as_ref().map(ConfigFile::facts)
+    }
+
+    fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<Planned, NotReloaded>> {
+        Box::pin(async {
+            let file = self.file.as_ref().ok_or(NotReloaded::Stopping)?;
+            let new = file.parse(text).await?;
+            Ok(self.planned(&Difference::between(&self.config(), &new)))
+        })
+    }
+
+    fn reload(&self) -> BoxFuture<'_, Reloaded> {
+        Box::pin(async {
+            self.file
+                .as_ref()
+                .ok_or(NotReloaded::Stopping)?
+                .reload()
+                .await
+        })
+    }
+}
+
+/// The facts about the configuration that the admin API shows. They contain no secrets.
+pub fn describe(config: &Config) -> Described {
+    let sessions = config.sessions.iter().map(|(name, session)| {
+        let roles = roles(config, name);
+        let info = session.info(roles);
+        let reader = info.reader_id.or(info.group).unwrap_or_default();
+        SessionFacts {
+            name: name.clone(),
+            brokers: info.urls,
+            transport: info.transport,
+            protocol: info.protocol.unwrap_or_default(),
+            reads_as: roles.source.then_some(reader),
+            writes_as: roles
+                .destination
+                .then(|| info.writer_id.unwrap_or_default()),
+            mode: info.mode.unwrap_or_default().to_owned(),
+        }
+    });
+    Described {
+        bridge: config.bridge_id.clone(),
+        version: env!("CARGO_PKG_VERSION"),
+        routes: config.routes.clone(),
+        sessions: sessions.collect(),
+    }
+}

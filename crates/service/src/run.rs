@@ -1,0 +1,93 @@
+//! Keeps a service running: carries out reloads, and starts it again after it has lost its queue.
+
+use std::pin::pin;
+
+use bridge_config::ConfigErrors;
+use bridge_dlq_admin::NotReloaded;
+use bridge_runtime::Stopped;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::error;
+
+use crate::config_file::{ConfigFile, Reloaded, log_warnings};
+use crate::error::ServiceError;
+use crate::service::{Interruption, Service};
+
+impl Service {
+    /// Runs until `stop` completes, and then stops in order. Dropping the future stops at once.
+    ///
+    /// Meanwhile, the configuration file is watched and applied. If another replica takes over the
+    /// queue, the service starts again with an empty one; an [`Observer`](crate::Observer) from before
+    /// shows the stopped service.
+    ///
+    /// # Errors
+    /// A part of the service has failed, the new start has failed, or the store could not be written
+    /// during the stop.
+    pub async fn run_until(mut self, stop: impl Future) -> Result<Stopped, ServiceError> {
+        let mut stop = pin!(stop);
+        let environment = self.environment().clone();
+        let file = environment.file.as_ref();
+        let mut requests = file.and_then(ConfigFile::take_requests);
+        let watching = file.map(|file| self.listeners().spawn(file.clone().watch()));
+        let watching = watching.map(AbortOnDropHandle::new);
+        let failure = loop {
+            let request = async { Some((file?, requests.as_mut()?.recv().await?)) };
+            let (file, caller) = tokio::select! {
+                _ = &mut stop => break None,
+                Some(request) = request => request,
+                interruption = self.interrupted() => match interruption {
+                    Interruption::Failed(failure) => break Some(failure),
+                    Interruption::QueueLost => {
+                        let config = self.stop_without_queue().await;
+                        self = tokio::select! {
+                            started = Self::start(config, environment.clone()) => started?,
+                            _ = &mut stop => return Ok(Stopped::default()),
+                        };
+                        continue;
+                    }
+                },
+            };
+            tokio::select! {
+                // The caller may have stopped waiting for the answer.
+                reloaded = self.reload_file(file) => drop(caller.send(file.record(reloaded))),
+                _ = &mut stop => break None,
+            }
+        };
+        if let Some(failure) = &failure {
+            let error = failure.with_sources();
+            error!(
+                event = "failed",
+                error, "a part of the bridge has failed; stopping"
+            );
+        }
+        // Closing the channel tells waiting callers that there will be no reload.
+        drop((watching, requests));
+        let stopped = self.shutdown().await;
+        failure.map_or(stopped, Err)
+    }
+
+    /// Reads the file again and applies the changes.
+    async fn reload_file(&mut self, file: &ConfigFile) -> Reloaded {
+        let file = file.clone();
+        let (config, warnings) = match tokio::task::spawn_blocking(move || file.load()).await {
+            Ok(Ok(loaded)) => loaded,
+            Ok(Err(ConfigErrors(report))) => {
+                return Err(NotReloaded::Invalid(report.error_lines()));
+            }
+            Err(defect) => return Err(NotReloaded::Invalid(vec![defect.to_string()])),
+        };
+        let level = config.log_level;
+        let difference = self.reload(config).await;
+        let difference =
+            difference.map_err(|failure| NotReloaded::Invalid(vec![failure.with_sources()]))?;
+        if !difference.restart.is_empty() {
+            return Err(NotReloaded::NeedsRestart(difference.restart));
+        }
+        if !difference.is_empty() {
+            log_warnings(&warnings);
+        }
+        if let Some(log) = &self.environment().log {
+            log.set_level(level);
+        }
+        Ok(self.observer().planned(&difference).changes)
+    }
+}

@@ -1,0 +1,432 @@
+//! Puts the bridge together: the store, the sessions, the routes and the listeners of one
+//! configuration.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use std::{fmt, io};
+
+use bridge_config::{Config, Suffix};
+use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Permit, Store};
+use bridge_dlq_admin::{Admin, Monitor};
+use bridge_runtime::{Control, Parts, Runtime, Stopped};
+use bridge_trail::{Keeper, Trail};
+use tokio::runtime::Handle;
+use tokio::task::spawn_blocking;
+use tokio::time::timeout;
+use tracing::{error, info, warn};
+
+use crate::clock::{ClockRecorder, TrackedClock};
+use crate::difference::Difference;
+use crate::environment::Environment;
+use crate::error::ServiceError;
+use crate::lease::Lease;
+use crate::listener::ListenerTask;
+use crate::observer::Observer;
+use crate::sessions::Sessions;
+use crate::storage::{Storage, StorageChange, StoreContext};
+
+/// The shortest and the longest delay before the next try, for a message that was refused for now
+/// or could not be stored.
+const RETRY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
+/// How long a stop waits for running calls of the admin API.
+const ADMIN_GRACE: Duration = Duration::from_secs(11);
+/// How long a stop waits for running requests to the monitor.
+const MONITOR_GRACE: Duration = Duration::from_secs(2);
+/// How long a stop waits for the store to close, after it was flushed. The disk may not answer.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a start waits for a shared store to say which bindings are paused.
+const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long received messages may settle when another replica has taken over the queue.
+const WITHOUT_QUEUE: Duration = Duration::from_secs(2);
+
+/// The folder of the trail in the data folder.
+pub const TRAIL: &str = "trail";
+
+/// Why a service cannot go on.
+#[derive(Debug)]
+pub enum Interruption {
+    /// A part has failed, which is a defect.
+    Failed(ServiceError),
+    /// Another replica has taken over the queue, because this one did not renew its lease in time.
+    QueueLost,
+}
+
+/// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
+/// replica learns of messages in a shared queue only while one of them is awaited.
+///
+/// Dropping it is like the end of a process: no message that was acknowledged is lost.
+pub struct Service {
+    environment: Environment,
+    clock: Arc<dyn Clock>,
+    sessions: Sessions,
+    runtime: Runtime,
+    observer: Arc<Observer>,
+    storage: Arc<dyn Storage>,
+    lease: Option<Arc<Lease>>,
+    listeners: Vec<ListenerTask>,
+    /// Stops the export of traces.
+    traces: Option<BoxFuture<'static, ()>>,
+    /// These write to the data folder until they are dropped, which may block.
+    files: (Option<ClockRecorder>, Option<Keeper>),
+}
+
+impl Service {
+    /// Opens the store, starts the sessions and the routes, and listens.
+    ///
+    /// This future can be dropped before its end. After the first session has started, nothing is
+    /// awaited, so a dropped start never leaves sessions running.
+    ///
+    /// # Errors
+    /// A port is in use, or the data folder cannot be used. The bridge has accepted no message then.
+    pub async fn start(config: Config, environment: Environment) -> Result<Self, ServiceError> {
+        let handle = environment.listeners.clone();
+        let handle = handle.unwrap_or_else(Handle::current);
+        let (clock, tracked) = if let Some(clock) = &environment.clock {
+            (clock.clone(), None)
+        } else {
+            let folder = config.data_dir.clone();
+            let tracked = Arc::new(spawn_blocking(move || TrackedClock::open(&folder)).await?);
+            (tracked.clone() as Arc<dyn Clock>, Some(tracked))
+        };
+        let lease = Lease::new(&config, environment.lease_store.clone(), &clock)?.map(Arc::new);
+        let context = StoreContext {
+            config: &config,
+            clock: &clock,
+            lease: &|| Some(lease.as_ref()?.start()),
+        };
+        let storage = environment.registry.store(&config).open(&context).await?;
+        let monitor = match config.monitor {
+            Some(address) => Some(handle.spawn(Monitor::bind(address)).await??),
+            None => None,
+        };
+        let recorder = match tracked.map(|clock| (clock, config.data_dir.clone())) {
+            Some((clock, folder)) => {
+                Some(spawn_blocking(move || ClockRecorder::start(clock, &folder)).await??)
+            }
+            None => None,
+        };
+        let admin = match config.admin.clone().map(|options| (options, clock.clone())) {
+            Some((options, clock)) => {
+                let admin = handle.spawn(async move { Admin::bind(&options, clock).await });
+                Some(admin.await??)
+            }
+            None => None,
+        };
+        let (trail, trail_keeper) = open_trail(&config, &clock).await;
+        if let Some(lease) = &lease {
+            lease.start();
+        }
+        // Without the admin API, this replica would not learn that a binding is resumed.
+        let paused = match admin {
+            Some(_) => paused(&*storage).await,
+            None => Vec::new(),
+        };
+
+        let mut sessions = Sessions::default();
+        start_sessions(&mut sessions, &config, &clock, &*storage, lease.as_deref());
+        let metrics = prometheus::Registry::new();
+        let runtime = Runtime::start(Parts {
+            routes: config.routes.clone(),
+            sources: sessions.sources(),
+            sinks: sessions.sinks(),
+            store: storage.store(),
+            clock: clock.clone(),
+            registry: metrics.clone(),
+            backoff: Backoff::try_new(RETRY.0, RETRY.1).unwrap_or_default(),
+            trail,
+            annotate: environment.traces.as_ref().map(|traces| traces.annotate()),
+        })?;
+        for binding in &paused {
+            // The configuration may not have it any more.
+            let _ = runtime.control().pause(binding);
+        }
+        let traces = environment.traces.as_ref();
+        let traces = traces
+            .map(|traces| traces.start(&config.bridge_id, &runtime.control(), &metrics, &handle));
+        warn_of_orphans(&config, &*storage.store());
+        storage.begin();
+        let observer = Observer::new(
+            &environment,
+            runtime.overview(),
+            metrics,
+            (storage.clone(), lease.clone()),
+            (&config, &sessions),
+            clock.wall(),
+        );
+        let mut service = Self {
+            environment,
+            clock,
+            sessions,
+            runtime,
+            observer: Arc::new(observer),
+            storage,
+            lease,
+            listeners: Vec::new(),
+            traces,
+            files: (recorder, trail_keeper),
+        };
+        service.listen(&config, admin, monitor)?;
+        log_start(&config);
+        Ok(service)
+    }
+
+    fn listen(
+        &mut self,
+        config: &Config,
+        admin: Option<Admin>,
+        monitor: Option<Monitor>,
+    ) -> io::Result<()> {
+        let handle = self.listeners();
+        if let Some(admin) = admin {
+            let address = admin.address()?;
+            let options = config.admin.as_ref();
+            let encrypted = options.is_some_and(|admin| admin.tls.is_some());
+            info!(event = "admin_listening", %address, encrypted, "the admin API listens");
+            let serve = |stop| admin.serve(self.observer(), self.control(), stop);
+            let task = ListenerTask::spawn("admin", ADMIN_GRACE, &handle, serve);
+            self.listeners.push(task);
+        }
+        if let Some(monitor) = monitor {
+            let address = monitor.address()?;
+            info!(event = "monitor_listening", %address, "the monitor listens for GET /livez, /readyz and /metrics");
+            let serve = |stop| monitor.serve(self.observer(), Handle::current(), stop);
+            let task = ListenerTask::spawn("monitor", MONITOR_GRACE, &handle, serve);
+            self.listeners.push(task);
+        }
+        Ok(())
+    }
+
+    /// Reads the status and the metrics. It may be kept while the service changes and stops.
+    pub fn observer(&self) -> Arc<Observer> {
+        self.observer.clone()
+    }
+
+    /// Does what operators do: find, pause, redrive, delete.
+    pub fn control(&self) -> Control {
+        self.runtime.control()
+    }
+
+    /// The queues, for reading. Change them only through [`Service::control`].
+    pub fn store(&self) -> Arc<dyn Store> {
+        self.storage.store()
+    }
+
+    pub(crate) const fn environment(&self) -> &Environment {
+        &self.environment
+    }
+
+    /// The runtime for HTTP requests.
+    pub(crate) fn listeners(&self) -> Handle {
+        let handle = self.environment.listeners.clone();
+        handle.unwrap_or_else(Handle::current)
+    }
+
+    /// Applies another configuration, and returns the difference. If a change needs a restart,
+    /// nothing changes.
+    ///
+    /// If this future is dropped before its end, the service can only be stopped.
+    ///
+    /// # Errors
+    /// A route names a session that the configuration does not have.
+    pub async fn reload(&mut self, config: Config) -> Result<Difference, ServiceError> {
+        let current = self.observer.config();
+        let difference = Difference::between(&current, &config);
+        if difference.is_empty() || !difference.restart.is_empty() {
+            return Ok(difference);
+        }
+        if let Some(lease) = &self.lease {
+            lease.reconfigure(&config);
+        }
+        self.sessions
+            .close_changed(&current, &config, &mut self.runtime)
+            .await;
+        self.storage.reconfigure(&config);
+        let (storage, lease) = (&*self.storage, self.lease.as_deref());
+        start_sessions(&mut self.sessions, &config, &self.clock, storage, lease);
+        let (sources, sinks) = (self.sessions.sources(), self.sessions.sinks());
+        self.runtime
+            .change(config.routes.clone(), &sources, sinks)?;
+        self.observer.set_config(&config, &self.sessions);
+        self.sessions.subscribe(&config).await;
+        Ok(difference)
+    }
+
+    /// Waits until the service cannot go on, and returns why. The future can be dropped at any time.
+    pub async fn interrupted(&mut self) -> Interruption {
+        loop {
+            let change = tokio::select! {
+                failure = self.runtime.failed() => return Interruption::Failed(failure.into()),
+                failure = ListenerTask::failed(&mut self.listeners) => {
+                    return Interruption::Failed(failure);
+                }
+                change = self.storage.changed() => change,
+            };
+            if change == StorageChange::Lost {
+                return Interruption::QueueLost;
+            }
+            self.storage.announce(&|| self.runtime.read_again());
+            warn_of_orphans(&self.observer.config(), &*self.storage.store());
+        }
+    }
+
+    /// Stops in this order: `/readyz` answers 503, the bridge accepts no new messages, received
+    /// messages settle, the store is flushed, the sessions disconnect, the lease is given back, the
+    /// listeners close, and the store closes.
+    ///
+    /// # Errors
+    /// The store could not be flushed or closed. The sources keep what was not written.
+    pub async fn shutdown(self) -> Result<Stopped, ServiceError> {
+        let drain_timeout = self.observer.config().drain_timeout;
+        self.stop(drain_timeout).await
+    }
+
+    /// Stops after [`Interruption::QueueLost`]. Returns the configuration for the next start.
+    pub async fn stop_without_queue(self) -> Config {
+        let config = Config::clone(&self.observer.config());
+        // The source brokers send again what has not settled.
+        if let Err(failure) = self.stop(WITHOUT_QUEUE).await {
+            info!(
+                event = "stopped_without_queue",
+                error = failure.with_sources()
+            );
+        }
+        config
+    }
+
+    async fn stop(self, drain_timeout: Duration) -> Result<Stopped, ServiceError> {
+        self.observer.set_stopping();
+        let stopped = self.runtime.shutdown(drain_timeout).await;
+        self.storage.hand_over().await;
+        if let Some(lease) = &self.lease {
+            lease.release().await;
+        }
+        if let Some(traces) = self.traces {
+            traces.await;
+        }
+        for listener in self.listeners {
+            listener.stop().await;
+        }
+        let closing = async {
+            // The store has the lock of the data folder, so it closes last.
+            let closed = match self.files {
+                (None, None) => Ok(()),
+                files => spawn_blocking(move || drop(files)).await,
+            };
+            self.storage.close().await;
+            closed
+        };
+        let closed = timeout(CLOSE_TIMEOUT, closing).await;
+        let stopped = stopped.map_err(ServiceError::Flush)?;
+        closed.map_err(|_| ServiceError::CloseTimeout(CLOSE_TIMEOUT))??;
+        info!(
+            event = "stopped",
+            unsettled = stopped.unsettled,
+            queued = stopped.queued,
+            "the bridge has stopped"
+        );
+        Ok(stopped)
+    }
+}
+
+impl fmt::Debug for Service {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Service({})", self.observer.config().bridge_id)
+    }
+}
+
+/// Starts the connections that do not exist yet, each with the permit that it needs.
+fn start_sessions(
+    sessions: &mut Sessions,
+    config: &Config,
+    clock: &Arc<dyn Clock>,
+    storage: &dyn Storage,
+    lease: Option<&Lease>,
+) {
+    let exclusive = |session: &Name| -> Option<Arc<dyn Permit>> {
+        let lease = lease.filter(|_| config.is_exclusive(session))?;
+        Some(storage.exclusive_permit().unwrap_or_else(|| lease.start()))
+    };
+    sessions.start_missing(config, clock, &exclusive, storage.publish_permit().as_ref());
+}
+
+/// The bindings that an operator has paused at any replica. If the store does not answer in time,
+/// the admin API learns of them later.
+async fn paused(storage: &dyn Storage) -> Vec<BindingKey> {
+    let Some(replicas) = storage.replicas() else {
+        return Vec::new();
+    };
+    match timeout(PAUSES_TIMEOUT, replicas.meet("[]")).await {
+        Ok(Ok(met)) => met.paused,
+        Ok(Err(_)) | Err(_) => Vec::new(),
+    }
+}
+
+fn log_start(config: &Config) {
+    info!(
+        event = "started",
+        bridge = %config.bridge_id,
+        version = env!("CARGO_PKG_VERSION"),
+        routes = config.routes.len(),
+        data_dir = %config.data_dir.display(),
+        "the bridge runs"
+    );
+    for (session, identity) in &config.identities {
+        info!(
+            event = "session_identity",
+            %session,
+            mode = identity.mode.as_str(),
+            suffix = identity.suffix.map(Suffix::as_str),
+            client_id = identity.client_id,
+            publisher_client_id = identity.publisher_client_id,
+            "the session uses this client id until the process ends"
+        );
+    }
+}
+
+/// Opens the trail. If this fails, the bridge runs without a trail.
+async fn open_trail(config: &Config, clock: &Arc<dyn Clock>) -> (Trail, Option<Keeper>) {
+    let Some(limits) = config.trail else {
+        return (Trail::default(), None);
+    };
+    let folder = config.data_dir.join(TRAIL);
+    let (inner, clock) = (folder.clone(), clock.clone());
+    let opened = spawn_blocking(move || Trail::open(&inner, limits, clock));
+    match opened.await.map_err(io::Error::other).flatten() {
+        Ok((trail, keeper)) => (trail, Some(keeper)),
+        Err(error) => {
+            error!(
+                event = "trail_failed",
+                folder = %folder.display(),
+                %error,
+                "cannot open the trail: the bridge does not record what becomes of messages until \
+                 the next start"
+            );
+            (Trail::default(), None)
+        }
+    }
+}
+
+/// Logs the bindings that are in the store, but not in the configuration. Their messages are kept
+/// and not sent.
+fn warn_of_orphans(config: &Config, store: &dyn Store) {
+    let named: BTreeSet<_> = config
+        .routes
+        .iter()
+        .flat_map(|route| route.bindings.iter().map(|b| (&route.name, &b.name)))
+        .collect();
+    for key in store.bindings() {
+        if !named.contains(&(&key.route, &key.binding)) {
+            let usage = store.usage(&key);
+            warn!(
+                event = "orphaned_binding",
+                binding = %key,
+                queued = usage.queue.entries,
+                deferred = usage.deferred.entries,
+                dead_letters = usage.dead_letters.entries,
+                "the configuration does not have this binding: its messages are kept, and sent when \
+                 the binding is in the configuration again"
+            );
+        }
+    }
+}

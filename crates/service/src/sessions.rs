@@ -1,0 +1,215 @@
+//! Starts and closes the connections of a configuration. A reload keeps the connections whose
+//! settings have not changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_config::Config;
+use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
+use bridge_runtime::{RouteSpec, Runtime, subscriptions_of};
+use bridge_transport_kit::{Roles, SessionReader, SessionUse, SessionWriter, Side, Wanted};
+use futures_util::future::join_all;
+use tokio::time::timeout;
+
+/// How long a reload waits for a broker to answer to changed subscriptions.
+const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Returns the permit that an exclusive session needs before it connects. For other sessions, it
+/// returns `None`.
+pub(crate) type Permits<'a> = &'a dyn Fn(&Name) -> Option<Arc<dyn Permit>>;
+
+/// The connections of the bridge.
+#[derive(Debug, Default)]
+pub(crate) struct Sessions {
+    pub(crate) readers: BTreeMap<Name, Arc<dyn SessionReader>>,
+    pub(crate) writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
+    /// Connections that are not in the current configuration, with their client ids. The runtime
+    /// closes each one when it has no more messages to send.
+    leaving: BTreeMap<Name, (Arc<dyn SessionWriter>, Option<String>)>,
+}
+
+impl Sessions {
+    /// Closes each connection whose settings change from `old` to `new`. Messages that it has
+    /// received have up to `drain_timeout` to settle.
+    pub(crate) async fn close_changed(
+        &mut self,
+        old: &Config,
+        new: &Config,
+        runtime: &mut Runtime,
+    ) {
+        let changed = |side, names: Vec<&Name>| -> BTreeSet<Name> {
+            let changed = names
+                .into_iter()
+                .filter(|name| !keeps(old, new, name, side));
+            changed.cloned().collect()
+        };
+        let reading = changed(Side::Reader, self.readers.keys().collect());
+        let writing = changed(Side::Writer, self.writers.keys().collect());
+        // If no route reads from a session any more, the session unsubscribes first. Otherwise the
+        // broker would continue to collect messages for it.
+        let unused = reading.iter().filter(|name| !roles(new, name).source);
+        let unused = unused.filter_map(|name| self.readers.get(name));
+        join_all(unused.map(|reader| resubscribe(&**reader, Wanted::default()))).await;
+        runtime.end_sources(&reading, old.drain_timeout).await;
+        self.readers.retain(|name, _| !reading.contains(name));
+        for name in writing {
+            let [_, client_id] = client_ids(old, &name);
+            if let Some(writer) = self.writers.remove(&name) {
+                self.leaving.insert(name, (writer, client_id));
+            }
+        }
+        // Two connections with one client id would take over from each other. So a removed binding
+        // loses its session when another session gets that client id, and its messages stay in the
+        // queue.
+        let taken = new.sessions.keys().flat_map(|name| client_ids(new, name));
+        let taken: BTreeSet<String> = taken.flatten().collect();
+        let mut replaced = Vec::new();
+        self.leaving.retain(|name, (writer, client_id)| {
+            let is_taken = client_id.as_ref().is_some_and(|id| taken.contains(id));
+            if is_taken || roles(new, name).destination {
+                replaced.push(writer.clone());
+                return false;
+            }
+            // Forget the connections that the runtime has already closed.
+            Arc::strong_count(writer) > 1
+        });
+        join_all(replaced.iter().map(|writer| writer.close())).await;
+    }
+
+    /// Starts the connections that do not exist yet. Connections that publish need the permit
+    /// `publishing`, unless they are exclusive. This function is not async, so that a dropped start
+    /// never leaves some sessions running.
+    pub(crate) fn start_missing(
+        &mut self,
+        config: &Config,
+        clock: &Arc<dyn Clock>,
+        permits: Permits<'_>,
+        publishing: Option<&Arc<dyn Permit>>,
+    ) {
+        for (name, session) in &config.sessions {
+            let usage = session_use(config, name);
+            if usage.roles.source && !self.readers.contains_key(name) {
+                let reader = session.start_reader(&usage, clock.clone(), permits(name));
+                self.readers
+                    .extend(reader.map(|reader| (name.clone(), reader)));
+            }
+            if usage.roles.destination && !self.writers.contains_key(name) {
+                let permit = permits(name).or_else(|| publishing.cloned());
+                let writer = session.start_writer(&usage, clock.clone(), permit);
+                self.writers.insert(name.clone(), writer);
+            }
+        }
+    }
+
+    /// Subscribes every source session to the topic filters of its routes, and waits a short time
+    /// for the answers.
+    pub(crate) async fn subscribe(&self, config: &Config) {
+        let readers = self.readers.iter();
+        join_all(readers.map(|(name, reader)| resubscribe(&**reader, wanted(config, name)))).await;
+    }
+
+    pub(crate) fn sources(&self) -> BTreeMap<Name, Arc<dyn Source>> {
+        let readers = self.readers.iter();
+        readers
+            .map(|(name, reader)| (name.clone(), reader.clone() as _))
+            .collect()
+    }
+
+    pub(crate) fn sinks(&self) -> BTreeMap<Name, Arc<dyn Sink>> {
+        let writers = self.writers.iter();
+        writers
+            .map(|(name, writer)| (name.clone(), writer.clone() as _))
+            .collect()
+    }
+}
+
+/// Without an answer the reload continues, and `/readyz` shows the session as not subscribed.
+async fn resubscribe(reader: &dyn SessionReader, wanted: Wanted) {
+    let _ = timeout(SUBSCRIBE_TIMEOUT, reader.resubscribe(wanted)).await;
+}
+
+/// How the routes use a session.
+pub(crate) fn roles(config: &Config, name: &Name) -> Roles {
+    let mut bindings = config.routes.iter().flat_map(|route| &route.bindings);
+    Roles {
+        source: config.routes.iter().any(|route| route.source == *name),
+        destination: bindings.any(|binding| binding.sink == *name),
+    }
+}
+
+/// What the routes need of a session.
+pub fn session_use(config: &Config, name: &Name) -> SessionUse {
+    SessionUse {
+        roles: roles(config, name),
+        wanted: wanted(config, name),
+    }
+}
+
+/// Whether one side of a session stays as it is from `old` to `new`: unused, or with the same
+/// connection.
+pub(crate) fn keeps(old: &Config, new: &Config, name: &Name, side: Side) -> bool {
+    let used = |config: &Config| {
+        let usage = session_use(config, name);
+        let is_used = match side {
+            Side::Reader => usage.roles.source,
+            Side::Writer => usage.roles.destination,
+        };
+        let session = config.sessions.get(name).filter(|_| is_used)?;
+        Some((session.clone(), usage))
+    };
+    match (used(old), used(new)) {
+        (Some((before, usage)), Some((after, new_usage))) => {
+            old.is_exclusive(name) == new.is_exclusive(name)
+                && before.keeps(side, &usage, (&*after, &new_usage))
+        }
+        (before, after) => before.is_none() && after.is_none(),
+    }
+}
+
+/// The client ids of the connections that read and write.
+fn client_ids(config: &Config, name: &Name) -> [Option<String>; 2] {
+    let session = config.sessions.get(name);
+    let info = session.map(|session| session.info(roles(config, name)));
+    info.map_or([None, None], |info| [info.reader_id, info.writer_id])
+}
+
+/// The subscriptions of a session, and the bindings behind each topic filter.
+pub(crate) fn wanted(config: &Config, name: &Name) -> Wanted {
+    let routes = config.routes.iter().filter(|route| route.source == *name);
+    let subscriptions = subscriptions_of(routes.clone());
+    Wanted {
+        audiences: audiences(&subscriptions, &routes),
+        subscriptions,
+    }
+}
+
+/// For each topic filter, the bindings that get its messages, one line each. If a line is new, the
+/// session subscribes again, so that the broker sends the retained messages once more.
+fn audiences<'a>(
+    subscriptions: &[Subscription],
+    routes: &(impl Iterator<Item = &'a RouteSpec> + Clone),
+) -> BTreeMap<String, String> {
+    let of = |asked: &Subscription| {
+        let takes = |route: &&RouteSpec| {
+            let mut wanted = route.subscriptions.iter();
+            wanted.any(|wanted| asked.filter.covers(&wanted.filter))
+        };
+        let bindings = routes.clone().filter(takes).flat_map(|route| {
+            // `except` is part of the line: after a change, the binding needs the retained messages
+            // that `except` has left out before.
+            let except = route.except.iter().map(|filter| format!(" -{filter}"));
+            let except: String = except.collect();
+            let bindings = route.bindings.iter();
+            bindings.map(move |binding| {
+                format!("{} {} {}{except}", binding.sink, binding.topic, route.name)
+            })
+        });
+        let bindings: BTreeSet<_> = bindings.collect();
+        bindings.into_iter().collect::<Vec<_>>().join("\n")
+    };
+    let audiences = subscriptions.iter();
+    audiences
+        .map(|asked| (asked.filter.as_str().to_owned(), of(asked)))
+        .collect()
+}

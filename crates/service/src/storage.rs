@@ -1,0 +1,116 @@
+//! Where messages wait, and the contract between the service and a store.
+
+mod disk;
+pub(crate) mod journal;
+pub(crate) mod postgres;
+pub(crate) mod shared;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use bridge_config::Config;
+use bridge_core::{BindingKey, BoxFuture, Clock, Permit, Replicas, Store};
+
+use crate::error::ServiceError;
+use crate::metrics::Samples;
+
+/// A kind of store in the [`Registry`](crate::Registry).
+pub trait StoreProvider: Send + Sync + fmt::Debug {
+    /// Whether the messages of this configuration wait in this store.
+    fn serves(&self, config: &Config) -> bool;
+
+    /// Opens the store. A store that works with the data folder also locks it. The future may be
+    /// dropped before its end.
+    ///
+    /// # Errors
+    /// The service does not start. A store whose server is away should open nevertheless, and let
+    /// its requests wait.
+    fn open<'a>(
+        &'a self,
+        context: &'a StoreContext<'a>,
+    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>>;
+}
+
+/// What a store gets when it is opened.
+pub struct StoreContext<'a> {
+    /// The configuration.
+    pub config: &'a Config,
+    /// The clock of the service.
+    pub clock: &'a Arc<dyn Clock>,
+    /// Begins to ask for the lease of the exclusive sessions, and returns its permit, or `None` if
+    /// the configuration has no lease. Otherwise the service asks only when the store is open, so
+    /// that a replica that still reads its journal does not become the active one.
+    pub lease: &'a (dyn Fn() -> Option<Arc<dyn Permit>> + Sync),
+}
+
+/// An open store, as the service sees it. The defaults are right for a store that belongs to one
+/// process.
+pub trait Storage: Send + Sync + fmt::Debug {
+    /// The queues.
+    fn store(&self) -> Arc<dyn Store>;
+
+    /// Called once, when the routes run.
+    fn begin(&self) {}
+
+    /// Called at a reload, before the new sessions start.
+    fn reconfigure(&self, config: &Config) {
+        let _ = config;
+    }
+
+    /// The permit of the exclusive sessions, if they need more than their lease.
+    fn exclusive_permit(&self) -> Option<Arc<dyn Permit>> {
+        None
+    }
+
+    /// The permit for publishing in sessions that are not exclusive, if they need one.
+    fn publish_permit(&self) -> Option<Arc<dyn Permit>> {
+        None
+    }
+
+    /// The next change that another replica causes. No change is missed if the future is dropped.
+    fn changed(&self) -> BoxFuture<'_, StorageChange> {
+        Box::pin(std::future::pending())
+    }
+
+    /// Called after [`StorageChange::MoreMessages`]. `read_again` lets the bindings learn of them.
+    fn announce(&self, read_again: &dyn Fn()) {
+        read_again();
+    }
+
+    /// The messages that have come to each binding from other replicas since the last call, minus
+    /// those that other replicas have taken.
+    fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
+        BTreeMap::new()
+    }
+
+    /// The replicas that share this store.
+    fn replicas(&self) -> Option<Arc<dyn Replicas>> {
+        None
+    }
+
+    /// Adds the metrics of the store. This must not wait for a disk or a server.
+    fn metrics(&self, samples: &mut Samples) {
+        let _ = samples;
+    }
+
+    /// Lets other replicas take over what waits. Called after the last flush, before the lease is
+    /// given back.
+    fn hand_over(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
+    /// Closes files and gives up locks. This is the last step of a stop; the caller limits its time.
+    fn close(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+}
+
+/// What another replica has done to a store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StorageChange {
+    /// The queues have more messages now.
+    MoreMessages,
+    /// Another replica has taken the queues over.
+    Lost,
+}

@@ -1,0 +1,160 @@
+//! The journal in the data folder, as an entry of the registry.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_config::Config;
+use bridge_core::{BoxFuture, Store};
+use bridge_queue::{Journal, JournalStats, RecoveryReport};
+use bridge_runtime::StartError;
+use prometheus::core::Collector as _;
+use prometheus::{Histogram, HistogramOpts};
+use tokio::task::spawn_blocking;
+
+use super::disk::DiskSpace;
+use super::{Storage, StoreContext, StoreProvider};
+use crate::error::ServiceError;
+use crate::metrics::{Metric, Samples};
+
+/// The store of a configuration that names no other one.
+#[derive(Debug)]
+pub(crate) struct JournalProvider;
+
+#[derive(Debug)]
+struct JournalStorage {
+    journal: Arc<Journal>,
+    recovery: RecoveryReport,
+    syncs: Histogram,
+    disk: Arc<DiskSpace>,
+}
+
+impl StoreProvider for JournalProvider {
+    fn serves(&self, config: &Config) -> bool {
+        config.shared_queue.is_none()
+    }
+
+    fn open<'a>(
+        &'a self,
+        context: &'a StoreContext<'a>,
+    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+        let (folder, options) = (
+            context.config.data_dir.clone(),
+            journal_options(context.config),
+        );
+        let open = move || {
+            let syncs = sync_durations().map_err(StartError::from)?;
+            let observed = syncs.clone();
+            let on_sync = Arc::new(move |took: Duration| observed.observe(took.as_secs_f64()));
+            match Journal::open_timed(&folder, options, on_sync) {
+                Ok((journal, recovery)) => Ok(Arc::new(JournalStorage {
+                    journal: Arc::new(journal),
+                    recovery,
+                    syncs,
+                    disk: DiskSpace::of(folder),
+                }) as _),
+                Err(source) => Err(ServiceError::DataDir { folder, source }),
+            }
+        };
+        Box::pin(async { spawn_blocking(open).await? })
+    }
+}
+
+impl Storage for JournalStorage {
+    fn store(&self) -> Arc<dyn Store> {
+        self.journal.clone()
+    }
+
+    fn metrics(&self, samples: &mut Samples) {
+        let stats = self.journal.stats();
+        for (name, help, value) in JOURNAL_COUNTERS {
+            samples.counter(&format!("bridge_journal_{name}"), help, &[], value(&stats));
+        }
+        for (name, help, value) in JOURNAL_GAUGES {
+            samples.gauge(&format!("bridge_journal_{name}"), help, &[], value(&stats));
+        }
+        samples.gauge(
+            "bridge_journal_lost_records",
+            "Records that were found missing when the journal was opened. There may be more.",
+            &[],
+            self.recovery.lost_records(),
+        );
+        samples.gauge(
+            "bridge_journal_new_damage",
+            "Damaged parts that were found when the journal was opened, and not at earlier starts.",
+            &[],
+            self.recovery.new_damage(),
+        );
+        samples.extend(self.syncs.collect());
+        self.disk.metrics(samples);
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        let journal = self.journal.clone();
+        // Everything is flushed, so a panic while closing loses nothing.
+        Box::pin(async { drop(spawn_blocking(move || journal.close()).await) })
+    }
+}
+
+/// The options of the journal from the configuration.
+pub fn journal_options(config: &Config) -> bridge_queue::JournalOptions {
+    bridge_queue::JournalOptions {
+        segment_bytes: config.journal.segment_size,
+        ..bridge_queue::JournalOptions::default()
+    }
+}
+
+/// How long each sync of the journal took, from 0.1 ms to 10 s.
+fn sync_durations() -> prometheus::Result<Histogram> {
+    let options = HistogramOpts::new(
+        "bridge_journal_sync_duration_seconds",
+        "How long it took to sync a file of the journal to the disk.",
+    );
+    Histogram::with_opts(options.buckets(vec![
+        0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5,
+        5.0, 10.0,
+    ]))
+}
+
+/// The counters of the journal.
+const JOURNAL_COUNTERS: [Metric<JournalStats>; 6] = [
+    ("written_bytes_total", "Bytes written.", |stats| {
+        stats.written_bytes
+    }),
+    (
+        "copied_bytes_total",
+        "Written bytes that were only copied, so that an old file could be deleted.",
+        |stats| stats.copied_bytes,
+    ),
+    (
+        "syncs_total",
+        "How often data was synced to the disk.",
+        |stats| stats.syncs,
+    ),
+    ("records_total", "Records written.", |stats| stats.records),
+    (
+        "write_failures_total",
+        "Failed writes, for any reason.",
+        |stats| stats.write_failures,
+    ),
+    (
+        "sealed_segments_total",
+        "Files that are no longer written to, because the disk failed to sync.",
+        |stats| stats.sealed_segments,
+    ),
+];
+
+/// The gauges of the journal.
+const JOURNAL_GAUGES: [Metric<JournalStats>; 4] = [
+    ("segments", "Files of the journal.", |stats| stats.segments),
+    ("bytes", "Bytes of these files.", |stats| stats.bytes),
+    (
+        "live_bytes",
+        "Bytes of these files that are still needed.",
+        |stats| stats.live_bytes,
+    ),
+    (
+        "full",
+        "1 if the disk was full at the latest attempt to store a message.",
+        |stats| u64::from(stats.full),
+    ),
+];

@@ -1,0 +1,101 @@
+//! The queue that replicas share in PostgreSQL, as an entry of the registry.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use bridge_config::Config;
+use bridge_core::BoxFuture;
+use bridge_lease::PostgresLease;
+use bridge_queue::{BindingInfo, Snapshot, lock_folder};
+use bridge_queue_postgres::Sql;
+use tracing::warn;
+
+use super::disk::DiskSpace;
+use super::journal::JournalProvider;
+use super::shared::{Replica, SharedDatabase};
+use super::{Storage, StoreContext, StoreProvider};
+use crate::error::ServiceError;
+
+/// The store of a configuration with `store.postgres`.
+#[derive(Debug)]
+pub(crate) struct PostgresProvider;
+
+impl StoreProvider for PostgresProvider {
+    fn serves(&self, config: &Config) -> bool {
+        config.shared_queue.is_some()
+    }
+
+    fn open<'a>(
+        &'a self,
+        context: &'a StoreContext<'a>,
+    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+        let Some(queue) = &context.config.shared_queue else {
+            return JournalProvider.open(context);
+        };
+        Box::pin(async move {
+            // The trail is in this folder also without a journal.
+            let folder = context.config.data_dir.clone();
+            let lock = match lock_folder(&folder) {
+                Ok(lock) => lock,
+                Err(source) => return Err(ServiceError::DataDir { folder, source }),
+            };
+            let (settings, clock) = (&queue.database, context.clock);
+            let others = PostgresLease::new(settings.clone(), clock.clone());
+            let database = SharedDatabase {
+                queues: Arc::new(Sql::new(settings.clone())),
+                own_lease: &|beside| {
+                    Arc::new(PostgresLease::new_lease(
+                        settings.clone(),
+                        clock.clone(),
+                        beside,
+                    ))
+                },
+                other_lease: Box::new(move || Arc::new(others.another())),
+            };
+            let replica = Replica::new(context, queue, database)?;
+            warn_of_journal(folder.clone());
+            Ok(Arc::new(replica.with_folder(lock, DiskSpace::of(folder))) as _)
+        })
+    }
+}
+
+/// Reads the journal in the background, and logs how many messages are still in it.
+fn warn_of_journal(data_dir: PathBuf) {
+    if !Snapshot::exists(&data_dir) {
+        return;
+    }
+    tokio::task::spawn_blocking(move || {
+        let snapshot = match Snapshot::of(&data_dir) {
+            Ok(snapshot) => snapshot,
+            Err(failure) => {
+                warn!(
+                    event = "journal_left",
+                    error = %failure,
+                    data_dir = %data_dir.display(),
+                    "there still is a journal, but it cannot be read"
+                );
+                return;
+            }
+        };
+        let bindings = snapshot.inspection().bindings;
+        let left = bindings.iter().map(|binding| {
+            let BindingInfo {
+                queue,
+                deferred,
+                dead_letters,
+                ..
+            } = binding;
+            [queue, deferred, dead_letters].map(|view| view.quantity.entries)
+        });
+        let left: u64 = left.flatten().sum();
+        if left > 0 {
+            warn!(
+                event = "journal_left",
+                messages = left,
+                data_dir = %data_dir.display(),
+                "messages were left in the journal and are not sent: stop the bridge, and move them \
+                 with `bridge queue move --to postgres`"
+            );
+        }
+    });
+}

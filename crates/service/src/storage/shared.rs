@@ -1,0 +1,318 @@
+//! The queues of this process in the database that replicas share.
+//!
+//! The messages of exclusive sessions are in queues that belong to the holder of their lease: a
+//! standby continues where the active replica has stopped. All other messages are in queues of this
+//! process, which has a lease of its own. If the process does not return, another replica takes them
+//! over.
+
+mod adoption;
+mod fencing;
+mod queues;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::{Arc, Mutex, PoisonError, RwLock};
+use std::time::Duration;
+
+use bridge_config::{Config, SharedQueue};
+use bridge_core::{BindingKey, BoxFuture, Clock, Name, Permit, Replicas, Store, process_task};
+use bridge_lease::{Claim, Keeper, LeaseStore, Owner as Holder};
+use bridge_queue::Locked;
+use bridge_queue_postgres::{Database, Owner, Ownership, SharedStore};
+use tokio::sync::watch;
+use tokio::time::timeout;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::warn;
+use uuid::{NoContext, Uuid};
+
+use self::adoption::Adopter;
+use self::fencing::FencingGuard;
+use self::queues::ReplicaQueues;
+use super::disk::DiskSpace;
+use super::{Storage, StorageChange, StoreContext};
+use crate::error::ServiceError;
+use crate::metrics::Samples;
+
+/// How long a stop waits for the database.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The connections to the database that replicas share.
+pub struct SharedDatabase<'a> {
+    /// The tables with the messages.
+    pub queues: Arc<dyn Database>,
+    /// Makes the store for the lease of this process, which has a new name. It gets the lease of the
+    /// exclusive sessions, if there is one.
+    pub own_lease: &'a dyn Fn(Option<Claim>) -> Arc<dyn LeaseStore>,
+    /// Makes a store that watches the lease of one other replica.
+    pub other_lease: Box<dyn Fn() -> Arc<dyn LeaseStore> + Send + Sync>,
+}
+
+/// The part of this process in a queue that replicas share.
+#[derive(Debug)]
+pub struct Replica {
+    queues: Arc<ReplicaQueues>,
+    ownership: tokio::sync::Mutex<Vec<watch::Receiver<Ownership>>>,
+    /// Renews the lease of this process.
+    keeper: Arc<Keeper>,
+    /// The store of that lease, and its name.
+    lease: (Arc<dyn LeaseStore>, Name),
+    fencing: Arc<FencingGuard>,
+    clock: Arc<dyn Clock>,
+    adopting: AbortOnDropHandle<()>,
+    _renewing_fence: AbortOnDropHandle<()>,
+    lock: Mutex<Option<Locked>>,
+    disk: Option<Arc<DiskSpace>>,
+}
+
+impl Replica {
+    /// Prepares the queues, and begins to ask for their leases.
+    ///
+    /// # Errors
+    /// The name of the replica cannot be the owner of a lease.
+    pub fn new(
+        context: &StoreContext<'_>,
+        queue: &SharedQueue,
+        database: SharedDatabase<'_>,
+    ) -> Result<Self, ServiceError> {
+        let StoreContext { config, clock, .. } = *context;
+        let holder = Holder::new(queue.instance_id.as_str())?;
+        let name = unique_name(&**clock);
+        let exclusive_permit = (context.lease)();
+        let lease = (database.own_lease)(config.lease.as_ref().map(|lease| Claim {
+            name: lease.name.clone(),
+            owner: holder.clone(),
+            ttl: lease.settings.lease_ttl(),
+        }));
+        let keeper = Keeper::start_silently(
+            lease.clone(),
+            name.clone(),
+            holder.clone(),
+            queue.lease,
+            clock.clone(),
+        );
+        let owner = |name: String, exclusive| Owner {
+            name,
+            bridge: config.bridge_id.to_string(),
+            replica: queue.instance_id.clone(),
+            exclusive,
+            token: 0,
+        };
+        let store = |owner, permit: Arc<dyn Permit>| {
+            let (database, clock) = (database.queues.clone(), clock.clone());
+            Arc::new(SharedStore::new(database, owner, permit, clock))
+        };
+        let pair = |permit| store(owner(config.bridge_id.to_string(), true), permit);
+        let queues = Arc::new(ReplicaQueues {
+            owner: owner(name.to_string(), false),
+            own: store(owner(name.to_string(), false), keeper.clone()),
+            pair: exclusive_permit.map(pair),
+            exclusive: RwLock::new(exclusive(config)),
+            // No lease can have this name.
+            redriven: owner(format!("{}/redriven", config.bridge_id), false),
+            database: database.queues.clone(),
+        });
+        let adopter = Adopter {
+            own: queues.own.clone(),
+            pair: queues.pair.clone(),
+            redriven: queues.redriven.name.clone(),
+            claim: Claim {
+                name: name.clone(),
+                owner: holder,
+                ttl: queue.lease.lease_ttl(),
+            },
+            times: queue.lease,
+            other_lease: database.other_lease,
+            leases: HashMap::new(),
+        };
+        let fencing = Arc::new(FencingGuard::new(queue.lease, clock.clone()));
+        let (guard, stores) = (
+            fencing.clone(),
+            queues.stores().cloned().collect::<Vec<_>>(),
+        );
+        let renewing = async move { guard.keep_asking(|| any_is_lost(stores.clone())).await };
+        let ownership = queues.stores().map(|store| store.ownership()).collect();
+        Ok(Self {
+            ownership: tokio::sync::Mutex::new(ownership),
+            queues,
+            keeper,
+            lease: (lease, name),
+            fencing,
+            clock: clock.clone(),
+            adopting: AbortOnDropHandle::new(tokio::spawn(process_task(
+                clock.clone(),
+                adopter.run(),
+            ))),
+            _renewing_fence: AbortOnDropHandle::new(tokio::spawn(process_task(
+                clock.clone(),
+                renewing,
+            ))),
+            lock: Mutex::default(),
+            disk: None,
+        })
+    }
+
+    /// Keeps the lock of the data folder until the store is closed.
+    pub(super) fn with_folder(mut self, lock: Locked, disk: Arc<DiskSpace>) -> Self {
+        (self.lock, self.disk) = (Mutex::new(Some(lock)), Some(disk));
+        self
+    }
+}
+
+impl Storage for Replica {
+    fn store(&self) -> Arc<dyn Store> {
+        self.queues.clone()
+    }
+
+    fn begin(&self) {
+        self.queues.stores().for_each(|store| store.begin());
+    }
+
+    /// A route may read from an exclusive session now, or not any more. Then its next messages go to
+    /// the other store, and have to follow the earlier ones.
+    fn reconfigure(&self, config: &Config) {
+        let new = exclusive(config);
+        let routes = self.queues.exclusive.write();
+        let mut routes = routes.unwrap_or_else(PoisonError::into_inner);
+        if std::mem::replace(&mut *routes, new.clone()) == new {
+            return;
+        }
+        drop(routes);
+        let open = self.queues.stores().filter(|store| store.is_open());
+        let open: Vec<_> = open.cloned().collect();
+        for store in &open {
+            store.end_block();
+        }
+        tokio::spawn(process_task(self.clock.clone(), async move {
+            // Earlier messages that are still being stored get their numbers only now. A route may
+            // have moved in either direction.
+            for store in open.iter().chain(open.first()) {
+                store.follow().await;
+            }
+            if let Some(store) = open.first() {
+                store.tell_of_more();
+            }
+        }));
+    }
+
+    /// Exclusive sessions connect when their queues are open.
+    fn exclusive_permit(&self) -> Option<Arc<dyn Permit>> {
+        self.queues.pair.as_ref().map(|pair| pair.permit())
+    }
+
+    fn publish_permit(&self) -> Option<Arc<dyn Permit>> {
+        Some(self.fencing.clone())
+    }
+
+    fn changed(&self) -> BoxFuture<'_, StorageChange> {
+        Box::pin(async {
+            let mut all = self.ownership.lock().await;
+            let changed = all.iter_mut().map(|ownership| {
+                Box::pin(async {
+                    // A store that is gone changes no more.
+                    if ownership.changed().await.is_err() {
+                        std::future::pending::<()>().await;
+                    }
+                    *ownership.borrow()
+                })
+            });
+            match futures_util::future::select_all(changed).await.0 {
+                Ownership::Lost => StorageChange::Lost,
+                Ownership::Waiting | Ownership::Owned => StorageChange::MoreMessages,
+            }
+        })
+    }
+
+    /// The sessions that put new messages behind the waiting ones may connect only after the
+    /// bindings know of these.
+    fn announce(&self, read_again: &dyn Fn()) {
+        let open: Vec<_> = self
+            .queues
+            .stores()
+            .filter(|store| store.is_open())
+            .collect();
+        read_again();
+        for store in open {
+            store.announced();
+        }
+    }
+
+    fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
+        let mut all = BTreeMap::new();
+        for (binding, more) in self
+            .queues
+            .stores()
+            .flat_map(|store| store.take_carried_over())
+        {
+            *all.entry(binding).or_default() += more;
+        }
+        all
+    }
+
+    fn replicas(&self) -> Option<Arc<dyn Replicas>> {
+        Some(self.queues.clone())
+    }
+
+    fn metrics(&self, samples: &mut Samples) {
+        samples.gauge(
+            "bridge_database_failed",
+            "1 while the database with the queue does not answer, or cannot be used.",
+            &[],
+            self.queues.problem().is_some().into(),
+        );
+        if let Some(disk) = &self.disk {
+            disk.metrics(samples);
+        }
+    }
+
+    fn hand_over(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            self.adopting.abort();
+            let closing = async {
+                for store in self.queues.stores() {
+                    store.close().await;
+                }
+            };
+            if timeout(CLOSE_TIMEOUT, closing).await.is_err() {
+                warn!(
+                    event = "database_not_closed",
+                    "the database with the queue does not answer; some messages may be sent again"
+                );
+            }
+            self.keeper.release().await;
+            // If nothing waits here, nobody needs the lease any more. If this fails, an unused row
+            // stays.
+            if self.queues.own.is_empty() {
+                let (lease, name) = &self.lease;
+                let _ = timeout(CLOSE_TIMEOUT, lease.delete_released(name)).await;
+            }
+        })
+    }
+
+    fn close(&self) -> BoxFuture<'_, ()> {
+        *self.lock.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        Box::pin(async {})
+    }
+}
+
+/// A name that no other process has had. Later names sort behind earlier ones.
+#[expect(clippy::expect_used, reason = "hexadecimal digits are valid in a name")]
+fn unique_name(clock: &dyn Clock) -> Name {
+    let now = Duration::from_millis(clock.wall().as_millis());
+    let now = uuid::Timestamp::from_unix(NoContext, now.as_secs(), now.subsec_nanos());
+    Name::parse(&format!("replica-{}", Uuid::new_v7(now).simple())).expect("a valid name")
+}
+
+async fn any_is_lost(stores: Vec<Arc<SharedStore>>) -> bool {
+    for store in stores {
+        if store.is_lost().await {
+            return true;
+        }
+    }
+    false
+}
+
+/// The routes whose source is an exclusive session.
+fn exclusive(config: &Config) -> BTreeSet<Name> {
+    let routes = config.routes.iter();
+    let exclusive = routes.filter(|route| config.is_exclusive(&route.source));
+    exclusive.map(|route| route.name.clone()).collect()
+}

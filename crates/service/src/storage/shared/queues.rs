@@ -1,0 +1,237 @@
+//! The two stores of a replica as one: its own queues, and those of the exclusive sessions.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use bridge_core::{
+    BindingKey, BoxFuture, Destination, Durability, GivenUp, Met, Move, Moved, Name, Pending,
+    ReadFrom, ReadLimit, Replicas, Seated, Seq, Store, StoreError, StoredMessage, Timestamp, Topic,
+    Usage, View,
+};
+use bridge_queue_postgres::{Database, Owner, SharedStore};
+use futures_util::future::try_join_all;
+
+/// The queues of this process.
+#[derive(Debug)]
+pub(super) struct ReplicaQueues {
+    pub(super) database: Arc<dyn Database>,
+    /// The owner of `own`.
+    pub(super) owner: Owner,
+    pub(super) own: Arc<SharedStore>,
+    /// The queues of the exclusive sessions, if there are any.
+    pub(super) pair: Option<Arc<SharedStore>>,
+    /// The routes that read from exclusive sessions.
+    pub(super) exclusive: RwLock<BTreeSet<Name>>,
+    /// The owner of dead letters that were redriven on standby: the active replica adopts them.
+    pub(super) redriven: Owner,
+}
+
+impl ReplicaQueues {
+    pub(super) fn stores(&self) -> impl Iterator<Item = &Arc<SharedStore>> {
+        self.pair.iter().chain([&self.own])
+    }
+
+    /// Whether new messages of a binding go to the active replica, which is another one.
+    fn is_on_standby(&self, binding: &BindingKey) -> bool {
+        let pair = self.pair.as_deref();
+        pair.is_some_and(|pair| !pair.is_open() && std::ptr::eq(self.of(binding), pair))
+    }
+
+    /// The store for new messages of a binding.
+    fn of(&self, binding: &BindingKey) -> &SharedStore {
+        let exclusive = self.exclusive.read();
+        let exclusive = exclusive.unwrap_or_else(PoisonError::into_inner);
+        match &self.pair {
+            Some(pair) if exclusive.contains(&binding.route) => pair,
+            _ => &self.own,
+        }
+    }
+
+    /// The stores in which messages of a binding wait. There are two if the session of the route was
+    /// or is exclusive, but not both.
+    fn holding(&self, binding: &BindingKey) -> impl Iterator<Item = &Arc<SharedStore>> {
+        self.stores().filter(|store| {
+            let Usage {
+                queue, deferred, ..
+            } = store.usage(binding);
+            queue.entries + deferred.entries > 0
+        })
+    }
+}
+
+/// The entries of two pages in their order. Behind the end of the shorter page, its store may have
+/// more, so the rest comes with the next page.
+fn merged(pages: Vec<Vec<Seated>>) -> Vec<Seated> {
+    let ends = pages.iter().filter_map(|page| Some(page.last()?.seq));
+    let end = ends.min();
+    let entries = pages.into_iter().flatten();
+    let mut all: Vec<_> = entries.filter(|entry| Some(entry.seq) <= end).collect();
+    all.sort_unstable_by_key(|entry| entry.seq);
+    all
+}
+
+impl Store for ReplicaQueues {
+    fn durability(&self) -> Durability {
+        self.own.durability()
+    }
+
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
+        // All bindings of a message read from the same session.
+        let store = to.first().map_or(&*self.own, |to| self.of(&to.binding));
+        store.put(message, to)
+    }
+
+    fn resume(&self, binding: &BindingKey) {
+        self.stores().for_each(|store| store.resume(binding));
+    }
+
+    fn settle(&self, binding: &BindingKey, done: &[Seq]) {
+        // Each ignores what it does not have.
+        self.stores().for_each(|store| store.settle(binding, done));
+    }
+
+    fn apply(&self, change: Move) -> Pending<Moved> {
+        match change {
+            Move::Defer {
+                ref binding, seq, ..
+            }
+            | Move::DeadLetter {
+                ref binding, seq, ..
+            } => {
+                let mut stores = self.stores();
+                let store = stores.find(|store| store.has_entry(binding, seq));
+                let store = store.map_or_else(|| self.of(binding), |store| &**store);
+                store.apply(change)
+            }
+            Move::Redrive { binding, seq, id } if self.is_on_standby(&binding) => {
+                let (database, to) = (self.database.clone(), self.redriven.clone());
+                Box::pin(async move { database.redrive_for(&to, &binding, seq, id).await })
+            }
+            // All replicas have the same dead letters.
+            Move::Delete { ref binding, .. } if self.is_on_standby(binding) => {
+                self.own.apply(change)
+            }
+            Move::Redrive { ref binding, .. } | Move::Delete { ref binding, .. } => {
+                self.of(binding).apply(change)
+            }
+        }
+    }
+
+    fn read(
+        &self,
+        binding: &BindingKey,
+        view: View,
+        after: Option<Seq>,
+        limit: ReadLimit,
+    ) -> Pending<Vec<Seated>> {
+        if view == View::DeadLetters {
+            return self.own.read(binding, view, after, limit);
+        }
+        let holding = self.holding(binding);
+        let mut pages: Vec<_> = holding
+            .map(|store| store.read(binding, view, after, limit))
+            .collect();
+        match (pages.pop(), pages.is_empty()) {
+            (None, _) => self.of(binding).read(binding, view, after, limit),
+            (Some(page), true) => page,
+            (Some(page), false) => {
+                pages.push(page);
+                Box::pin(async move { Ok(merged(try_join_all(pages).await?)) })
+            }
+        }
+    }
+
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: GivenUp,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> Pending<Vec<Seated>> {
+        self.own.read_dead_letters(binding, which, from, limit)
+    }
+
+    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+        self.own.count_dead_letters(binding, which)
+    }
+
+    fn usage(&self, binding: &BindingKey) -> Usage {
+        let mut all = Usage::default();
+        for usage in self.stores().map(|store| store.usage(binding)) {
+            all += usage;
+        }
+        all
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        let all: BTreeSet<_> = self.stores().flat_map(|store| store.bindings()).collect();
+        all.into_iter().collect()
+    }
+
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, received: Timestamp) -> bool {
+        let mut stores = self.stores();
+        stores.any(|store| store.has_newer(binding, topic, received))
+    }
+
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.own.has_dead_letters(binding)
+    }
+
+    fn may_send(&self, binding: &BindingKey) -> bool {
+        let mut holding = self.holding(binding);
+        holding.all(|store| store.may_send(binding))
+    }
+
+    fn sends(&self, binding: &BindingKey) -> bool {
+        !self.is_on_standby(binding)
+    }
+
+    fn retained(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        received: Timestamp,
+    ) -> Option<Pending<()>> {
+        // On standby, only messages of this process are sent.
+        let store = if self.is_on_standby(binding) {
+            &self.own
+        } else {
+            self.of(binding)
+        };
+        store.retained(binding, topic, received)
+    }
+
+    fn flush(&self) -> Pending<()> {
+        // On standby there is nothing to write.
+        let open = self.stores().filter(|store| store.is_open());
+        let all: Vec<_> = open.map(|store| store.flush()).collect();
+        Box::pin(async move {
+            for flushed in all {
+                flushed.await?;
+            }
+            Ok(())
+        })
+    }
+}
+
+impl Replicas for ReplicaQueues {
+    fn instance(&self) -> &str {
+        &self.owner.replica
+    }
+
+    fn problem(&self) -> Option<String> {
+        self.stores().find_map(|store| store.problem())
+    }
+
+    fn meet<'a>(&'a self, shown: &'a str) -> BoxFuture<'a, Result<Met, StoreError>> {
+        self.database.meet(&self.owner, shown)
+    }
+
+    fn pause<'a>(
+        &'a self,
+        binding: &'a BindingKey,
+        paused: bool,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        self.database.pause(&self.owner.bridge, binding, paused)
+    }
+}

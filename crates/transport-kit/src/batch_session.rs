@@ -1,0 +1,151 @@
+//! Makes a [`Session`] of a [`Transport`] and its settings.
+
+use std::sync::Arc;
+
+use bridge_core::{Answer, BoxFuture, Clock, Outgoing, Permit};
+use tokio::time::Instant;
+
+use crate::fields::GROUP;
+use crate::{
+    BatchSink, BatchSlot, LinkFault, ProbeReport, ReceiverSource, Roles, Sender, Session,
+    SessionInfo, SessionReader, SessionSettings, SessionUse, SessionWriter, Side, Transport,
+};
+
+/// A session that writes with a [`BatchSink`], and reads with a [`ReceiverSource`].
+#[derive(Debug, Clone)]
+pub struct BatchSession {
+    /// The transport.
+    pub transport: &'static dyn Transport,
+    /// The settings.
+    pub settings: Arc<SessionSettings>,
+}
+
+impl Session for BatchSession {
+    fn info(&self, _: Roles) -> SessionInfo {
+        let description = self.transport.description();
+        let mut fields = description.session_fields.iter();
+        let has_group = fields.any(|field| field.name == GROUP.name);
+        SessionInfo {
+            transport: description.name,
+            urls: self.settings.urls().map(ToString::to_string).collect(),
+            group: has_group.then(|| self.settings.group()),
+            ..SessionInfo::default()
+        }
+    }
+
+    fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool {
+        // The settings contain the scheme, which decides the transport.
+        let settings = new.0.downcast_ref::<Self>().map(|new| &new.settings);
+        settings == Some(&self.settings)
+            && (side == Side::Writer || usage.wanted.filters() == new.1.wanted.filters())
+    }
+
+    fn start_reader(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        _: Option<Arc<dyn Permit>>,
+    ) -> Option<Arc<dyn SessionReader>> {
+        let (settings, filters) = (self.settings.clone(), usage.wanted.filters());
+        let source = ReceiverSource::start(self.transport, settings, filters, clock)?;
+        Some(Arc::new(source))
+    }
+
+    fn start_writer(
+        &self,
+        _: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Arc<dyn SessionWriter> {
+        let settings = self.settings.clone();
+        Arc::new(BatchSink::start(self.transport, settings, clock, permit))
+    }
+
+    fn probe<'a>(
+        &'a self,
+        usage: &'a SessionUse,
+        tests: &'a [Outgoing],
+        publish: bool,
+    ) -> BoxFuture<'a, Vec<ProbeReport>> {
+        Box::pin(async move {
+            let advice = self.transport.advice(usage.roles).map(str::to_owned);
+            let mut report = ProbeReport {
+                server: self.settings.url.to_string(),
+                advice: advice.into_iter().collect(),
+                ..ProbeReport::default()
+            };
+            let probed = self.fill(&mut report, usage, tests, publish).await;
+            report.failure = probed.err().map(|fault| fault.to_string());
+            vec![report]
+        })
+    }
+}
+
+impl BatchSession {
+    /// Tests the sides that the routes use, and notes each result in `report`.
+    async fn fill(
+        &self,
+        report: &mut ProbeReport,
+        usage: &SessionUse,
+        tests: &[Outgoing],
+        publish: bool,
+    ) -> Result<(), LinkFault> {
+        let Self {
+            transport,
+            settings,
+        } = self;
+        let filters = usage.wanted.filters();
+        if !filters.is_empty()
+            && let Some(mut receiver) = transport.receiver(settings.clone(), &filters)
+        {
+            let began = Instant::now();
+            let refused = settings.connect_in_time(receiver.probe()).await;
+            report.steps.push(("preparing to read", began.elapsed()));
+            let refused = refused?;
+            for filter in &filters {
+                let why = refused.iter().find(|(refused, _)| refused == filter);
+                let why = why.map(|(_, why)| why.clone());
+                report.filters.push((filter.to_string(), why));
+            }
+            if !usage.roles.destination {
+                return Ok(());
+            }
+        }
+        let began = Instant::now();
+        let connecting = transport.connect(settings.clone());
+        let sender = settings.connect_in_time(connecting).await;
+        report.steps.push(("connecting", began.elapsed()));
+        let sender = sender?;
+        for test in tests {
+            let why = if publish {
+                why_not_accepted(&*sender, test.clone()).await
+            } else {
+                None
+            };
+            report.topics.push((test.message.topic.to_string(), why));
+        }
+        Ok(())
+    }
+}
+
+async fn why_not_accepted(sender: &dyn Sender, outgoing: Outgoing) -> Option<String> {
+    let mut batch = [BatchSlot {
+        outgoing,
+        answer: None,
+    }];
+    if let Err(fault) = sender.send(&mut batch).await {
+        return Some(fault.to_string());
+    }
+    let [BatchSlot { answer, .. }] = batch;
+    match answer {
+        Some(Answer::Accepted) => None,
+        Some(
+            Answer::Refused(_, words)
+            | Answer::Failed {
+                detail: Some(words),
+                ..
+            },
+        ) => Some(words.chars().take(200).collect()),
+        _ => Some("no answer arrived".to_owned()),
+    }
+}

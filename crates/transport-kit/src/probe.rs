@@ -1,0 +1,51 @@
+//! What a test of a session has found out, for `mqtt-bridge check --connect`.
+
+use std::time::Duration;
+
+use bridge_core::QoS;
+
+/// The result of testing a session at one server.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct ProbeReport {
+    /// The URL of the server, without secrets.
+    pub server: String,
+    /// The steps of connecting, and how long each took.
+    pub steps: Vec<(&'static str, Duration)>,
+    /// Why the session cannot connect.
+    pub failure: Option<String>,
+    /// The limits that the server has announced.
+    pub limits: Option<BrokerLimits>,
+    /// Each filter, and why it is not granted, if it is not.
+    pub filters: Vec<(String, Option<String>)>,
+    /// The topic of each test message, and why the server refused it, if it did.
+    pub topics: Vec<(String, Option<String>)>,
+    /// What an operator should know about things that cannot be tested.
+    pub advice: Vec<String>,
+}
+
+impl ProbeReport {
+    /// Whether the session can connect, and nothing was refused.
+    pub fn is_ok(&self) -> bool {
+        let mut answers = self.filters.iter().chain(&self.topics);
+        self.failure.is_none() && answers.all(|(_, why)| why.is_none())
+    }
+}
+
+/// The limits that a broker announces when a client connects.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BrokerLimits {
+    /// The highest QoS.
+    pub maximum_qos: QoS,
+    /// Whether the broker supports retained messages.
+    pub retain_available: bool,
+    /// How many messages may be unanswered at a time.
+    pub receive_maximum: u16,
+    /// The largest packet in bytes; `None` if the broker announces no limit.
+    pub maximum_packet_size: Option<u32>,
+    /// Whether the broker supports filters with wildcards.
+    pub wildcards_available: bool,
+    /// Whether the broker supports shared subscriptions.
+    pub shared_available: bool,
+    /// The keep-alive in seconds, if the broker sets another value than the session requested.
+    pub keep_alive: Option<u16>,
+}

@@ -1,0 +1,119 @@
+//! The contract between the service and a session of any transport.
+
+use std::any::Any;
+use std::fmt;
+use std::sync::Arc;
+
+use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Sink, Source};
+
+use crate::{ProbeReport, SessionStats, Wanted};
+
+/// The checked settings of one session, from which its connections are started.
+pub trait Session: Any + Send + Sync + fmt::Debug {
+    /// The facts that operators see.
+    fn info(&self, roles: Roles) -> SessionInfo;
+
+    /// Whether a reload can keep the connection of one side, if the session changes to `new`.
+    fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool;
+
+    /// Starts the connection that reads. With a `permit`, it is connected only while the permit is
+    /// granted. Returns `None` if the transport is only a destination.
+    fn start_reader(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Option<Arc<dyn SessionReader>>;
+
+    /// Starts the connection that writes. With a `permit`, it sends only while the permit is
+    /// granted.
+    fn start_writer(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Arc<dyn SessionWriter>;
+
+    /// Tests whether the session can connect and read, without disturbing a running bridge. The
+    /// messages in `tests` are sent only with `publish`.
+    fn probe<'a>(
+        &'a self,
+        usage: &'a SessionUse,
+        tests: &'a [Outgoing],
+        publish: bool,
+    ) -> BoxFuture<'a, Vec<ProbeReport>>;
+}
+
+/// The connection that reads.
+pub trait SessionReader: Source {
+    /// The current values of the counters.
+    fn stats(&self) -> SessionStats;
+
+    /// Changes the subscriptions, and completes when the server has answered or is not connected.
+    /// The default is for transports that need a new connection for this: see [`Session::keeps`].
+    fn resubscribe(&self, wanted: Wanted) -> BoxFuture<'_, ()> {
+        let _ = wanted;
+        Box::pin(async {})
+    }
+}
+
+/// The connection that writes.
+pub trait SessionWriter: Sink {
+    /// The current values of the counters.
+    fn stats(&self) -> SessionStats;
+}
+
+/// One direction of a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Side {
+    /// From the server to the bridge.
+    Reader,
+    /// From the bridge to the server.
+    Writer,
+}
+
+/// How the routes use a session.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Roles {
+    /// A route reads from the session.
+    pub source: bool,
+    /// A binding sends to the session.
+    pub destination: bool,
+}
+
+/// What the routes need of a session.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SessionUse {
+    /// Whether the session is read from, and written to.
+    pub roles: Roles,
+    /// The subscriptions; none unless the session is read from.
+    pub wanted: Wanted,
+}
+
+/// The facts about a session, without secrets.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct SessionInfo {
+    /// The name of the transport for people, for example `Redis Streams`.
+    pub transport: &'static str,
+    /// The URLs of the servers.
+    pub urls: Vec<String>,
+    /// The version of the protocol, if there is a choice.
+    pub protocol: Option<String>,
+    /// What the server keeps while the bridge is disconnected, if there is a choice.
+    pub mode: Option<&'static str>,
+    /// The client id of the connection that reads, if the protocol has client ids.
+    pub reader_id: Option<String>,
+    /// The client id of the connection that writes, if the protocol has client ids.
+    pub writer_id: Option<String>,
+    /// The consumer group, if the protocol has groups.
+    pub group: Option<String>,
+    /// Whether messages have a QoS and a retain flag.
+    pub has_qos: bool,
+}
+
+impl dyn Session {
+    /// The settings as their own type; `None` if they belong to another transport.
+    pub fn downcast_ref<T: Session>(&self) -> Option<&T> {
+        (self as &dyn Any).downcast_ref()
+    }
+}

@@ -1,0 +1,72 @@
+//! The counters of a connection. All transports have the same ones, so one alert rule covers them.
+
+use bridge_core::Timestamp;
+
+/// A session's counters since it started, and whether it is connected now.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct SessionStats {
+    /// Whether the session is connected.
+    pub connected: bool,
+    /// When the client certificate in use expires, if there is one.
+    pub certificate_expiry: Option<Timestamp>,
+    /// Connections that were established.
+    pub connects: u64,
+    /// Attempts to connect that failed.
+    pub connect_failures: u64,
+    /// Established connections that the session did not close itself.
+    pub connection_losses: u64,
+    /// Times that the broker said 0x8E: another client connected with our client id.
+    pub takeovers: u64,
+    /// Connections that the broker closed without a reason soon after they began, again and again,
+    /// so that another client with our client id is suspected.
+    pub suspected_collisions: u64,
+    /// Reconnects after which the broker no longer had the session to resume.
+    pub sessions_lost: u64,
+    /// Connections that were ended because a PUBLISH was not answered in time.
+    pub answer_timeouts: u64,
+    /// Messages with an invalid topic; acknowledged and dropped.
+    pub invalid_topics: u64,
+    /// Messages with an invalid text in their properties (MQTT 5 §1.5.4); acknowledged and dropped.
+    pub invalid_properties: u64,
+    /// Messages that were larger than the session accepts, from a broker that does not know the
+    /// limit (MQTT 3.1.1); acknowledged and lost.
+    pub too_large: u64,
+    /// Unexpected packets, and packets with an invalid part; ignored.
+    pub odd_packets: u64,
+    /// Messages published without their properties, because MQTT 3.1.1 has none.
+    pub properties_lost: u64,
+    /// Filters that the broker refuses at the moment.
+    pub refused_subscriptions: u64,
+    /// Filters that the broker grants with a lower QoS than requested at the moment.
+    pub downgraded_subscriptions: u64,
+    /// Filters of an earlier configuration whose subscriptions were ended at the broker.
+    pub leftover_subscriptions: u64,
+    /// Messages received, without the invalid ones.
+    pub received: u64,
+    /// Received messages that the broker marked as sent before.
+    pub redelivered: u64,
+    /// Received messages that were recognised and not handed out again.
+    pub redeliveries_recognised: u64,
+    /// QoS 0 messages dropped because the earlier ones were not taken in time.
+    pub dropped_qos0: u64,
+    /// Written QoS 0 messages that no later answer had confirmed when their connection ended.
+    pub unconfirmed_qos0: u64,
+    /// Acknowledgements that were given after their connection had ended, and were not sent there.
+    /// If the broker repeats the message, they are sent on the new connection.
+    pub late_acknowledgements: u64,
+    /// Messages left with the broker.
+    pub left: u64,
+    /// Messages admitted for publishing.
+    pub admitted: u64,
+    /// Answers received, including refusals; for QoS 0, messages written.
+    pub answered: u64,
+    /// Answers that were refusals.
+    pub refused: u64,
+    /// Messages whose connection ended before their answer.
+    pub unanswered: u64,
+    /// Messages sent with a lower QoS, because the broker does not support a higher one.
+    pub qos_downgraded: u64,
+    /// Messages sent without their retain flag, because the broker does not support retained
+    /// messages.
+    pub retain_stripped: u64,
+}

@@ -1,0 +1,118 @@
+//! An MQTT session as the service sees it: a [`Session`] like that of every other transport.
+
+use std::sync::Arc;
+
+use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
+use bridge_transport_kit::{
+    ProbeReport, Roles, Session, SessionInfo, SessionReader, SessionStats, SessionUse,
+    SessionWriter, Side, Wanted,
+};
+use futures_util::future::join_all;
+
+use crate::probe::probe;
+use crate::{Reader, SessionConfig, SessionKind, Writer, WriterIdentity};
+
+/// If a session has two connections, only the writing one publishes the status.
+fn reader_config(config: &SessionConfig, roles: Roles) -> SessionConfig {
+    SessionConfig {
+        status: config.status.clone().filter(|_| !roles.destination),
+        ..config.clone()
+    }
+}
+
+const fn writer_identity(roles: Roles) -> WriterIdentity {
+    if roles.source {
+        WriterIdentity::PublisherClientId
+    } else {
+        WriterIdentity::ClientId
+    }
+}
+
+impl Session for SessionConfig {
+    fn info(&self, roles: Roles) -> SessionInfo {
+        let writer_id = match writer_identity(roles) {
+            WriterIdentity::ClientId => &self.client_id,
+            WriterIdentity::PublisherClientId => &self.publisher_client_id,
+        };
+        SessionInfo {
+            transport: "MQTT",
+            urls: self.brokers.iter().map(ToString::to_string).collect(),
+            protocol: Some(self.protocol.to_string()),
+            mode: Some(match self.kind {
+                SessionKind::Ephemeral => "ephemeral",
+                SessionKind::Persistent { .. } => "persistent",
+            }),
+            reader_id: roles.source.then(|| self.client_id.clone()),
+            writer_id: roles.destination.then(|| writer_id.clone()),
+            group: None,
+            has_qos: true,
+        }
+    }
+
+    fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool {
+        let (roles, new_roles) = (usage.roles, new.1.roles);
+        new.0.downcast_ref::<Self>().is_some_and(|new| match side {
+            Side::Reader => reader_config(self, roles) == reader_config(new, new_roles),
+            Side::Writer => self == new && writer_identity(roles) == writer_identity(new_roles),
+        })
+    }
+
+    fn start_reader(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Option<Arc<dyn SessionReader>> {
+        let (config, wanted) = (reader_config(self, usage.roles), usage.wanted.clone());
+        Some(Arc::new(match permit {
+            Some(permit) => Reader::start_with_permit(config, wanted, clock, permit),
+            None => Reader::start(config, wanted, clock),
+        }))
+    }
+
+    fn start_writer(
+        &self,
+        usage: &SessionUse,
+        clock: Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Arc<dyn SessionWriter> {
+        let (config, identity) = (self.clone(), writer_identity(usage.roles));
+        Arc::new(match permit {
+            Some(permit) => Writer::start_with_permit(config, identity, clock, permit),
+            None => Writer::start(config, identity, clock),
+        })
+    }
+
+    fn probe<'a>(
+        &'a self,
+        usage: &'a SessionUse,
+        tests: &'a [Outgoing],
+        publish: bool,
+    ) -> BoxFuture<'a, Vec<ProbeReport>> {
+        let brokers = self.brokers.iter();
+        Box::pin(join_all(
+            brokers.map(|broker| probe(self, broker, usage, tests, publish)),
+        ))
+    }
+}
+
+impl SessionReader for Reader {
+    fn stats(&self) -> SessionStats {
+        Self::stats(self)
+    }
+
+    fn resubscribe(&self, wanted: Wanted) -> BoxFuture<'_, ()> {
+        self.want(wanted);
+        Box::pin(async {
+            if self.state() != SourceState::Down {
+                self.answered().await;
+            }
+        })
+    }
+}
+
+impl SessionWriter for Writer {
+    fn stats(&self) -> SessionStats {
+        Self::stats(self)
+    }
+}
