@@ -1,51 +1,68 @@
 //! All checks that a change has to pass.
 
-use anyhow::Result;
-use bridge_testkit::find_program;
+use std::thread;
 
-use crate::setup;
-use crate::step::{Report, Step};
+use anyhow::{Result, anyhow, bail};
 
-/// Runs every step, the fastest checks first.
+use crate::setup::{self, BUILD, CHECKS, Consent, TESTS};
+use crate::step::{Report, Step, root};
+use crate::test;
+
+/// Runs every step, the fastest checks first. Nothing may be skipped.
 ///
 /// Clippy and the tests cannot share compiled crates. All steps use the profile `dev`, so nothing
 /// is compiled a third time.
 pub(crate) fn run(keep_going: bool) -> Result<()> {
-    setup::run()?;
+    setup::provide(BUILD, Consent::Given)?;
+    // The servers and the tools are downloaded while the lints run.
+    let installing = thread::spawn(|| {
+        let all = [TESTS, CHECKS].concat();
+        let unmet = setup::provide(&all, Consent::Given)?;
+        let names: Vec<_> = unmet.iter().map(|requirement| requirement.name).collect();
+        if !names.is_empty() {
+            bail!(
+                "these are missing, and no test may be skipped: {}",
+                names.join(", ")
+            );
+        }
+        Ok(())
+    });
     let mut report = Report::new(keep_going);
-    report.run(Step::cargo("format", "fmt --all --check"))?;
-    report.run(Step::cargo(
-        "lints",
-        "clippy --workspace --all-features --all-targets --locked -- -D warnings",
-    ))?;
-    // The smallest build: only MQTT, without the demo and without traces.
-    report.run(Step::cargo(
-        "lints, service",
-        "clippy -p bridge --no-default-features --locked -- -D warnings",
-    ))?;
-    // This also runs the examples in the documentation. With INSTA_UPDATE=no, a snapshot that
-    // differs fails the test and leaves no file behind.
-    report.run(
-        Step::cargo("tests", "test --workspace --all-features --locked").env("INSTA_UPDATE", "no"),
-    )?;
+    let linted = lints(&mut report);
+    let installed = installing.join();
+    linted?;
+    installed.map_err(|_| anyhow!("the installation has panicked"))??;
+
+    // Advisories change without a change here, and need the network: see CONTRIBUTING.md.
+    let deny = "deny --locked check --hide-inclusion-graph --allow duplicate licenses bans sources";
+    report.run(Step::cargo("dependencies", deny))?;
+    // In this folder, a link that leaves the book is dead, as on a web server.
+    let book = root().join("target/site/bridge/book");
+    report.run(Step::new("book", "mdbook", "build docs --dest-dir").args([&book]))?;
+    let links = "--offline --include-fragments --no-progress --exclude-path 404.html";
+    report.run(Step::new("links", "lychee", links).args([&book]))?;
+    test::steps(&mut report, &[], &[])?;
     report.run(Step::cargo("admin API", "xtask schemathesis"))?;
     report.run(Step::cargo("packages", "xtask dist --debug --try"))?;
-    report.run(
-        Step::cargo(
-            "documentation",
-            "doc --workspace --all-features --no-deps --locked",
-        )
-        .env("RUSTDOCFLAGS", "-D warnings"),
-    )?;
-    if find_program("cargo-deny").is_some() {
-        report.run(Step::cargo("dependencies", "deny --all-features check"))?;
-    } else {
-        report.skip("dependencies", "cargo-deny is not installed");
-    }
-    if find_program("mdbook").is_some() {
-        report.run(Step::new("book", "mdbook", "build docs"))?;
-    } else {
-        report.skip("book", "mdbook is not installed");
-    }
     report.finish()
+}
+
+fn lints(report: &mut Report) -> Result<()> {
+    report.run(Step::cargo("format", "fmt --all --check"))?;
+    let all = format!("clippy {} --examples --tests -- -D warnings", test::TARGETS);
+    report.run(Step::cargo("lints", &all))?;
+    // The smallest build: only MQTT, without the demo and without traces.
+    let smallest = "clippy -p bridge --no-default-features --locked -- -D warnings";
+    report.run(Step::cargo("lints, service", smallest))?;
+    let documentation = "doc --workspace --all-features --no-deps --locked";
+    report.run(Step::cargo("documentation", documentation).env("RUSTDOCFLAGS", "-D warnings"))?;
+    // With this variable, libFuzzer is not compiled. A check does not link it.
+    let fuzz = Step::cargo(
+        "fuzz targets",
+        "check --manifest-path fuzz/Cargo.toml --locked",
+    );
+    report.run(
+        fuzz.env("RUSTFLAGS", "--cfg fuzzing")
+            .env("CUSTOM_LIBFUZZER_PATH", "/libFuzzer.a"),
+    )
 }

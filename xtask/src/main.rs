@@ -17,6 +17,7 @@ mod simulate;
 mod soak;
 mod spec;
 mod step;
+mod test;
 mod transports;
 
 use std::process::ExitCode;
@@ -36,7 +37,9 @@ struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Task {
-    /// Run all checks that a change has to pass: format, lints, all tests, documentation
+    /// Run all tests, also those with real servers; first install what is missing
+    Test(test::TestArgs),
+    /// Run all checks that a change has to pass: format, lints, licences, book, all tests, packages
     Ci {
         /// Continue after a failed step, and report all failures at the end
         #[arg(long)]
@@ -76,13 +79,13 @@ enum Task {
     Release(release::ReleaseArgs),
     /// Update the descriptions of the admin API and of the configuration file in `spec`
     Spec,
-    /// Install the programs that the tests need: Mosquitto, PostgreSQL and Chromium, and if they
-    /// are available, RabbitMQ, NATS and aedes
+    /// Install the programs that the tests and the checks need
     Setup,
 }
 
 fn main() -> ExitCode {
     let done = match Cli::parse().task {
+        Task::Test(args) => test::run(&args),
         Task::Ci { keep_going } => ci::run(keep_going),
         Task::Transports(args) => transports::run(&args),
         Task::Bench(args) => bench::run(&args),

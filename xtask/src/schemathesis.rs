@@ -15,7 +15,7 @@ use crate::step::{cargo, root, shown, without_package_variables};
 
 /// A version that supports `OpenAPI` 3.1. It is fixed, because other versions may check other
 /// things.
-const VERSION: &str = "4.32.5";
+pub(crate) const PACKAGES: &[&str] = &["schemathesis==4.32.5"];
 /// The admin token of the bridge under test.
 const TOKEN: &str = "schemathesis-0123456789";
 /// For how many seconds schemathesis sends requests.
@@ -24,9 +24,9 @@ const SECONDS: &str = "45";
 const DEADLINE: Duration = Duration::from_secs(300);
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// The folder of schemathesis. Each version has its own.
-fn folder() -> PathBuf {
-    root().join(format!("target/schemathesis-{VERSION}"))
+/// The folder of schemathesis.
+pub(crate) fn folder() -> PathBuf {
+    root().join("target/schemathesis")
 }
 
 /// The path of the program. It may not be installed yet.
@@ -34,14 +34,9 @@ fn program() -> PathBuf {
     folder().join("bin/schemathesis")
 }
 
-/// Installs schemathesis into its own folder below `target`.
-pub(crate) fn install() -> Result<()> {
-    setup::python_packages(&folder(), &[&format!("schemathesis=={VERSION}")])
-}
-
 /// Builds the bridge, starts it between brokers, produces some dead letters, and runs schemathesis.
 pub(crate) fn run() -> Result<()> {
-    install()?;
+    setup::python_packages(&folder(), PACKAGES)?;
     let bridge = built()?;
     let runtime = tokio::runtime::Runtime::new().context("cannot start threads")?;
     runtime.block_on(try_out(&bridge))

@@ -1,153 +1,172 @@
 //! Installs the programs that the tests need.
 
+mod requirements;
+
 use std::fs;
+use std::io::{self, IsTerminal as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
-use bridge_testkit::systems::{KAFKA_PACKAGES, kafka_folder};
-use bridge_testkit::{AEDES_VERSION, aedes_folder, find_program, postgres_folder};
+use bridge_testkit::{AEDES_VERSION, aedes_folder, find_program};
 
-use crate::schemathesis;
-use crate::step::shown;
+pub(crate) use self::requirements::{BUILD, CHECKS, TESTS};
+use crate::step::{cargo, shown, tools};
 
-/// Programs for tests that are skipped if the program is missing, each with its package.
-const OPTIONAL: [(&str, &str); 6] = [
-    ("rabbitmq-server", "rabbitmq-server"),
-    ("nats-server", "nats-server"),
-    ("prometheus", "prometheus"),
-    ("systemd-nspawn", "systemd-container"),
-    ("podman", "podman"),
-    ("runc", "runc"),
-];
-
-/// A program that the tests need.
-struct Needed {
-    name: &'static str,
-    package: &'static str,
+/// Something that a test or a check needs.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Requirement {
+    pub(crate) name: &'static str,
     why: &'static str,
-    /// The web page for machines without apt-get.
-    from: &'static str,
-    find: fn() -> Option<PathBuf>,
+    origin: Origin,
+    is_met: fn() -> bool,
+    /// If only a few tests need it: these tests, as a filterset of nextest.
+    pub(crate) only_for: Option<&'static str>,
 }
 
-const NEEDED: [Needed; 11] = [
-    Needed {
-        name: "make",
-        package: "make",
-        why: "it builds librdkafka",
-        from: "https://www.gnu.org/software/make",
-        find: || find_program("make"),
-    },
-    Needed {
-        name: "g++",
-        package: "g++",
-        why: "it builds librdkafka",
-        from: "https://gcc.gnu.org",
-        find: || find_program("g++"),
-    },
-    Needed {
-        name: "pkg-config",
-        package: "pkg-config",
-        why: "it finds OpenSSL",
-        from: "https://pkgconf.org",
-        find: || find_program("pkg-config"),
-    },
-    Needed {
-        name: "OpenSSL",
-        package: "libssl-dev",
-        why: "librdkafka needs its headers",
-        from: "https://openssl-library.org",
-        find: openssl_headers,
-    },
-    Needed {
-        name: "nginx",
-        package: "nginx-light",
-        why: "the tests run against a real HTTP server",
-        from: "https://nginx.org/en/download.html",
-        find: || find_program("nginx"),
-    },
-    Needed {
-        name: "redis-server",
-        package: "redis-server",
-        why: "the tests run against a real Redis (7.0 or newer)",
-        from: "https://redis.io/downloads",
-        find: || find_program("redis-server"),
-    },
-    Needed {
-        name: "mosquitto",
-        package: "mosquitto",
-        why: "the tests run against a real broker (2.0 or newer)",
-        from: "https://mosquitto.org/download",
-        find: || find_program("mosquitto"),
-    },
-    Needed {
-        name: "mosquitto_pub",
-        package: "mosquitto-clients",
-        why: "a test runs the commands of the book",
-        from: "https://mosquitto.org/download",
-        find: || find_program("mosquitto_pub"),
-    },
-    Needed {
-        name: "PostgreSQL",
-        package: "postgresql",
-        why: "the tests store leases in a real database",
-        from: "https://www.postgresql.org/download",
-        find: postgres_folder,
-    },
-    Needed {
-        name: "chromium",
-        package: "chromium",
-        why: "the tests open the operator's page in a real browser",
-        from: "https://www.chromium.org/getting-involved/download-chromium",
-        find: || find_program("chromium"),
-    },
-    Needed {
-        name: "chromedriver",
-        package: "chromium-driver",
-        why: "it controls the browser, and needs the same version",
-        from: "https://googlechromelabs.github.io/chrome-for-testing",
-        find: || find_program("chromedriver"),
-    },
-];
+/// Where a requirement comes from.
+#[derive(Debug, Clone, Copy)]
+enum Origin {
+    /// A Debian package.
+    Apt(&'static str),
+    /// Python packages, in a virtual environment of their own.
+    Pip(fn() -> PathBuf, &'static [&'static str]),
+    /// The crate with the name of the requirement.
+    Crate,
+    /// The broker aedes from npm.
+    Aedes,
+    /// The kernel has it or not.
+    Machine,
+}
 
-/// Installs the missing programs. The tests need some of them; the others are optional.
+/// Whether programs may be installed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Consent {
+    Given,
+    /// Ask if there is a terminal.
+    Ask,
+}
+
+/// Installs everything that the tests and the checks need.
 pub(crate) fn run() -> Result<()> {
-    for needed in &NEEDED {
-        require(needed)?;
+    provide(&[BUILD, TESTS, CHECKS].concat(), Consent::Given).map(drop)
+}
+
+/// Lists and installs what is missing. Returns what is still missing, if only a few tests need it.
+pub(crate) fn provide(all: &[Requirement], consent: Consent) -> Result<Vec<Requirement>> {
+    let mut missing = all.to_vec();
+    missing.retain(|requirement| !(requirement.is_met)());
+    if missing.is_empty() {
+        return Ok(missing);
     }
-    for (program, package) in OPTIONAL {
-        if let Some(path) = find_program(program) {
-            println!("{program} is already installed: {}", path.display());
-        } else if let Err(error) = install(package) {
-            println!("{program} cannot be installed, so its tests will be skipped: {error:#}");
-        } else {
-            println!("{program} is installed");
+    println!("missing on this machine:");
+    for requirement in &missing {
+        let Requirement { name, why, .. } = requirement;
+        println!("  {name:<15} {why} ({})", requirement.remedy());
+    }
+    let installable = missing
+        .iter()
+        .any(|one| !matches!(one.origin, Origin::Machine));
+    if installable && (consent == Consent::Given || agrees()?) {
+        install_all(&missing);
+        missing.retain(|requirement| !(requirement.is_met)());
+    }
+    if let Some(needed) = missing.iter().find(|one| one.only_for.is_none()) {
+        bail!(
+            "{} is missing: install it and put it into PATH, or run plain `cargo test`, which needs no server",
+            needed.name
+        );
+    }
+    Ok(missing)
+}
+
+impl Requirement {
+    fn remedy(&self) -> String {
+        match self.origin {
+            Origin::Apt(package) => format!("apt-get install {package}"),
+            Origin::Pip(..) => "pip, into the folder target".to_owned(),
+            Origin::Crate => "conda-forge or crates.io, into the folder target".to_owned(),
+            Origin::Aedes => "npm, into the folder target".to_owned(),
+            Origin::Machine => "cannot be installed".to_owned(),
         }
     }
-    if aedes_folder().is_dir() {
-        println!("aedes is already installed: {}", aedes_folder().display());
-    } else if let Err(error) = install_aedes() {
-        println!("aedes cannot be installed, so its tests will be skipped: {error:#}");
-    } else {
-        println!("aedes is installed");
+}
+
+/// Asks the person at the terminal. Without a terminal, the answer is yes.
+fn agrees() -> Result<bool> {
+    if !io::stdin().is_terminal() {
+        return Ok(true);
     }
-    python_packages(&kafka_folder(), &KAFKA_PACKAGES)?;
-    schemathesis::install()
+    print!("install them? [Y/n] ");
+    io::stdout().flush()?;
+    let mut answer = String::new();
+    let is_end = io::stdin().read_line(&mut answer)? == 0;
+    Ok(!is_end && matches!(answer.trim().to_lowercase().as_str(), "" | "y" | "yes"))
+}
+
+/// Prints each failure and goes on. The caller finds out what is still missing.
+fn install_all(missing: &[Requirement]) {
+    let report = |installed: Result<()>| installed.unwrap_or_else(|error| println!("{error:#}"));
+    let (mut packages, mut crates) = (Vec::new(), Vec::new());
+    for requirement in missing {
+        match requirement.origin {
+            Origin::Apt(package) => packages.push(package),
+            Origin::Crate => crates.push(requirement.name),
+            Origin::Pip(..) | Origin::Aedes | Origin::Machine => {}
+        }
+    }
+    // One unknown package fails the whole command.
+    if !packages.is_empty() && install(&packages.join(" ")).is_err() {
+        for package in packages {
+            report(install(package));
+        }
+    }
+    if !crates.is_empty() {
+        report(install_crates(&crates));
+    }
+    for requirement in missing {
+        match requirement.origin {
+            Origin::Pip(folder, packages) => report(python_packages(&folder(), packages)),
+            Origin::Aedes => report(install_aedes()),
+            Origin::Apt(_) | Origin::Crate | Origin::Machine => {}
+        }
+    }
+}
+
+/// Installs programs that are written in Rust. conda-forge has them compiled, which saves minutes.
+fn install_crates(names: &[&str]) -> Result<()> {
+    let folder = tools();
+    if let Some(micromamba) = find_program("micromamba") {
+        let mut command = Command::new(micromamba);
+        let exists = folder.join("conda-meta").is_dir();
+        command.arg(if exists { "install" } else { "create" });
+        command.args(["--quiet", "--yes", "--channel", "conda-forge", "--prefix"]);
+        if succeed(command.arg(&folder).args(names)).is_ok() {
+            return Ok(());
+        }
+    }
+    let mut command = Command::new(cargo());
+    succeed(
+        command
+            .args(["install", "--locked", "--root"])
+            .arg(folder)
+            .args(names),
+    )
+}
+
+fn has_python_packages(folder: &Path, packages: &[&str]) -> bool {
+    let installed = fs::read_to_string(folder.join("installed"));
+    installed.is_ok_and(|installed| installed == packages.join(" "))
 }
 
 /// Installs Python packages into a virtual environment of their own.
 pub(crate) fn python_packages(folder: &Path, packages: &[&str]) -> Result<()> {
     let (names, complete) = (packages.join(" "), folder.join("installed"));
-    if fs::read_to_string(&complete).is_ok_and(|installed| installed == names) {
-        println!("already installed: {names}");
+    if has_python_packages(folder, packages) {
         return Ok(());
     }
     let python = find_program("python3").context("python3 is not installed")?;
-    let make = || succeed(Command::new(&python).args(["-m", "venv"]).arg(folder));
-    // The python3 package of Debian does not contain the module venv.
-    make()
-        .or_else(|_| install("python3-venv").and_then(|()| make()))
+    succeed(Command::new(python).args(["-m", "venv"]).arg(folder))
         .context("the tests need python3 with its module venv")?;
     let mut pip = Command::new(folder.join("bin/python"));
     pip.args([
@@ -176,14 +195,6 @@ pub(crate) fn succeed(command: &mut Command) -> Result<()> {
     Ok(())
 }
 
-/// The folder with the headers of OpenSSL.
-fn openssl_headers() -> Option<PathBuf> {
-    let found =
-        crate::step::output(Command::new("pkg-config").args(["--variable=includedir", "openssl"]))
-            .ok()?;
-    Some(String::from_utf8_lossy(&found.stdout).trim().into())
-}
-
 /// Installs the broker aedes with npm, into a folder of its own below `target`.
 fn install_aedes() -> Result<()> {
     let Some(npm) = find_program("npm") else {
@@ -199,58 +210,20 @@ fn install_aedes() -> Result<()> {
         .arg("--prefix")
         .arg(&unfinished)
         .arg(format!("aedes@{AEDES_VERSION}"));
-    let status = command.status();
-    let status = status.with_context(|| format!("cannot run {}", shown(&command)))?;
-    if !status.success() {
-        bail!("{} failed: {status}", shown(&command));
-    }
+    succeed(&mut command)?;
     fs::rename(&unfinished, &folder)
         .with_context(|| format!("cannot move {} to its place", unfinished.display()))
 }
 
-fn require(needed: &Needed) -> Result<()> {
-    let Needed {
-        name,
-        package,
-        why,
-        from,
-        ..
-    } = needed;
-    if let Some(path) = (needed.find)() {
-        println!("{name} is already installed: {}", path.display());
-        return Ok(());
-    }
-    println!("{name} is missing and will be installed: {why}");
-    install(package).with_context(|| {
-        format!(
-            "the tests need {name}; install it by hand and make sure that it is in PATH: {from}"
-        )
-    })?;
-    match (needed.find)() {
-        Some(path) => println!("{name} is installed: {}", path.display()),
-        None => bail!("the package {package} was installed, but {name} cannot be found"),
-    }
-    Ok(())
-}
-
-/// Installs a Debian package.
-pub(crate) fn install(package: &str) -> Result<()> {
+/// Installs Debian packages, whose names are separated by spaces.
+pub(crate) fn install(packages: &str) -> Result<()> {
     let Some(apt) = find_program("apt-get") else {
         bail!("there is no apt-get on this machine");
     };
     let root = rustix::process::geteuid().is_root();
-    let run = |arguments: &[&str]| -> Result<()> {
-        let mut command = apt_get(&apt, root);
-        let status = command
-            .args(arguments)
-            .status()
-            .with_context(|| format!("cannot run {}", shown(&command)))?;
-        if !status.success() {
-            bail!("{} failed: {status}", shown(&command));
-        }
-        Ok(())
-    };
-    let options = ["install", "--yes", "--no-install-recommends", package];
+    let run = |arguments: &[&str]| succeed(apt_get(&apt, root).args(arguments));
+    let mut options = vec!["install", "-qq", "--yes", "--no-install-recommends"];
+    options.extend(packages.split(' '));
     // Update the package lists only if the installation fails: they may be missing or too old.
     run(&options).or_else(|_| {
         run(&["update"])?;

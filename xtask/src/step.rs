@@ -1,5 +1,7 @@
 //! Runs commands one after the other, and prints how long each one took.
 
+use std::env;
+use std::ffi::OsStr;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 use std::time::{Duration, Instant};
@@ -36,6 +38,10 @@ impl Step {
         command
             .args(arguments.split_whitespace())
             .current_dir(root());
+        let path = env::var_os("PATH").unwrap_or_default();
+        if let Ok(path) = env::join_paths(env::split_paths(&path).chain([tools().join("bin")])) {
+            command.env("PATH", path);
+        }
         Self { name, command }
     }
 
@@ -44,6 +50,12 @@ impl Step {
         let mut step = Self::new(name, &cargo(), arguments);
         without_package_variables(&mut step.command);
         step
+    }
+
+    /// Adds arguments, which may contain spaces.
+    pub(crate) fn args(mut self, arguments: impl IntoIterator<Item: AsRef<OsStr>>) -> Self {
+        self.command.args(arguments);
+        self
     }
 
     /// Sets an environment variable for the command.
@@ -148,6 +160,7 @@ pub(crate) fn output(command: &mut Command) -> Result<Output> {
 pub(crate) fn shown(command: &Command) -> String {
     let variables = command
         .get_envs()
+        .filter(|(name, _)| *name != "PATH")
         .filter_map(|(name, value)| Some((name.to_string_lossy(), value?.to_string_lossy())))
         .map(|(name, value)| format!("{name}={value:?}"));
     let program = PathBuf::from(command.get_program());
@@ -164,19 +177,24 @@ pub(crate) fn shown(command: &Command) -> String {
 
 /// The path of the cargo that has started this program.
 pub(crate) fn cargo() -> String {
-    std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
+    env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned())
 }
 
 /// Removes the variables `CARGO_PKG_*` and `CARGO_MANIFEST_*` of this package from the environment
 /// of a cargo command. Build scripts read them, so with them cargo would compile many crates again
 /// that a cargo from the shell has already compiled.
 pub(crate) fn without_package_variables(cargo: &mut Command) {
-    for (name, _) in std::env::vars_os() {
+    for (name, _) in env::vars_os() {
         let text = name.to_string_lossy();
         if text.starts_with("CARGO_PKG_") || text.starts_with("CARGO_MANIFEST_") {
             cargo.env_remove(&name);
         }
     }
+}
+
+/// The folder into whose `bin` tools are installed.
+pub(crate) fn tools() -> PathBuf {
+    root().join("target/tools")
 }
 
 /// The root of the workspace.

@@ -35,7 +35,10 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
         setup::install("apache2-utils")?;
     }
     if args.program.is_none() {
-        Report::new(false).run(Step::cargo("build", "build --release --features kafka"))?;
+        Report::new(false).run(Step::cargo(
+            "build",
+            "build --release --package bridge --features kafka",
+        ))?;
     }
     let program = args
         .program

@@ -163,6 +163,7 @@ fn events() -> BTreeSet<String> {
         "bridge",
         "dlq-admin",
         "runtime",
+        "service",
         "queue",
         "transport",
         "transport-http",
@@ -275,6 +276,7 @@ fn every_test_that_the_book_names_exists() {
 }
 
 #[tokio::test]
+#[ignore = "needs Prometheus: `cargo xtask test` runs it"]
 async fn every_alert_rule_has_a_test_and_passes_it() {
     let folder = root().join("config/prometheus");
     let (rules, tests) = (folder.join("rules.yaml"), folder.join("rules_test.yaml"));
@@ -290,10 +292,7 @@ async fn every_alert_rule_has_a_test_and_passes_it() {
     assert!(alerts.len() > 10, "found only {alerts:?}");
     assert_eq!(alerts, names(&tests, "alertname: "));
     for (command, file) in [("check", &rules), ("test", &tests)] {
-        let Some((passed, said)) = promtool(&[command, "rules"], file).await else {
-            eprintln!("skipped: promtool is not installed: run `cargo xtask setup`");
-            return;
-        };
+        let (passed, said) = promtool(&[command, "rules"], file).await;
         assert!(passed, "{said}");
     }
 }
@@ -305,6 +304,7 @@ fn commands(page: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Mosquitto and namespaces: `cargo xtask test` runs it"]
 fn the_first_steps_work_as_they_are_written() {
     let folder = tempfile::tempdir().unwrap();
     let page = std::fs::read_to_string(root().join("docs/src/first-steps.md")).unwrap();
@@ -329,10 +329,8 @@ fn the_first_steps_work_as_they_are_written() {
     let works = |more: &[&str]| unshare(more, &["true"]).is_ok_and(|it| it.status.success());
     // Root, or another user where the system allows it.
     let ways: [&[&str]; 2] = [&[], &["--user", "--map-root-user"]];
-    let Some(more) = ways.into_iter().find(|more| works(more)) else {
-        eprintln!("skipped: this machine allows no namespaces");
-        return;
-    };
+    let more = ways.into_iter().find(|more| works(more));
+    let more = more.expect("this machine allows namespaces");
     let output = unshare(more, &["bash", "-c", &script]).unwrap();
     let said = String::from_utf8_lossy(&output.stdout);
     let complained = String::from_utf8_lossy(&output.stderr);

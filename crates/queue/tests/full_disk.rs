@@ -1,8 +1,7 @@
 //! A test with a real full disk: a small file system in memory, mounted for one process.
 //!
-//! This needs a separate mount namespace, which root and some other users may create. Without this
-//! permission, the test prints a message and does nothing. `src/testing/tests/faults.rs` tests the
-//! same on a simulated disk, always.
+//! This needs a separate mount namespace, which root and some other users may create.
+//! `src/testing/tests/faults.rs` tests the same on a simulated disk.
 
 #![allow(
     clippy::unwrap_used,
@@ -10,7 +9,6 @@
     reason = "test code should fail loudly"
 )]
 
-use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -176,11 +174,5 @@ fn i14_a_disk_that_is_really_full_is_back_pressure_and_drains() {
         let began = said.contains("running 1 test");
         assert!(!began, "{said}\n{complained}");
     }
-    // Print a message, so that this does not look like a success. It is visible with `--nocapture`.
-    let mut out = std::io::stderr();
-    writeln!(
-        out,
-        "SKIPPED: cannot mount a file system here; only the simulated disk was tested"
-    )
-    .unwrap();
+    panic!("this machine does not allow to mount a file system");
 }

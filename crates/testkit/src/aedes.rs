@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{Server, find_program, skipped};
+use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -32,17 +32,14 @@ pub fn aedes_folder() -> PathBuf {
 
 impl Aedes {
     /// Starts a broker that lets nobody publish or subscribe to `denied` and the topics below it.
-    /// If aedes is not installed, this prints a message to stderr and returns `None`.
     ///
     /// # Panics
-    /// If it does not start; the message contains its log.
-    pub async fn denying(denied: &str) -> Option<Self> {
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn denying(denied: &str) -> Self {
         let package = aedes_folder().join("node_modules/aedes");
         let node = find_program("node").filter(|_| package.is_dir());
         let Some(node) = node else {
-            let why = "node or its package is not installed: run `cargo xtask setup`";
-            skipped("aedes", why);
-            return None;
+            panic!("node or its package is not installed: run `cargo xtask setup`");
         };
         let mqtt = PortLease::take();
         let folder = tempfile::Builder::new()
@@ -61,11 +58,11 @@ impl Aedes {
             TcpStream::connect(("127.0.0.1", mqtt.port())).await.ok()
         })
         .await;
-        Some(Self {
+        Self {
             mqtt,
             _server: server,
             _folder: folder,
-        })
+        }
     }
 
     /// The MQTT port.

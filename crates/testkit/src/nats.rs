@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{Server, find_program, skipped};
+use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -31,8 +31,8 @@ impl Nats {
     /// `None`.
     ///
     /// # Panics
-    /// If it does not start; the message contains its log.
-    pub async fn start() -> Option<Self> {
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn start() -> Self {
         Self::launch("").await
     }
 
@@ -40,8 +40,8 @@ impl Nats {
     /// it.
     ///
     /// # Panics
-    /// If it does not start; the message contains its log.
-    pub async fn denying(denied: &str) -> Option<Self> {
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn denying(denied: &str) -> Self {
         // NATS subjects use dots instead of slashes.
         let denied = denied.replace('/', ".");
         let deny = format!("{{ deny: [\"{denied}\", \"{denied}.>\"] }}");
@@ -55,13 +55,9 @@ impl Nats {
         .await
     }
 
-    async fn launch(more_config: &str) -> Option<Self> {
+    async fn launch(more_config: &str) -> Self {
         let Some(program) = find_program("nats-server") else {
-            skipped(
-                "NATS",
-                "nats-server is not installed: run `cargo xtask setup`",
-            );
-            return None;
+            panic!("nats-server is not installed: run `cargo xtask setup`");
         };
         let (mqtt, clients) = (PortLease::take(), PortLease::take());
         let folder = tempfile::Builder::new()
@@ -89,12 +85,12 @@ impl Nats {
             TcpStream::connect(("127.0.0.1", mqtt.port())).await.ok()
         })
         .await;
-        Some(Self {
+        Self {
             mqtt,
             _clients: clients,
             _folder: folder,
             server,
-        })
+        }
     }
 
     /// The MQTT port.

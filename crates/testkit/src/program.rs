@@ -1,7 +1,6 @@
 //! Runs external programs for tests.
 
 use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
@@ -16,12 +15,6 @@ pub fn find_program(name: &str) -> Option<PathBuf> {
         .chain(["/usr/sbin", "/usr/local/sbin", "/usr/bin"].map(PathBuf::from))
         .map(|folder| folder.join(name))
         .find(|candidate| candidate.is_file())
-}
-
-/// Prints that something was not tested. This writes directly to stderr, because the test harness
-/// shows `print` output only for failed tests.
-pub(crate) fn skipped(what: &str, why: &str) {
-    let _ = writeln!(io::stderr(), "skipped: {what}: {why}");
 }
 
 /// A program and all processes that it starts. They are killed on drop.

@@ -11,7 +11,7 @@ use tokio::process::Command;
 
 use crate::http;
 use crate::port::PortLease;
-use crate::program::{Server, find_program, skipped};
+use crate::program::{Server, find_program, installed};
 use crate::wait::wait_for;
 
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -26,18 +26,13 @@ pub struct Prometheus {
 }
 
 impl Prometheus {
-    /// Starts Prometheus with these alert rules. If it is not installed, this prints a message to
-    /// stderr and returns `None`.
+    /// Starts Prometheus with these alert rules.
     ///
     /// # Panics
-    /// If it does not start; the message contains its log.
-    pub async fn start(rules: &str) -> Option<Self> {
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn start(rules: &str) -> Self {
         let Some(program) = find_program("prometheus") else {
-            skipped(
-                "Prometheus",
-                "prometheus is not installed: run `cargo xtask setup`",
-            );
-            return None;
+            panic!("prometheus is not installed: run `cargo xtask setup`");
         };
         let folder = tempfile::Builder::new()
             .prefix("bridge-prometheus-")
@@ -119,15 +114,14 @@ fn target(port: u16) -> String {
     format!("127.0.0.1:{port}")
 }
 
-/// Runs `promtool`. Returns whether it succeeded, and its output; `None` if it is not installed.
+/// Runs `promtool`. Returns whether it succeeded, and its output.
 ///
 /// # Panics
 /// If it cannot be run.
-pub async fn promtool(arguments: &[&str], path: &Path) -> Option<(bool, String)> {
-    let program = find_program("promtool")?;
-    let output = Command::new(program).args(arguments).arg(path).output();
+pub async fn promtool(arguments: &[&str], path: &Path) -> (bool, String) {
+    let output = installed("promtool").args(arguments).arg(path).output();
     let output = output.await.expect("promtool runs");
     let said = [output.stdout, output.stderr].concat();
     let said = String::from_utf8_lossy(&said).into_owned();
-    Some((output.status.success(), said))
+    (output.status.success(), said)
 }

@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 use crate::port::PortLease;
-use crate::program::{Server, find_program, skipped};
+use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
 /// How long RabbitMQ may take to start. It needs ten seconds on an idle machine.
@@ -32,11 +32,11 @@ pub struct Rabbitmq {
 }
 
 impl Rabbitmq {
-    /// Starts RabbitMQ. If it is not installed, this prints a message to stderr and returns `None`.
+    /// Starts RabbitMQ.
     ///
     /// # Panics
-    /// If it does not start; the message contains its log.
-    pub async fn start() -> Option<Self> {
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn start() -> Self {
         Self::launch(None).await
     }
 
@@ -44,16 +44,14 @@ impl Rabbitmq {
     /// below it.
     ///
     /// # Panics
-    /// If it does not start; the message contains its log.
-    pub async fn denying(denied: &str) -> Option<Self> {
+    /// If it is not installed or does not start; the message contains its log.
+    pub async fn denying(denied: &str) -> Self {
         Self::launch(Some(denied)).await
     }
 
-    async fn launch(denied: Option<&str>) -> Option<Self> {
+    async fn launch(denied: Option<&str>) -> Self {
         let (Some(program), Some(mapper)) = (find_server(), find_program("epmd")) else {
-            let why = "rabbitmq-server is not installed: run `cargo xtask setup`";
-            skipped("RabbitMQ", why);
-            return None;
+            panic!("rabbitmq-server is not installed: run `cargo xtask setup`");
         };
         let (mqtt, distribution, names) = (PortLease::take(), PortLease::take(), PortLease::take());
         let folder = tempfile::Builder::new()
@@ -106,14 +104,14 @@ impl Rabbitmq {
             TcpStream::connect(("127.0.0.1", mqtt.port())).await.ok()
         })
         .await;
-        Some(Self {
+        Self {
             mqtt,
             _distribution: distribution,
             _names: names,
             server,
             _mapper: mapper,
             _folder: folder,
-        })
+        }
     }
 
     /// The MQTT port.

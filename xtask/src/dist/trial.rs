@@ -40,8 +40,9 @@ fn run(script: &str, arguments: &[&Path]) -> Result<()> {
         .current_dir(root());
     let status = command.status().context("cannot run bash")?;
     ensure!(
-        status.success() || status.code() == Some(NOT_HERE),
-        "{script} failed: {status}"
+        status.code() != Some(NOT_HERE),
+        "this machine does not allow {script}"
     );
+    ensure!(status.success(), "{script} failed: {status}");
     Ok(())
 }

@@ -400,9 +400,7 @@ async fn by_hand(prometheus: &Prometheus) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_alert_fires_when_its_cause_is_there_and_ends_with_it() {
-    let Some(prometheus) = Prometheus::start(&hurried()).await else {
-        return;
-    };
+    let prometheus = Prometheus::start(&hurried()).await;
     let watch = &prometheus;
     tokio::join!(
         down(watch),

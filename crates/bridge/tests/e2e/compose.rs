@@ -11,7 +11,7 @@ use bridge_testkit::{
 };
 use tempfile::TempDir;
 
-use crate::scale_out::{namespace, on_host};
+use crate::scale_out::on_host;
 use crate::setup::{BRIDGE, PATIENCE, publish, until_live};
 
 const MESSAGES: u64 = 3_000;
@@ -169,10 +169,6 @@ async fn sum(replicas: &[Replica], pick: impl Fn(&Ledger) -> u64) -> u64 {
 
 #[tokio::test]
 async fn what_compose_runs_shares_the_work_survives_outages_and_keeps_what_is_refused() {
-    if namespace().is_none() {
-        eprintln!("skipped: no process gets a hostname of its own here");
-        return;
-    }
     let plant = Broker::start("plant.conf").await;
     let mut cloud = Broker::start("cloud.conf").await;
     let folder = tempfile::tempdir().unwrap();

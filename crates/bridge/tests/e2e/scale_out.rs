@@ -120,7 +120,7 @@ fn plain(_number: usize, file: &Path) -> BridgeProcessBuilder {
 /// Runs the binary with another hostname: in its own UTS namespace, as in a container.
 pub(crate) fn on_host(name: &str, file: &Path) -> BridgeProcessBuilder {
     const RENAMED: &str = "echo \"$1\" > /proc/sys/kernel/hostname && shift && exec \"$@\"";
-    let (program, options) = namespace().unwrap();
+    let (program, options) = namespace().expect("this machine allows namespaces");
     BridgeProcess::builder(program)
         .args(options)
         .args(["sh", "-c", RENAMED, "sh", name, BRIDGE])
@@ -134,7 +134,7 @@ fn on_edge(number: usize, file: &Path) -> BridgeProcessBuilder {
 
 /// The program and options that give a process its own hostname. `None` if this is not allowed
 /// here.
-pub(crate) fn namespace() -> Option<(PathBuf, Vec<&'static str>)> {
+fn namespace() -> Option<(PathBuf, Vec<&'static str>)> {
     let unshare = bridge_testkit::find_program("unshare")?;
     let root = rustix::process::geteuid().is_root();
     let options = if root {
@@ -214,10 +214,6 @@ async fn i15_three_replicas_with_nonces_share_the_work() {
 
 #[tokio::test]
 async fn i15_three_replicas_on_three_hosts_share_the_work() {
-    if namespace().is_none() {
-        eprintln!("skipped: no process gets a hostname of its own here; see the test with nonces");
-        return;
-    }
     let ids = share_the_work("hostname", on_edge).await;
     let expected: Vec<_> = (0..REPLICAS)
         .map(|number| {
@@ -234,10 +230,6 @@ async fn i15_three_replicas_on_three_hosts_share_the_work() {
 /// that the broker has kept for it.
 #[tokio::test]
 async fn i07_a_replica_that_is_killed_and_comes_back_under_its_name_loses_nothing() {
-    if namespace().is_none() {
-        eprintln!("skipped: no process gets a hostname of its own here");
-        return;
-    }
     let broker = Mosquitto::builder().terse().start().await;
     let mut replicas = Replicas::start(&file(&broker, LASTING), on_edge).await;
     let collector = Collector::start(broker.port(), "out/#").await;

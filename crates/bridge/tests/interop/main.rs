@@ -78,18 +78,14 @@ async fn the_embedded_broker_by_mqtt_3_1_1() {
 
 #[tokio::test]
 async fn rabbitmq_by_mqtt_3_1_1() {
-    let Some(broker) = Rabbitmq::start().await else {
-        return;
-    };
+    let broker = Rabbitmq::start().await;
     let name = format!("RabbitMQ {}", broker.version());
     the_book_is_true(&name, broker.port(), Protocol::V311).await;
 }
 
 #[tokio::test]
 async fn nats_by_mqtt_3_1_1() {
-    let Some(broker) = Nats::start().await else {
-        return;
-    };
+    let broker = Nats::start().await;
     let name = format!("NATS {}", broker.version());
     the_book_is_true(&name, broker.port(), Protocol::V311).await;
 }

@@ -35,9 +35,9 @@ impl Broker {
 }
 
 impl Kind {
-    /// Starts the broker. If it is not installed, says so on standard error and returns `None`.
-    pub(crate) async fn start(self) -> Option<Broker> {
-        Some(match self {
+    /// Starts the broker.
+    pub(crate) async fn start(self) -> Broker {
+        match self {
             Self::Mosquitto {
                 max_queued_messages,
                 ..
@@ -51,18 +51,18 @@ impl Kind {
                 Broker::new(broker.port(), broker)
             }
             Self::Aedes => {
-                let broker = Aedes::denying(DENIED).await?;
+                let broker = Aedes::denying(DENIED).await;
                 Broker::new(broker.port(), broker)
             }
             Self::Rabbitmq => {
-                let broker = Rabbitmq::denying(DENIED).await?;
+                let broker = Rabbitmq::denying(DENIED).await;
                 Broker::new(broker.port(), broker)
             }
             Self::Nats => {
-                let broker = Nats::denying(DENIED).await?;
+                let broker = Nats::denying(DENIED).await;
                 Broker::new(broker.port(), broker)
             }
-        })
+        }
     }
 
     /// The name of the broker, with the setting that affects how it refuses.

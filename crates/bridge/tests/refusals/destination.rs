@@ -23,17 +23,14 @@ const PERMITTED_TOPICS: usize = 5;
 pub(crate) async fn permitted_messages_reach(kind: Kind) {
     let mut faults = Vec::new();
     for denied in plan::denied_topics() {
-        let Some(found) = run(kind, denied).await else {
-            return;
-        };
-        faults.extend(found);
+        faults.extend(run(kind, denied).await);
     }
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
 /// Does one run with this number of denied topics, and returns the faults.
-async fn run(kind: Kind, denied: usize) -> Option<Vec<String>> {
-    let broker = kind.start().await?;
+async fn run(kind: Kind, denied: usize) -> Vec<String> {
+    let broker = kind.start().await;
     let source = Mosquitto::builder().terse().start().await;
     let installation = Installation::with(|monitor| {
         format!(
@@ -124,10 +121,6 @@ routes:
         println!("{}", bridge.output());
     }
     let name = format!("{}, {denied} denied topics", kind.name());
-    Some(
-        faults
-            .iter()
-            .map(|fault| format!("{name}: {fault}"))
-            .collect(),
-    )
+    let named = faults.iter().map(|fault| format!("{name}: {fault}"));
+    named.collect()
 }

@@ -19,9 +19,7 @@ const DENIED: &str = "denied/#";
 
 /// Publishes messages for two of three routes. The topic filter of the third route is denied.
 pub(crate) async fn permitted_routes_are_served_by(kind: Kind) {
-    let Some(broker) = kind.start().await else {
-        return;
-    };
+    let broker = kind.start().await;
     let destination = Mosquitto::builder().terse().start().await;
     let installation = Installation::with(|monitor| {
         format!(

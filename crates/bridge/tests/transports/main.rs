@@ -9,7 +9,6 @@
 
 #[cfg(feature = "kafka")]
 mod configuration;
-mod extending;
 mod http;
 #[cfg(feature = "kafka")]
 mod kafka;

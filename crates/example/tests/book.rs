@@ -2,58 +2,48 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
 use bridge_testkit::transport_conformance::PATIENCE;
 use bridge_testkit::{Installation, Ledger, Mosquitto, Publish, RawClient};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
-use tokio::process::Command;
 
 /// All blocks of the chapter in one language.
 fn blocks(language: &str) -> String {
-    let chapter = include_str!("../../../../docs/src/write-a-transport.md");
+    let chapter = include_str!("../../../docs/src/write-a-transport.md");
     let blocks = chapter.split("```").skip(1).step_by(2);
     blocks
         .filter_map(|block| block.strip_prefix(language))
         .collect()
 }
 
-#[tokio::test]
-async fn the_transport_of_the_book_is_built_outside_the_workspace_and_carries_messages() {
-    let (root, folder) = (
-        Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../..")
-            .canonicalize()
-            .unwrap(),
-        tempfile::tempdir().unwrap(),
-    );
+/// `build.rs` has compiled the code of the chapter in this package, which has the same dependencies.
+#[test]
+fn the_package_of_the_book_finds_its_dependencies_outside_the_workspace() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    let (root, folder) = (root.canonicalize().unwrap(), tempfile::tempdir().unwrap());
+    let manifest = blocks("toml").replace("../bridge", root.to_str().unwrap());
     fs::create_dir(folder.path().join("src")).unwrap();
-    fs::write(
-        folder.path().join("Cargo.toml"),
-        blocks("toml").replace("../bridge", root.to_str().unwrap()),
-    )
-    .unwrap();
+    fs::write(folder.path().join("Cargo.toml"), &manifest).unwrap();
     fs::write(folder.path().join("src/main.rs"), blocks("rust")).unwrap();
     fs::copy(root.join("Cargo.lock"), folder.path().join("Cargo.lock")).unwrap();
-    // This folder is kept, so only the first run compiles the libraries.
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("write-a-transport");
     let mut cargo = Command::new(env!("CARGO"));
-    cargo
-        .args([
-            "build",
-            "--offline",
-            "--config",
-            "profile.dev.debug=false",
-            "--target-dir",
-        ])
-        .arg(&target);
-    let built = cargo.current_dir(&folder).output().await.unwrap();
-    assert!(
-        built.status.success(),
-        "{}",
-        String::from_utf8_lossy(&built.stderr)
-    );
+    let tree = cargo.args(["tree", "--offline", "--depth", "1"]);
+    let tree = tree.current_dir(&folder).output().unwrap();
+    assert!(tree.status.success(), "{tree:?}");
+    let code = blocks("rust");
+    let used = code
+        .lines()
+        .filter_map(|line| line.strip_prefix("use ")?.split(':').next());
+    for name in used.filter(|name| *name != "std") {
+        let line = format!("\n{} = ", name.replace('_', "-"));
+        assert!(manifest.contains(&line), "the package lacks {name}");
+    }
+}
 
+#[tokio::test]
+async fn the_transport_of_the_book_carries_messages() {
     let (broker, server) = (
         Mosquitto::start().await,
         TcpListener::bind("127.0.0.1:0").await.unwrap(),
@@ -65,7 +55,7 @@ async fn the_transport_of_the_book_is_built_outside_the_workspace_and_carries_me
         format!("{yaml}monitor: {{ listen: '127.0.0.1:{monitor}' }}\n")
     });
     let bridge = installation
-        .bridge(target.join("debug/my-bridge"))
+        .bridge(env!("CARGO_BIN_EXE_my-bridge"))
         .start()
         .await;
     let mut client = RawClient::connect(broker.port(), "sensor").await.unwrap();

@@ -1,0 +1,97 @@
+//! The bridge with a transport that sends each message as one line of JSON, with its headers. The
+//! server answers each line with `OK`, `FULL`, or `NO` and a reason.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bridge_core::{Answer, BoxFuture, Message, Refusal};
+use bridge_transport_kit::fields::{Kind, Presence, field};
+use bridge_transport_kit::{
+    BatchSlot, Batching, Description, LinkFault, Sender, SessionSettings, Transport, UrlScheme,
+};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::TcpStream;
+use tokio::sync::Mutex;
+
+static DESCRIPTION: Description = Description {
+    name: "JSON lines",
+    schemes: &[UrlScheme {
+        name: "jsonl",
+        port: 7001,
+        encrypted: false,
+    }],
+    several_urls: false,
+    session_fields: &[],
+    target: &field(
+        "list",
+        Kind::Text,
+        Presence::Default("{topic}"),
+        "the list at the server",
+    ),
+    binding_fields: &[],
+    batching: Batching::Ordered,
+};
+
+#[derive(Debug)]
+struct JsonLines;
+
+struct Connection {
+    settings: Arc<SessionSettings>,
+    stream: Mutex<BufReader<TcpStream>>,
+}
+
+impl Transport for JsonLines {
+    fn description(&self) -> &'static Description {
+        &DESCRIPTION
+    }
+
+    fn connect(
+        &self,
+        settings: Arc<SessionSettings>,
+    ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
+        Box::pin(async move {
+            let stream = TcpStream::connect(settings.url.address.to_string()).await?;
+            let stream = Mutex::new(BufReader::new(stream));
+            Ok(Box::new(Connection { settings, stream }) as _)
+        })
+    }
+}
+
+impl Connection {
+    async fn exchange(&self, message: &Message) -> Result<Answer, LinkFault> {
+        let headers: BTreeMap<_, _> = message.properties.user_properties.iter().cloned().collect();
+        let payload = String::from_utf8_lossy(&message.payload);
+        let line = serde_json::json!([message.topic.as_str(), headers, payload]);
+        let stream = &mut *self.stream.lock().await;
+        stream.write_all(format!("{line}\n").as_bytes()).await?;
+        let mut reply = String::new();
+        stream.take(1024).read_line(&mut reply).await?;
+        match reply.strip_suffix('\n') {
+            Some("OK") => Ok(Answer::Accepted),
+            Some("FULL") => Err(LinkFault::Overloaded {
+                words: "FULL".into(),
+                retry_after: None,
+            }),
+            Some(words) if words.starts_with("NO") => {
+                Ok(Answer::Refused(Refusal::Rejected, words.into()))
+            }
+            _ => Err(LinkFault::away("the server has closed the connection")),
+        }
+    }
+}
+
+impl Sender for Connection {
+    fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>> {
+        Box::pin(async move {
+            for slot in batch {
+                let answer = self.exchange(&slot.outgoing.message);
+                slot.answer = Some(self.settings.in_time(answer).await??);
+            }
+            Ok(())
+        })
+    }
+}
+
+fn main() -> std::process::ExitCode {
+    bridge::main(bridge::Registry::new(&[&JsonLines]))
+}

@@ -1,0 +1,115 @@
+//! A transport from outside the product passes the conformance suite for destinations.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+
+use bridge_testkit::systems::{Arrival, System};
+use bridge_testkit::{PortLease, Proxy, Publish};
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::{JoinHandle, JoinSet};
+
+bridge_testkit::transport_conformance!(Server, env!("CARGO_BIN_EXE_json-lines-bridge"), destination:
+    i08_messages_are_sent_in_order_with_their_headers
+    i02_a_refused_message_of_a_batch_costs_one_message
+    i07_a_destination_that_is_killed_loses_nothing
+    i19_a_full_destination_spends_no_attempt
+    i07_a_cut_at_any_byte_to_the_destination_loses_nothing
+    i07_a_bridge_that_is_killed_while_sending_loses_nothing
+);
+
+/// The server of the protocol. It has one list, `numbers`.
+struct Server {
+    port: PortLease,
+    proxy: Proxy,
+    list: Arc<List>,
+    task: JoinHandle<()>,
+}
+
+#[derive(Default)]
+struct List {
+    arrivals: Mutex<Vec<Arrival>>,
+    is_full: AtomicBool,
+}
+
+async fn listen(port: u16, list: Arc<List>) -> JoinHandle<()> {
+    let listener = TcpListener::bind(("127.0.0.1", port)).await.unwrap();
+    tokio::spawn(async move {
+        let mut connections = JoinSet::new();
+        while let Ok((stream, _)) = listener.accept().await {
+            connections.spawn(serve(stream, list.clone()));
+        }
+    })
+}
+
+/// Ends with the connection, also in the middle of a line.
+async fn serve(stream: TcpStream, list: Arc<List>) -> Option<()> {
+    let mut stream = BufReader::new(stream);
+    loop {
+        let mut line = String::new();
+        stream.read_line(&mut line).await.ok()?;
+        let (name, headers, payload): (String, _, _) =
+            serde_json::from_str(line.strip_suffix('\n')?).ok()?;
+        let answer = if name != "numbers" {
+            "NO such list\n"
+        } else if list.is_full.load(Ordering::SeqCst) {
+            "FULL\n"
+        } else {
+            list.arrivals
+                .lock()
+                .unwrap()
+                .push(Arrival { payload, headers });
+            "OK\n"
+        };
+        stream.write_all(answer.as_bytes()).await.ok()?;
+    }
+}
+
+impl System for Server {
+    const BINDING: &str = "list: '{topic}'";
+    const REFUSAL: (&str, &str) = ("rejected", "NO such list");
+    const UNACKNOWLEDGED: u64 = 0;
+
+    async fn start() -> Self {
+        let (port, list) = (PortLease::take(), Arc::<List>::default());
+        Self {
+            task: listen(port.port(), list.clone()).await,
+            proxy: Proxy::start(port.port()).await,
+            port,
+            list,
+        }
+    }
+
+    fn destination(&self) -> (String, &Proxy) {
+        (
+            format!("jsonl://127.0.0.1:{}", self.proxy.port()),
+            &self.proxy,
+        )
+    }
+
+    fn bad_message() -> Publish {
+        Publish::new("letters", "a")
+    }
+
+    async fn kill(&mut self) {
+        self.task.abort();
+        (&mut self.task).await.unwrap_err();
+    }
+
+    async fn restart(&mut self) {
+        self.task = listen(self.port.port(), self.list.clone()).await;
+    }
+
+    async fn set_full(&self, full: bool) {
+        self.list.is_full.store(full, Ordering::SeqCst);
+    }
+
+    async fn arrivals(&self) -> Vec<Arrival> {
+        self.list.arrivals.lock().unwrap().clone()
+    }
+
+    async fn feed(&mut self, _: Range<u64>) {
+        unreachable!("the transport is only a destination");
+    }
+}

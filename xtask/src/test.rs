@@ -1,0 +1,71 @@
+//! Runs all tests, also those that need servers.
+
+use anyhow::Result;
+
+use crate::setup::{self, Consent, Requirement, TESTS};
+use crate::step::{Report, Step};
+
+/// All test programs. `--test *` includes those that plain `cargo test` leaves out.
+pub(crate) const TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct TestArgs {
+    /// Install what is missing without asking
+    #[arg(long, short)]
+    yes: bool,
+    /// Run only the tests whose names contain one of these texts
+    names: Vec<String>,
+}
+
+/// Installs what is missing, and runs the tests that can run on this machine.
+pub(crate) fn run(args: &TestArgs) -> Result<()> {
+    let consent = if args.yes {
+        Consent::Given
+    } else {
+        Consent::Ask
+    };
+    let unmet = setup::provide(&[setup::BUILD, TESTS].concat(), consent)?;
+    let mut report = Report::new(true);
+    steps(&mut report, &unmet, &args.names)?;
+    report.finish()
+}
+
+/// Runs the tests, except those that need one of `unmet`.
+pub(crate) fn steps(report: &mut Report, unmet: &[Requirement], names: &[String]) -> Result<()> {
+    let nextest = Step::cargo("tests", &format!("nextest run {TARGETS} --run-ignored all"));
+    let nextest = nextest.args(["--filterset", &filterset(unmet)]).args(names);
+    // A snapshot that differs fails its test, and leaves no file behind.
+    report.run(nextest.env("INSTA_UPDATE", "no"))?;
+    if names.is_empty() {
+        let examples = "test --workspace --all-features --locked --doc";
+        report.run(Step::cargo("examples", examples))?;
+    }
+    for requirement in unmet {
+        report.skip(requirement.name, "it is missing, so its tests did not run");
+    }
+    Ok(())
+}
+
+/// The expression for nextest that leaves out the tests that need one of `unmet`.
+fn filterset(unmet: &[Requirement]) -> String {
+    let skipped = unmet.iter().filter_map(|requirement| requirement.only_for);
+    skipped.fold("all()".to_owned(), |all, tests| {
+        format!("{all} - ({tests})")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_tests_of_a_missing_broker_are_left_out() {
+        assert_eq!(filterset(&[]), "all()");
+        let nats: Vec<_> = TESTS
+            .iter()
+            .copied()
+            .filter(|one| one.name == "NATS")
+            .collect();
+        assert_eq!(filterset(&nats), "all() - (test(/(^|_)nats/))");
+    }
+}
