@@ -49,8 +49,11 @@ pub(crate) fn run(keep_going: bool) -> Result<()> {
 
 fn lints(report: &mut Report) -> Result<()> {
     report.run(Step::cargo("format", "fmt --all --check"))?;
-    let all = format!("clippy {} --examples --tests -- -D warnings", test::TARGETS);
-    report.run(Step::cargo("lints", &all))?;
+    // `--all-targets` leaves out the test programs that need servers.
+    for (name, targets) in [("lints", "--all-targets"), ("lints, tests", "--test *")] {
+        let all = format!("clippy --workspace --all-features --locked {targets} -- -D warnings");
+        report.run(Step::cargo(name, &all))?;
+    }
     // The smallest build: only MQTT, without the demo and without traces.
     let smallest = "clippy -p bridge --no-default-features --locked -- -D warnings";
     report.run(Step::cargo("lints, service", smallest))?;

@@ -6,7 +6,7 @@ use crate::setup::{self, Consent, Requirement, TESTS};
 use crate::step::{Report, Step};
 
 /// All test programs. `--test *` includes those that plain `cargo test` leaves out.
-pub(crate) const TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
+const TARGETS: &str = "--workspace --all-features --locked --lib --bins --test *";
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct TestArgs {

@@ -70,7 +70,7 @@ impl Prometheus {
             (answer.status == 200).then_some(())
         })
         .await;
-        Some(prometheus)
+        prometheus
     }
 
     /// Adds the metrics at this port of 127.0.0.1 to the targets.
