@@ -10,7 +10,7 @@ use bridge_config::{Identity, Lease, LeaseStore, LogLevel, Mode, SharedQueue};
 use bridge_core::{
     BindingKey, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate, process_task,
 };
-use bridge_lease::{LeaseSettings, Owner};
+use bridge_lease::LeaseSettings;
 use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{Fatal, SimDisk, Steps};
 use bridge_queue::{Journal, JournalOptions};
@@ -28,7 +28,7 @@ use tokio::time::{Instant, sleep, timeout};
 use crate::clock::{ProcessClock, SimClock};
 use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk;
-use crate::lease::{LeaseLine, SimLeases};
+use crate::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::{Network, Uplink};
 use crate::plan::{Binding, Plan, ROUTES, SOURCE};
 use crate::storage::{SimJournal, SimStore};
@@ -252,8 +252,7 @@ impl Bridge {
         self.life += 1;
         self.trace
             .note("bridge", format_args!("life {} begins", self.life));
-        let owner = Owner::new(self.instance_id()).unwrap();
-        let bound_by = self.pair.then(|| (self.leases.clone(), owner));
+        let bound_by = self.pair.then(|| (self.leases.clone(), self.life));
         let uplink = Arc::new(Uplink {
             network: Arc::clone(&self.network),
             life: self.life,
@@ -327,7 +326,7 @@ impl Bridge {
             identities: exclusive.collect(),
             lease: self.pair.then(|| Lease {
                 store: LeaseStore::File(DATA_DIR.into()),
-                name: name("pair"),
+                name: name(PAIR),
                 instance_id: self.instance_id(),
                 settings: LeaseSettings::default(),
             }),

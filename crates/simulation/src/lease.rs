@@ -15,6 +15,8 @@ use tokio::time::{Instant, sleep};
 
 use crate::network::Uplink;
 
+/// The name of the lease of an exclusive pair.
+pub const PAIR: &str = "pair";
 /// The network delay of a request, in each direction.
 const DELAY: Duration = Duration::from_millis(3);
 
@@ -30,13 +32,15 @@ struct State {
     /// The latest token of all leases.
     latest: Token,
     tenures: BTreeMap<Name, Tenure>,
-    /// The first instance that wrote to a broker without a lease, and when.
-    unleased_write: Option<(Owner, Instant)>,
+    /// The first process that wrote to a broker without the lease of the pair, and when.
+    unleased_write: Option<(u32, Instant)>,
 }
 
 #[derive(Debug)]
 struct Tenure {
     owner: Owner,
+    /// The number of the owner's process.
+    life: u32,
     token: Token,
     until: Instant,
 }
@@ -51,18 +55,18 @@ impl SimLeases {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Checks that an instance that writes to a broker holds a lease.
-    pub fn watch(&self, writer: &Owner) {
+    /// Checks that a process that writes to a broker holds the lease of the pair.
+    pub fn watch(&self, life: u32) {
         let (mut state, now) = (self.state(), Instant::now());
-        let mut tenures = state.tenures.values();
-        if !tenures.any(|tenure| tenure.owner == *writer && now < tenure.until) {
-            state.unleased_write.get_or_insert((writer.clone(), now));
+        let tenure = state.tenures.iter().find(|(name, _)| name.as_str() == PAIR);
+        if !tenure.is_some_and(|(_, tenure)| tenure.life == life && now < tenure.until) {
+            state.unleased_write.get_or_insert((life, now));
         }
     }
 
-    /// The first instance that wrote to a broker without a lease, and when.
-    pub fn unleased_write(&self) -> Option<(Owner, Instant)> {
-        self.state().unleased_write.clone()
+    /// The first process that wrote to a broker without the lease of the pair, and when.
+    pub fn unleased_write(&self) -> Option<(u32, Instant)> {
+        self.state().unleased_write
     }
 }
 
@@ -117,6 +121,7 @@ impl LeaseStore for LeaseLine {
                 state.latest += 1;
                 let tenure = Tenure {
                     owner: claim.owner.clone(),
+                    life: self.uplink.life,
                     token: state.latest,
                     until: Instant::now() + claim.ttl,
                 };

@@ -9,7 +9,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
-use bridge_lease::Owner;
 use bridge_testkit::Chance;
 use bridge_transport::{Dialer, Duplex, Place};
 use tokio::time::sleep;
@@ -202,8 +201,8 @@ pub struct Uplink {
     pub network: Arc<Network>,
     /// The number of the process.
     pub life: u32,
-    /// Set if the process needs a lease for writing: the leases, and its name as the owner.
-    pub bound_by: Option<(Arc<SimLeases>, Owner)>,
+    /// Set if the process needs a lease for writing: the leases, and the number of the process.
+    pub bound_by: Option<(Arc<SimLeases>, u32)>,
 }
 
 impl Uplink {

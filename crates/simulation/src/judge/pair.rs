@@ -20,11 +20,11 @@ pub async fn judge_pair(
     times: Times,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    if let Some((owner, at)) = around.leases.unleased_write() {
+    if let Some((life, at)) = around.leases.unleased_write() {
         let at = at.saturating_duration_since(times.begun);
         findings.push(Finding {
             promise: "I18",
-            seen: format!("{owner} wrote to a broker after {at:?} without holding the lease"),
+            seen: format!("life {life} wrote to a broker after {at:?} without holding the lease"),
         });
     }
     for (host, broker) in &around.brokers {

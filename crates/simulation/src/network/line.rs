@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
-use bridge_lease::Owner;
 use bridge_testkit::Chance;
 use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -34,7 +33,7 @@ pub struct End {
     /// The timer until the next data arrives.
     arrival: Option<Pin<Box<Sleep>>>,
     /// Set if a lease is needed for writing here: the leases, and the owner.
-    pub(super) bound_by: Option<(Arc<SimLeases>, Owner)>,
+    pub(super) bound_by: Option<(Arc<SimLeases>, u32)>,
 }
 
 #[derive(Debug)]
@@ -197,8 +196,8 @@ impl AsyncWrite for End {
         cx: &mut Context<'_>,
         buf: &[u8],
     ) -> Poll<io::Result<usize>> {
-        if let Some((lease, owner)) = &self.bound_by {
-            lease.watch(owner);
+        if let Some((leases, life)) = &self.bound_by {
+            leases.watch(*life);
         }
         let mut state = lock(&self.state);
         let back = state.stream(self.way.back()).closed;
