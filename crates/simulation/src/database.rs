@@ -88,7 +88,7 @@ impl SimDatabase {
         self.access().loses_answers = lost;
     }
 
-    /// How many transactions processes have sent.
+    /// How many transactions have been begun to change queues.
     pub fn transactions(&self) -> u64 {
         self.transactions.load(Ordering::Relaxed)
     }
@@ -209,6 +209,7 @@ impl DatabaseLine {
         work: impl FnOnce(&mut Tables) -> T + Send + 'static,
     ) -> Result<T, Refused<T>> {
         let owner = owner.clone();
+        self.database.transactions.fetch_add(1, Ordering::Relaxed);
         self.send(move |tables| tables.owns(&owner).then(|| work(tables)))
             .await
     }
@@ -219,7 +220,6 @@ impl DatabaseLine {
     ) -> Result<T, Refused<T>> {
         self.connect().await.map_err(Refused::Failed)?;
         let database = self.database.clone();
-        database.transactions.fetch_add(1, Ordering::Relaxed);
         let (answer, answered) = oneshot::channel();
         tokio::spawn(async move { database.carry_out(work, answer).await });
         let result = answered.await.expect("an answer to a transaction");
@@ -334,9 +334,11 @@ impl Database for DatabaseLine {
     }
 
     fn last_batch<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>> {
-        let name = owner.name.clone();
+        let owner = owner.clone();
         Box::pin(async {
-            let read = self.transaction(owner, move |tables| tables.last_batch(&name));
+            // The fencing asks this all the time, so it does not count as a write.
+            let read = self
+                .send(move |tables| tables.owns(&owner).then(|| tables.last_batch(&owner.name)));
             read.await.map_err(Refused::plain)
         })
     }
