@@ -37,6 +37,11 @@ impl Default for Backoff {
 
 impl Backoff {
     /// Delays that begin around `min`, double, and never exceed `max`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`InvalidBackoff::Zero`] if `min` is zero, or [`InvalidBackoff::Inverted`] if `min`
+    /// is greater than `max`.
     pub fn try_new(min: Duration, max: Duration) -> Result<Self, InvalidBackoff> {
         if min.is_zero() {
             return Err(InvalidBackoff::Zero);

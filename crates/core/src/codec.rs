@@ -27,6 +27,10 @@ impl<'a> Reader<'a> {
     }
 
     /// The next `count` bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if fewer than `count` bytes are left.
     pub fn bytes(&mut self, count: usize) -> Result<&'a [u8], Malformed> {
         let (head, tail) = self
             .0
@@ -37,6 +41,10 @@ impl<'a> Reader<'a> {
     }
 
     /// The next `N` bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if fewer than `N` bytes are left.
     pub fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
         let (head, tail) = self
             .0
@@ -47,43 +55,75 @@ impl<'a> Reader<'a> {
     }
 
     /// A byte.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no byte is left.
     pub fn u8(&mut self) -> Result<u8, Malformed> {
         self.array::<1>().map(|[byte]| byte)
     }
 
     /// Two bytes, little-endian.
+    ///
+    /// # Errors
+    ///
+    /// Fails if fewer than two bytes are left.
     pub fn u16(&mut self) -> Result<u16, Malformed> {
         self.array().map(u16::from_le_bytes)
     }
 
     /// Four bytes, little-endian.
+    ///
+    /// # Errors
+    ///
+    /// Fails if fewer than four bytes are left.
     pub fn u32(&mut self) -> Result<u32, Malformed> {
         self.array().map(u32::from_le_bytes)
     }
 
     /// Eight bytes, little-endian.
+    ///
+    /// # Errors
+    ///
+    /// Fails if fewer than eight bytes are left.
     pub fn u64(&mut self) -> Result<u64, Malformed> {
         self.array().map(u64::from_le_bytes)
     }
 
     /// Bytes that follow a length of one byte.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input ends within the length or the bytes.
     pub fn short(&mut self) -> Result<&'a [u8], Malformed> {
         let length = self.u8()?;
         self.bytes(usize::from(length))
     }
 
     /// Bytes that follow a length of four bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input ends within the length or the bytes.
     pub fn long(&mut self) -> Result<&'a [u8], Malformed> {
         let length = self.u32()?;
         self.bytes(usize::try_from(length).map_err(|_| Malformed("a length is too large"))?)
     }
 
     /// A text that follows a length of four bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input ends within the length or the text, or if the text is not UTF-8.
     pub fn text(&mut self) -> Result<&'a str, Malformed> {
         std::str::from_utf8(self.long()?).map_err(|_| Malformed("a text is not UTF-8"))
     }
 
     /// A LEB128 number.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the input ends within the number, or if the number has more than 64 bits.
     pub fn varint(&mut self) -> Result<u64, Malformed> {
         let mut value = 0_u64;
         for shift in (0..64).step_by(7) {

@@ -36,6 +36,11 @@ pub enum InvalidName {
 
 impl Name {
     /// Parses and checks a name.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `text` is empty, is longer than 64 bytes, does not begin with an ASCII letter or
+    /// digit, or contains anything but these, `-` and `_`.
     pub fn parse(text: &str) -> Result<Self, InvalidName> {
         let first = text.chars().next().ok_or(InvalidName::Empty)?;
         if !first.is_ascii_alphanumeric() {

@@ -126,6 +126,11 @@ pub enum RenderError {
 
 impl TopicTemplate {
     /// Parses and checks a template.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `text` is empty, contains a wildcard or NUL, has an unmatched brace, or has an
+    /// invalid placeholder. The error has the position in `text`.
     pub fn parse(text: &str) -> Result<Self, InvalidTemplate> {
         Ok(Self {
             text: text.to_owned(),
@@ -135,6 +140,11 @@ impl TopicTemplate {
 
     /// A template that removes the first `strip` levels of a topic and puts `prefix` before the
     /// rest. Braces in `prefix` are literal text.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `prefix` contains a wildcard or NUL, or if `strip` is more than a topic can have
+    /// levels.
     pub fn replacing_prefix(strip: usize, prefix: &str) -> Result<Self, InvalidTemplate> {
         let rest = match strip {
             0 => "{topic}".to_owned(),
@@ -150,6 +160,11 @@ impl TopicTemplate {
     }
 
     /// The topic to publish to.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RenderError::MissingLevel`] if the topic of the message has fewer levels than the
+    /// template needs, or [`RenderError::Topic`] if the result is not a valid topic.
     pub fn render(&self, context: &TemplateContext<'_>) -> Result<Topic, RenderError> {
         let topic = context.topic.as_str();
         let mut out = String::with_capacity(self.text.len() + topic.len());

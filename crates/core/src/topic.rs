@@ -36,6 +36,10 @@ pub enum InvalidTopic {
 
 impl Topic {
     /// Parses and checks a topic name.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `text` is empty, is longer than 65,535 bytes, or contains NUL or a wildcard.
     pub fn parse(text: &str) -> Result<Self, InvalidTopic> {
         if text.is_empty() {
             return Err(InvalidTopic::Empty);
@@ -51,6 +55,11 @@ impl Topic {
     }
 
     /// Like [`Topic::parse`], for bytes as a broker sent them.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`InvalidTopic::NotUtf8`] if `bytes` is not UTF-8, and the errors of
+    /// [`Topic::parse`].
     pub fn from_bytes(bytes: &[u8]) -> Result<Self, InvalidTopic> {
         Self::parse(std::str::from_utf8(bytes).map_err(|_| InvalidTopic::NotUtf8)?)
     }
@@ -132,6 +141,12 @@ pub enum InvalidFilter {
 
 impl TopicFilter {
     /// Parses and checks a topic filter.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `text` is empty, is longer than 65,535 bytes or contains NUL; if a wildcard is not
+    /// a whole level or `#` is not the last level; or if `$share` is not followed by a valid group
+    /// and a filter.
     pub fn parse(text: &str) -> Result<Self, InvalidFilter> {
         if text.is_empty() {
             return Err(InvalidFilter::Empty);

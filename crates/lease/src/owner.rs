@@ -39,6 +39,11 @@ impl Owner {
     pub const LONGEST: usize = 253;
 
     /// A new owner with this replica name and a new boot id.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the name is empty, is longer than [`Self::LONGEST`] bytes, contains a control
+    /// character, or has white space at an end.
     pub fn new(instance: impl Into<String>) -> Result<Self, InvalidOwner> {
         Self::of(instance.into(), Uuid::now_v7())
     }

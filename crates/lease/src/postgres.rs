@@ -110,6 +110,11 @@ impl PostgresLease {
     }
 
     /// Deletes the row of a lease that nobody holds, and that nobody needs any more.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the database is unreachable or the statement fails. It is not an error if the lease
+    /// is held or has no row.
     pub async fn clear(&self, name: &Name) -> Result<(), StoreFailure> {
         let name = name.as_str();
         let parameters: [(&(dyn ToSql + Sync), Type); 1] = [(&name, Type::TEXT)];
@@ -119,6 +124,11 @@ impl PostgresLease {
     }
 
     /// Deletes the row of a lease that the caller holds, and that nobody needs any more.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`TenureError::Lost`] if the caller does not hold the lease with `token` any more,
+    /// or [`TenureError::Store`] if the database is unreachable or the statement fails.
     pub async fn forget(&self, claim: &Claim, token: Token) -> Result<(), TenureError> {
         self.change(claim, statements::FORGET, token, false).await
     }

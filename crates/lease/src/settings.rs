@@ -89,6 +89,13 @@ impl LeaseSettings {
     pub const LONGEST: Duration = Duration::from_secs(600);
 
     /// Checks the three times against each other.
+    ///
+    /// # Errors
+    ///
+    /// - [`InvalidSettings::TooShort`] if a time is below [`Self::SHORTEST`].
+    /// - [`InvalidSettings::TooLong`] if `lease_ttl` is above [`Self::LONGEST`].
+    /// - [`InvalidSettings::DoNotFit`] if two renewal intervals and the grace exceed `lease_ttl`.
+    /// - [`InvalidSettings::GraceTooSmall`] if the grace is less than 1 % of `lease_ttl`.
     pub fn new(
         lease_ttl: Duration,
         renew_interval: Duration,

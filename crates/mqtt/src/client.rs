@@ -362,9 +362,13 @@ impl<C> Client<C> {
 
     // === subscriptions ===
 
-    /// Sends a SUBSCRIBE; returns the claim if there is no connection. By default the broker sends
-    /// retained messages only for new subscriptions; with `again` it also sends them for existing
-    /// ones (MQTT 5 §3.8.3.1). On MQTT 3.1.1 it always sends them.
+    /// Sends a SUBSCRIBE. By default the broker sends retained messages only for new subscriptions;
+    /// with `again` it also sends them for existing ones (MQTT 5 §3.8.3.1). On MQTT 3.1.1 it always
+    /// sends them.
+    ///
+    /// # Errors
+    ///
+    /// Returns `claim` if there is no connection or no free packet id. Nothing is sent then.
     pub fn subscribe(
         &mut self,
         to: &[Subscription],
@@ -379,7 +383,11 @@ impl<C> Client<C> {
         Ok(())
     }
 
-    /// Sends an UNSUBSCRIBE; returns the claim if there is no connection.
+    /// Sends an UNSUBSCRIBE.
+    ///
+    /// # Errors
+    ///
+    /// Returns `claim` if there is no connection or no free packet id. Nothing is sent then.
     pub fn unsubscribe(&mut self, from: &[&str], claim: C, now: Duration) -> Result<(), C> {
         let id = self.ask(claim)?;
         self.say(now, |out, protocol| {

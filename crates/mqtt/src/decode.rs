@@ -70,6 +70,12 @@ impl Decoder {
     }
 
     /// Removes the next packet from `input`; `None` if the packet is not complete yet.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the packet is malformed, exceeds the size limit, uses an unknown topic alias, or is
+    /// not allowed at this point. Nothing more may be read from the connection then: disconnect
+    /// with [`Violation::code`].
     pub fn decode(&mut self, input: &mut BytesMut) -> Result<Option<Packet>, Violation> {
         if self.skip > 0 {
             let step = self.skip.min(input.len());

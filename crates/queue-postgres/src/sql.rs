@@ -107,6 +107,12 @@ impl Sql {
     /// sees it before it is complete. Gives the queues of `owner`, and the dead letters of the bridge
     /// `from`, to the bridge `to`, in one transaction. Without `to`, deletes them; the blocks have to
     /// be dropped before. This can be repeated.
+    ///
+    /// # Errors
+    ///
+    /// - [`StoreError::Unanswered`] if the database does not answer in time.
+    /// - [`StoreError::Full`] if its disk is full.
+    /// - [`StoreError::Io`] if it is unreachable or the statement fails.
     pub async fn hand_over(
         &self,
         owner: &str,

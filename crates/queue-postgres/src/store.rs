@@ -156,6 +156,11 @@ impl SharedStore {
     }
 
     /// The other owners of this bridge. Their queues can be adopted when their lease has ended.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StoreError::Unanswered`] if the database does not answer in time, or
+    /// [`StoreError::Io`] if it is unreachable or the statement fails.
     pub async fn others(&self) -> Result<Vec<String>, StoreError> {
         let owner = self.shared.owner();
         self.shared.database.others(&owner).await
@@ -163,6 +168,11 @@ impl SharedStore {
 
     /// Takes over the queues of the owner `from`, whose lease the caller holds. Returns how many
     /// messages wait there.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StoreError::Closed`] if this process has lost its own queues. Other errors mean
+    /// that the database is unreachable, does not answer in time, or rejects the transaction.
     pub async fn adopt(&self, from: &str) -> Result<u64, StoreError> {
         let shared = &self.shared;
         let opened = match shared.database.adopt(&shared.owner(), from).await {

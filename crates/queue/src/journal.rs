@@ -37,6 +37,13 @@ impl Journal {
     ///
     /// Damaged data is set aside under `quarantine/` and reported; it never prevents the journal
     /// from opening. This reads all segments and blocks until it has finished.
+    ///
+    /// # Errors
+    ///
+    /// - [`OpenError::NotCreated`] if the folder cannot be created.
+    /// - [`OpenError::Locked`] if another process uses the folder.
+    /// - [`OpenError::NewerFormat`] if a newer version wrote the journal.
+    /// - [`OpenError::Io`] if a file cannot be read or written.
     pub fn open(
         folder: &Path,
         options: JournalOptions,
@@ -45,6 +52,10 @@ impl Journal {
     }
 
     /// The same; `on_sync` is told how long each sync of a file took.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Journal::open`].
     pub fn open_timed(
         folder: &Path,
         options: JournalOptions,
@@ -56,6 +67,11 @@ impl Journal {
 
     /// Opens an existing journal, but does not create one. It also checks that the journal belongs
     /// to the current user: otherwise the bridge could not use its files afterwards.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`OpenError::NotThere`] if the folder has no journal, [`OpenError::OfAnother`] if
+    /// the journal belongs to another user, and the errors of [`Journal::open`].
     pub fn open_existing(
         folder: &Path,
         options: JournalOptions,

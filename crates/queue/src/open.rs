@@ -27,6 +27,12 @@ pub(crate) struct Opened {
 
 /// Locks `folder` for a bridge that keeps its queue elsewhere. Creates the folder if it does not
 /// exist.
+///
+/// # Errors
+///
+/// - [`OpenError::NotCreated`] if the folder cannot be created.
+/// - [`OpenError::Locked`] if another process uses the folder.
+/// - [`OpenError::Io`] if the lock file cannot be opened.
 pub fn lock_folder(folder: &Path) -> Result<Locked, OpenError> {
     lock(&RealDisk::default(), folder).map(Locked)
 }

@@ -265,17 +265,32 @@ impl Control {
     }
 
     /// One complete dead letter; `None` if there is none with this id.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store or the entry cannot be read.
     pub async fn get(&self, id: &EntryId) -> Result<Option<DeadLetter>, ControlError> {
         Ok(self.running()?.letter(id).await?)
     }
 
     /// Shows messages while they pass, at most `most` a second. Dropping the result closes the tap.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
+    /// [`ControlError::TooManyTaps`] if no further tap may be opened.
     pub fn tap(&self, filter: TapFilter, most: u32) -> Result<Tapped, ControlError> {
         self.running()?.taps.open(filter, most)
     }
 
     /// Shows every message that a binding is done with, without its payload. At most `waiting` of them wait for the
     /// reader, and further ones are left out. Dropping the receiver ends it.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
+    /// [`ControlError::TooManyTaps`] if no further tap may be opened.
     pub fn ends(&self, waiting: usize) -> Result<Tapped, ControlError> {
         self.running()?.taps.ends(waiting)
     }

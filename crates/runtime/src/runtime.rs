@@ -301,6 +301,11 @@ fn refused(served: &Served) -> BTreeMap<Name, Vec<TopicFilter>> {
 
 impl Runtime {
     /// Starts a task for each source session and for each binding.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StartError::NoSuchSession`] if a route names a session that `parts` does not have,
+    /// or [`StartError::Metrics`] if the registry already has the metrics of a runtime.
     pub fn start(parts: Parts) -> Result<Self, StartError> {
         let metrics = Metrics::register(&parts.registry)?;
         let serving = Serving::default();
@@ -373,6 +378,12 @@ impl Runtime {
     /// are being sent settle, at most for `drain`; the store writes everything to disk; the
     /// sessions disconnect. Messages that have not settled stay with their source, if it keeps
     /// them.
+    ///
+    /// # Errors
+    ///
+    /// The error of [`Store::flush`], or [`StoreError::Unanswered`] if the flush times out. The
+    /// sessions are closed in both cases. Messages that do not settle in time are not an error: the
+    /// result counts them.
     pub async fn shutdown(mut self, drain: Duration) -> Result<Stopped, StoreError> {
         info!(
             event = "stopping",

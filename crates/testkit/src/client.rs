@@ -62,6 +62,10 @@ struct Sent {
 
 impl RawClient {
     /// Connects to this port of 127.0.0.1 with a clean start.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`ClientOptions::connect`].
     pub async fn connect(port: u16, client_id: &str) -> io::Result<Self> {
         ClientOptions::new(client_id).connect(port).await
     }
@@ -83,6 +87,11 @@ impl RawClient {
 
     /// Subscribes to topic filters. Each has an options byte, which in the simplest case is the
     /// QoS. Returns the codes of the broker.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the SUBACK does not arrive in time, or if the connection ends or the broker sends
+    /// an invalid packet. A refused filter is not an error.
     pub async fn subscribe(&mut self, filters: &[(&str, u8)]) -> io::Result<Vec<u8>> {
         let id = self.sent.next_id();
         let filters = filters.iter();
@@ -102,6 +111,11 @@ impl RawClient {
     }
 
     /// Unsubscribes from topic filters. Returns the codes of the broker.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the UNSUBACK does not arrive in time, or if the connection ends or the broker sends
+    /// an invalid packet.
     pub async fn unsubscribe(&mut self, filters: &[&str]) -> io::Result<Vec<u8>> {
         let id = self.sent.next_id();
         Packet::Unsubscribe(Unsubscribe {
@@ -118,6 +132,11 @@ impl RawClient {
     }
 
     /// Sends PINGREQ and waits for the answer.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the PINGRESP does not arrive in time, or if the connection ends or the broker sends
+    /// an invalid packet.
     pub async fn ping(&mut self) -> io::Result<()> {
         Packet::PingReq.put_as(&mut self.out, self.protocol);
         self.answer("PINGRESP", |packet| {
@@ -127,6 +146,10 @@ impl RawClient {
     }
 
     /// Publishes one message and returns the code of the answer; 0 for QoS 0.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the answer does not arrive. A refusal is not an error: its code is returned.
     pub async fn publish(&mut self, message: Publish) -> io::Result<u8> {
         let report = self.publish_all([message], 1).await;
         match (report.codes.first(), report.lost) {
@@ -180,8 +203,12 @@ impl RawClient {
         }
     }
 
-    /// Returns the next message. The client has acknowledged it, unless this is done by hand. If no
-    /// message arrives in time, the error has the kind `TimedOut`.
+    /// Returns the next message. The client has acknowledged it, unless this is done by hand.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the kind `TimedOut` if no message arrives in time. Also fails if the connection
+    /// ends or the broker sends an invalid packet.
     pub async fn recv(&mut self, within: Duration) -> io::Result<Publish> {
         let received = async {
             loop {
@@ -200,6 +227,11 @@ impl RawClient {
     }
 
     /// Returns the next `count` messages, which must all arrive within the time.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the time runs out or the connection ends first. The error says how many messages
+    /// have arrived.
     pub async fn collect(&mut self, count: usize, within: Duration) -> io::Result<Vec<Publish>> {
         let mut collected = Vec::with_capacity(count);
         let all = async {
@@ -224,6 +256,10 @@ impl RawClient {
     }
 
     /// Returns all messages that arrive, until none has arrived for `quiet`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the connection ends or the broker sends an invalid packet.
     pub async fn collect_until_quiet(&mut self, quiet: Duration) -> io::Result<Vec<Publish>> {
         let mut collected = Vec::new();
         loop {
@@ -237,6 +273,10 @@ impl RawClient {
 
     /// Returns all messages that have arrived, at least one. This is the fast path for a load
     /// generator.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the connection ends or the broker sends an invalid packet.
     pub async fn recv_batch(&mut self) -> io::Result<VecDeque<Publish>> {
         while self.inbox.is_empty() {
             self.step().await?;
@@ -246,6 +286,10 @@ impl RawClient {
 
     /// Acknowledges a message by hand with PUBACK, or with PUBREC for QoS 2. The rest of the QoS 2
     /// exchange follows automatically.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the connection ends before the acknowledgement is written.
     pub async fn ack(&mut self, message: &Publish, code: u8) -> io::Result<()> {
         match message.qos {
             0 => return Ok(()),
@@ -256,12 +300,21 @@ impl RawClient {
     }
 
     /// Sends raw bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the connection ends before the bytes are written.
     pub async fn send(&mut self, bytes: &[u8]) -> io::Result<()> {
         self.out.extend_from_slice(bytes);
         self.flush().await
     }
 
     /// Returns the next packet. The client does not acknowledge or store it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no packet arrives in time, or if the connection ends or the broker sends an invalid
+    /// packet.
     pub async fn read_packet(&mut self, within: Duration) -> io::Result<Packet> {
         let next = in_time("a packet", within, self.reader.next()).await?;
         match next {
@@ -271,6 +324,10 @@ impl RawClient {
     }
 
     /// Disconnects properly, so that the broker drops the will and keeps the session.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the connection ends before the DISCONNECT is written.
     pub async fn disconnect(mut self) -> io::Result<()> {
         Packet::Disconnect(Disconnect::default()).put_as(&mut self.out, self.protocol);
         self.flush().await
@@ -287,6 +344,10 @@ impl RawClient {
     }
 
     /// Waits until the broker has closed the connection.
+    ///
+    /// # Errors
+    ///
+    /// Fails with the kind `TimedOut` if the connection is still open after `within`.
     pub async fn until_closed(&mut self, within: Duration) -> io::Result<()> {
         let closed = async {
             while self.step().await.is_ok() {}

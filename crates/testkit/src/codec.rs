@@ -51,6 +51,10 @@ pub struct Frame {
 
 impl Frame {
     /// Removes the next frame from the buffer; `None` if it is incomplete.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`Malformed::VarInt`] if the remaining length has more than four bytes.
     pub fn take(from: &mut BytesMut) -> Result<Option<Self>, Malformed> {
         let Some((header, length)) = wire::header(from)? else {
             return Ok(None);

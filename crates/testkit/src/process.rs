@@ -143,6 +143,11 @@ impl BridgeProcess {
     }
 
     /// Gets `path` from the monitor.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the monitor does not listen, does not answer in time, or does not answer with HTTP.
+    /// A status other than 200 is not an error.
     pub async fn get(&self, path: &str) -> std::io::Result<http::Response> {
         http::get(self.monitor_port(), path).await
     }

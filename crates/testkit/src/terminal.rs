@@ -11,6 +11,10 @@ use rustix::termios::{Winsize, tcsetwinsize};
 ///
 /// When the program's end is closed, reading the other end fails with EIO instead of returning
 /// end of file.
+///
+/// # Errors
+///
+/// Fails if the system has no free pseudo-terminal, or if its device cannot be opened.
 pub fn open_terminal(rows: u16, columns: u16) -> io::Result<(File, File)> {
     let terminal = openpt(OpenptFlags::RDWR | OpenptFlags::NOCTTY)?;
     grantpt(&terminal)?;

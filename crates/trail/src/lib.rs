@@ -86,6 +86,10 @@ pub struct Keeper {
 
 impl Trail {
     /// Opens the trail in `folder` and starts to write. There must be no other writer.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the folder cannot be created or read, or if the writer thread cannot be started.
     pub fn open(
         folder: &Path,
         limits: Limits,
@@ -132,6 +136,11 @@ impl Trail {
     }
 
     /// Searches for at most `most` records. This call blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the folder or one of its files cannot be read. Damaged blocks are not an error: the
+    /// result counts them.
     pub fn search(&self, query: &Query, most: usize) -> io::Result<Found> {
         match &self.folder {
             Some(folder) => search::search(folder, query, most, self.is_written),

@@ -211,6 +211,11 @@ pub(crate) fn search(
 
 /// Passes every record of the trail in `folder` to `each`, the oldest first, until `each` returns
 /// `false`. Returns the number of damaged blocks, whose records are missing.
+///
+/// # Errors
+///
+/// Fails if the folder or one of its files cannot be read. A file that is deleted meanwhile is
+/// skipped.
 pub fn visit(folder: &Path, mut each: impl FnMut(Record) -> bool) -> io::Result<u64> {
     let mut damaged = 0;
     for number in file::list(folder)? {

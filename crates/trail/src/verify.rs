@@ -72,6 +72,11 @@ impl fmt::Display for Problem {
 }
 
 /// Checks the whole trail in `folder`. `asked` is a chain that was noted earlier.
+///
+/// # Errors
+///
+/// Fails if the folder or one of its files cannot be read. Changed or missing blocks are not an
+/// error: the report lists them.
 pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<Verified> {
     let mut verified = Verified::default();
     let mut last = None;

@@ -80,6 +80,10 @@ impl Current {
 
 impl Writer {
     /// Continues the trail in `folder`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the folder cannot be created, or if it or one of its files cannot be read.
     pub fn open(folder: &Path, limits: Limits, now: Timestamp) -> io::Result<Self> {
         make_folder(folder)?;
         let mut complete = VecDeque::new();
@@ -105,6 +109,11 @@ impl Writer {
 
     /// Writes `records` as one block. If this fails, the records are lost, and the next block
     /// contains their number.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a new file cannot be created or the block cannot be written, for example on a full
+    /// disk. The next call begins a new file.
     pub fn write(&mut self, records: &[Record], lost: u64, now: Timestamp) -> io::Result<()> {
         if self
             .current

@@ -21,6 +21,11 @@ impl From<Part> for TextPart {
 
 impl TextTemplate {
     /// Parses and checks a template. It may be empty.
+    ///
+    /// # Errors
+    ///
+    /// Fails if `text` contains NUL, has an unmatched brace, or has an invalid placeholder. The
+    /// error has the position in `text`.
     pub fn parse(text: &str) -> Result<Self, InvalidTemplate> {
         if text.is_empty() {
             return Ok(Self(Vec::new()));
@@ -38,6 +43,11 @@ impl TextTemplate {
     }
 
     /// The text for a message that has arrived with the user properties `headers`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RenderError::MissingLevel`] if the topic of the message has fewer levels than the
+    /// template needs. A missing header is not an error: it is rendered as an empty text.
     pub fn render(
         &self,
         context: &TemplateContext<'_>,

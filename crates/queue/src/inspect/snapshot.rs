@@ -50,6 +50,12 @@ impl fmt::Debug for Snapshot {
 
 impl Snapshot {
     /// Reads all segments of the journal in the data folder `folder`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`OpenError::Io`] if the folder has no journal or a file cannot be read, or
+    /// [`OpenError::NewerFormat`] if a newer version wrote the journal. Damaged records are not an
+    /// error: see [`Self::report`].
     pub fn of(folder: &Path) -> Result<Self, OpenError> {
         let layout = Layout::new(folder);
         let journal = layout.journal();
@@ -64,6 +70,11 @@ impl Snapshot {
     }
 
     /// Reads a data folder that may have no journal, because the messages wait somewhere else.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`OpenError::Io`] if a file cannot be read, or [`OpenError::NewerFormat`] if a newer
+    /// version wrote the journal.
     pub fn of_any(folder: &Path) -> Result<Self, OpenError> {
         let layout = Layout::new(folder);
         // Check this before reading. If a bridge starts after the check, it finds the same data as

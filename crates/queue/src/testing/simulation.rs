@@ -60,6 +60,10 @@ pub struct Steps {
 impl Journal {
     /// Opens the journal in `folder` of `disk` without threads: it writes and reads only in
     /// [`Steps::step`]. [`Journal::close`] returns at once, and later steps finish the work.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Journal::open`], caused by the faults of `disk`.
     pub fn open_in_steps(
         disk: &SimDisk,
         folder: &Path,

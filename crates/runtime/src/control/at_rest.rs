@@ -59,6 +59,11 @@ impl Sink for Nowhere {
 
 impl AtRest {
     /// Opens a store that nobody else uses. Searches read the trail `found_in`.
+    ///
+    /// # Errors
+    ///
+    /// Fails only if the metrics cannot be registered. They get a registry of their own, so this
+    /// would be a bug.
     pub fn over(
         routes: &[RouteSpec],
         store: Arc<dyn Store>,
@@ -118,6 +123,10 @@ impl AtRest {
 
     /// Waits for running calls, stops jobs where they are, and makes the store write everything to
     /// disk.
+    ///
+    /// # Errors
+    ///
+    /// The error of [`Store::flush`] if the store cannot make the changes durable.
     pub async fn end(mut self) -> Result<(), StoreError> {
         self.shared.stop();
         self.shared.stopped().await;

@@ -51,6 +51,16 @@ impl Control {
     /// numbers.
     ///
     /// A redrive that has begun is finished, also when the future is dropped.
+    ///
+    /// # Errors
+    ///
+    /// A failure of a single entry is part of its result. The whole call fails with:
+    ///
+    /// - [`ControlError::Stopping`] if the bridge is stopping.
+    /// - [`ControlError::TooMany`] if the call names more than [`MOST_AT_ONCE`] entries.
+    /// - [`ControlError::Busy`] if other running calls have selected too many entries.
+    /// - [`ControlError::Store`] if the store cannot be read.
+    /// - [`ControlError::Failed`] if the task of the call panics.
     pub async fn redrive(
         &self,
         selection: Selection,
@@ -60,6 +70,10 @@ impl Control {
     }
 
     /// Deletes dead letters for good. Returns the result of each entry, like [`Control::redrive`].
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Control::redrive`].
     pub async fn delete(&self, selection: Selection) -> Result<Vec<EntryResult>, ControlError> {
         let options = RedriveOptions::default();
         self.change(JobKind::Delete, selection, options).await

@@ -19,6 +19,12 @@ pub type Exported = (EntryId, Result<DeadLetter, StoreError>);
 
 impl Export {
     /// The next dead letter that matches the filter. Only a few are in memory at a time.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store cannot be read. A single unreadable entry does not end the export: its error is in
+    /// the item.
     pub async fn next(&mut self) -> Result<Option<Exported>, ControlError> {
         let shared = self.control.running()?;
         while let Some(found) = self.scan.next(&*shared.store).await? {
@@ -32,6 +38,11 @@ impl Export {
 
 impl Control {
     /// Starts an export of the dead letters that match `filter`.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store cannot be read.
     pub async fn export(&self, filter: DeadLetterFilter) -> Result<Export, ControlError> {
         let shared = self.running()?;
         let mut scan = Scan::new(ReadOrder::OldestFirst, shared.bindings(&filter), filter);

@@ -130,6 +130,12 @@ impl FoundMessage {
 impl Control {
     /// One page of the messages that match `filter`. A search for an id follows the message through
     /// all its redrives.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store cannot be read. A trail that cannot be searched is reported in
+    /// [`FoundPage::trail_problem`].
     pub async fn find(
         &self,
         filter: &MessageFilter,

@@ -44,6 +44,11 @@ pub struct Importer {
 impl Control {
     /// Begins an import, if no other import is running. Call this before reading the lines of the
     /// import, so that only one import is in memory at a time.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
+    /// [`ControlError::ImportUnderWay`] if another import is running.
     pub fn importer(&self) -> Result<Importer, ControlError> {
         let imports = self.running()?.imports.clone().try_lock_owned();
         Ok(Importer {
@@ -60,6 +65,15 @@ impl Importer {
     /// An import that has begun is finished, also when the future is dropped. Repeating the same
     /// call then changes nothing, unless the bridge was restarted in between. A stop ends the
     /// import: the remaining dead letters are not stored.
+    ///
+    /// # Errors
+    ///
+    /// A failure of a single dead letter is part of its result. The whole call fails with:
+    ///
+    /// - [`ControlError::Stopping`] if the bridge is stopping.
+    /// - [`ControlError::TooMany`] if the call names more than [`MOST_AT_ONCE`] entries.
+    /// - [`ControlError::Busy`] if other running calls have selected too many entries.
+    /// - [`ControlError::Failed`] if the task of the call panics.
     pub async fn import(self, all: Vec<Import>) -> Result<Vec<Outcome>, ControlError> {
         let shared = self.control.running()?;
         let work = shared.clone();

@@ -58,6 +58,19 @@ impl Control {
     ///
     /// A message that no binding can ever publish is refused at once. If at least one binding can
     /// publish it, the others give it up, like any message that arrives.
+    ///
+    /// # Errors
+    ///
+    /// - [`ControlError::NoSuchRoute`] or [`ControlError::NoSuchBinding`] if the configuration does
+    ///   not have the target.
+    /// - [`ControlError::NotTaken`] if the route does not match the topic.
+    /// - [`ControlError::TopicInvalid`] if no binding can map the topic to a valid one.
+    /// - [`ControlError::QueueFull`] or [`ControlError::StoreFails`] if the message cannot be
+    ///   queued.
+    /// - [`ControlError::Busy`] if too many test messages are unsettled, or other running calls
+    ///   have selected too many entries.
+    /// - [`ControlError::Stopping`] if the bridge is stopping.
+    /// - [`ControlError::Failed`] if the task of the call panics.
     pub async fn inject(
         &self,
         route: &Name,
@@ -123,11 +136,21 @@ impl Control {
     ///
     /// A pause ends with [`Control::resume`], or with the process: after a restart every binding
     /// runs.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::NoSuchBinding`] if the configuration does not have the binding, or
+    /// [`ControlError::Stopping`] if the bridge is stopping.
     pub fn pause(&self, binding: &BindingKey) -> Result<bool, ControlError> {
         self.set_paused(binding, true)
     }
 
     /// Lets a paused binding send again, the queue first. Returns whether it was paused before.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::NoSuchBinding`] if the configuration does not have the binding, or
+    /// [`ControlError::Stopping`] if the bridge is stopping.
     pub fn resume(&self, binding: &BindingKey) -> Result<bool, ControlError> {
         self.set_paused(binding, false)
     }

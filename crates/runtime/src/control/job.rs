@@ -152,11 +152,20 @@ impl Shared {
 
 impl Control {
     /// Starts a job for everything that `filter` matches, and returns its state.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`] if
+    /// the bridge is stopping.
     pub fn start_job(&self, kind: JobKind, filter: DeadLetterFilter) -> Result<Job, ControlError> {
         self.start_observed_job(kind, filter, Arc::new(()))
     }
 
     /// Starts a job like [`Control::start_job`]. `observer` receives its reports.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Control::start_job`].
     pub fn start_observed_job(
         &self,
         kind: JobKind,
@@ -216,6 +225,10 @@ impl Control {
     }
 
     /// The latest jobs, the newest first.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping.
     pub fn jobs(&self) -> Result<Vec<Job>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();
@@ -223,11 +236,20 @@ impl Control {
     }
 
     /// The state of one job; `None` if it is not remembered, for example after a restart.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping.
     pub fn job(&self, id: JobId) -> Result<Option<Job>, ControlError> {
         Ok(self.jobs()?.into_iter().find(|job| job.id == id))
     }
 
     /// Cancels a job, and returns its last state. Everything that it has moved stays moved.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping. An unknown `id` is not an
+    /// error: the result is `None`.
     pub fn cancel_job(&self, id: JobId) -> Result<Option<Job>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();

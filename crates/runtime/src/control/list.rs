@@ -88,6 +88,11 @@ pub struct Page {
 
 impl Control {
     /// One page of the dead letters that match `filter`, the newest first.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store cannot be read. Single unreadable entries are listed in [`Page::unreadable`].
     pub async fn list(
         &self,
         filter: &DeadLetterFilter,
@@ -157,6 +162,11 @@ impl Control {
     /// count. Entries that cannot be read are counted only if the filter does not ask for a topic
     /// or a message id. Several such calls run one after the other, so that together they use the
     /// disk no more than one.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store cannot be read.
     pub async fn total(
         &self,
         filter: &DeadLetterFilter,

@@ -18,6 +18,11 @@ const ONE: ReadLimit = ReadLimit {
 
 impl Control {
     /// A complete message that is queued or deferred; `None` if it does not wait any more.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
+    /// the store or the entry cannot be read.
     pub async fn waiting(
         &self,
         id: &EntryId,
@@ -34,6 +39,12 @@ impl Control {
 
     /// Retries a waiting message now, or the message that it waits behind. Returns what became of
     /// it within `wait`; `None` if it does not wait any more.
+    ///
+    /// # Errors
+    ///
+    /// - [`ControlError::NoSuchBinding`] if the configuration does not have the binding.
+    /// - [`ControlError::Store`] if the store or the entry cannot be read.
+    /// - [`ControlError::Stopping`] if the bridge is stopping.
     pub async fn try_now(
         &self,
         id: &EntryId,
@@ -69,6 +80,14 @@ impl Control {
     }
 
     /// Turns a waiting message into a dead letter. An operator can redrive it later.
+    ///
+    /// # Errors
+    ///
+    /// - [`ControlError::NoSuchBinding`] if the configuration does not have the binding.
+    /// - [`ControlError::Store`] if the store or the entry cannot be read.
+    /// - [`ControlError::Busy`] if other running calls have selected too many entries.
+    /// - [`ControlError::Stopping`] if the bridge is stopping.
+    /// - [`ControlError::Failed`] if the task of the call panics.
     pub async fn give_up(&self, id: &EntryId) -> Result<Outcome, ControlError> {
         let shared = self.running()?;
         let served = shared.serving.binding(&id.binding);

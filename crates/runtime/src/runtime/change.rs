@@ -36,6 +36,11 @@ impl Runtime {
     /// An unchanged session is the same object as before. The caller has already closed each
     /// session that is replaced; sources are closed with [`Runtime::end_sources`]. A removed
     /// destination is closed here, as soon as no binding needs it.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`StartError::NoSuchSession`] if a route names a session that is not in `sources` or
+    /// `sinks`. Nothing is changed then.
     pub fn change(
         &mut self,
         routes: Vec<RouteSpec>,

@@ -79,8 +79,12 @@ impl ClientOptions {
         self
     }
 
-    /// Connects to this port of 127.0.0.1. If the broker refuses, the error has the kind
-    /// `ConnectionRefused` and contains the code.
+    /// Connects to this port of 127.0.0.1.
+    ///
+    /// # Errors
+    ///
+    /// If the broker refuses, the error has the kind `ConnectionRefused` and contains the code.
+    /// Also fails if nothing listens on the port, or if no valid CONNACK arrives in time.
     pub async fn connect(self, port: u16) -> io::Result<RawClient> {
         let protocol = self.connect.protocol;
         let work = async {

@@ -258,11 +258,20 @@ impl Packet {
     }
 
     /// Decodes a packet of MQTT 5, or a CONNECT of either version.
+    ///
+    /// # Errors
+    ///
+    /// The errors of [`Self::decode_as`].
     pub fn decode(frame: Frame) -> Result<Self, Malformed> {
         Self::decode_as(frame, Protocol::V5)
     }
 
     /// Decodes a packet of this version, or a CONNECT of either version.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the packet type is unknown, a field or property is invalid or incomplete, or bytes
+    /// are left after the last field.
     pub fn decode_as(frame: Frame, protocol: Protocol) -> Result<Self, Malformed> {
         let Frame { first, mut body } = frame;
         let from = &mut body;

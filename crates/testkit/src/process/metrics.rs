@@ -16,7 +16,11 @@ pub struct Sample {
 }
 
 impl Metrics {
-    /// Reads a scrape. If a line is not a sample, returns this line as the error.
+    /// Reads a scrape.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first line that is neither a sample, a comment nor empty.
     pub fn parse(text: &str) -> Result<Self, String> {
         text.lines()
             .filter(|line| !line.is_empty() && !line.starts_with('#'))

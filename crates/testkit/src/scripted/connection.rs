@@ -158,7 +158,11 @@ impl BrokerConnection {
         let _ = self.try_send(bytes).await;
     }
 
-    /// Sends raw bytes. Returns an error if the client is gone.
+    /// Sends raw bytes.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the client has closed the connection.
     pub async fn try_send(&self, bytes: &[u8]) -> io::Result<()> {
         self.socket.write_all(bytes).await
     }

@@ -49,7 +49,11 @@ impl MessageState {
         }
     }
 
-    /// Finds a state by its name. The error lists all names.
+    /// Finds a state by its name.
+    ///
+    /// # Errors
+    ///
+    /// Fails if no state has this name. The error lists all names.
     pub fn parse(text: &str) -> Result<Self, String> {
         let known = Self::ALL.into_iter().find(|state| state.as_str() == text);
         let names = || Self::ALL.map(Self::as_str).join(", ");
