@@ -18,7 +18,7 @@
 mod backoff;
 mod clock;
 pub mod codec;
-mod given_up;
+mod dead_letter_query;
 mod id;
 mod message;
 mod outage;
@@ -35,7 +35,7 @@ mod verdict;
 
 pub use backoff::{Backoff, InvalidBackoff};
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
-pub use given_up::GivenUp;
+pub use dead_letter_query::GivenUp;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::Outage;
@@ -57,4 +57,4 @@ pub use template::{
     TopicTemplate,
 };
 pub use topic::{InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
-pub use verdict::{Acknowledgement, Closing, Disposition, Path, Rule, Verdict};
+pub use verdict::{Acknowledgement, Closing, Disposition, Path, ReasonCodeRule, Verdict};

@@ -1,4 +1,4 @@
-//! What the replicas of a bridge tell one another.
+//! The state that the replicas of a bridge exchange.
 
 use std::fmt;
 use std::time::Duration;
@@ -25,7 +25,7 @@ pub trait Replicas: Send + Sync + fmt::Debug {
     ) -> BoxFuture<'a, Result<bool, StoreError>>;
 }
 
-/// What a replica learns from the others.
+/// The state of the other replicas, and the bindings that are paused for all of them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Met {
     /// The other replicas, in the order of their names.
@@ -39,8 +39,8 @@ pub struct Met {
 pub struct Peer {
     /// Its name.
     pub name: String,
-    /// How long ago it has shown this.
+    /// How long ago the replica published its status.
     pub age: Duration,
-    /// What it shows, in JSON.
+    /// The status that the replica has published, in JSON.
     pub shown: String,
 }

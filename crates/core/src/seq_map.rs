@@ -174,16 +174,16 @@ impl<T: Copy> SeqMap<T> {
             self.chunks.remove(at);
         } else if chunk.rows.len() < chunk.rows.capacity() / 4 {
             chunk.rows.shrink_to(2 * chunk.rows.len());
-            self.join(at);
+            self.merge_chunks(at);
             if let Some(before) = at.checked_sub(1) {
-                self.join(before);
+                self.merge_chunks(before);
             }
         }
         Some(value)
     }
 
     /// Merges a chunk with the next one if both are small.
-    fn join(&mut self, at: usize) {
+    fn merge_chunks(&mut self, at: usize) {
         let len = |chunk: &Chunk<T>| chunk.rows.len();
         let both = self
             .chunks

@@ -24,7 +24,7 @@ use crate::{
 /// Promises of an implementation:
 /// - A refusal is an [`Answer::Answered`] or an [`Answer::Refused`]. It neither ends the connection
 ///   nor affects other messages, also not those of the same batch (I01).
-/// - A destination that is away or overloaded changes the [`Link`]. This is never an
+/// - A destination that is unavailable or overloaded changes the [`Link`]. This is never an
 ///   [`Answer::Failed`], because it says nothing about a message.
 /// - When a connection ends, each unanswered message that it carried completes at once with
 ///   [`Answer::Unanswered`]. The sink never sends a message again after its answer.
@@ -137,8 +137,8 @@ pub enum Unanswered {
     /// Like [`Unanswered::MayHaveBeenSent`], but the connection ended because the session was no
     /// longer permitted to connect. This says nothing about the message.
     SteppedDown,
-    /// The destination may have the message, but it is away or overloaded. This says nothing about
-    /// the message.
+    /// The destination may have the message, but it is unavailable or overloaded. This says nothing
+    /// about the message.
     Interrupted,
     /// Like [`Unanswered::MayHaveBeenSent`], but the connection ended because of another message,
     /// which the broker refused or did not answer in time.
@@ -202,7 +202,7 @@ impl LocalRefusal {
 /// The state of the connection to a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Link {
-    /// The destination is away: there is no connection.
+    /// The destination is unavailable: there is no connection.
     Down,
     /// The destination answers, but accepts no messages for now: it is full, or limits their rate.
     Overloaded,

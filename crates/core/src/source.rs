@@ -76,7 +76,7 @@ pub enum NotOwned {
     /// The source was created without this subscription.
     #[error("the source does not have this subscription")]
     NoSuchSubscription,
-    /// The server is away or has refused, with these words.
+    /// The server is unavailable or has refused. The text is the reason.
     #[error("{0}")]
     Server(String),
 }

@@ -37,12 +37,12 @@ pub use text::TextTemplate;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicTemplate {
     text: String,
-    parts: Vec<Part>,
+    parts: Vec<TemplatePart>,
 }
 
 /// A piece of a template.
 #[derive(Debug, Clone, PartialEq, Eq)]
-enum Part {
+enum TemplatePart {
     /// Literal text.
     Literal(String),
     /// Levels of the topic, from `from` up to but not including `to`; without `to`, up to the end.
@@ -175,7 +175,7 @@ impl TopicTemplate {
     }
 }
 
-impl Part {
+impl TemplatePart {
     fn render<'a>(&'a self, context: &TemplateContext<'a>) -> Result<&'a str, RenderError> {
         Ok(match self {
             Self::Literal(text) => text,

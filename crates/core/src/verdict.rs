@@ -87,7 +87,7 @@ impl From<Refusal> for Verdict {
 
 /// How the bridge interprets a reason code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Rule {
+pub struct ReasonCodeRule {
     /// The meaning in PUBACK and PUBREC.
     pub verdict: Verdict,
     /// The meaning in DISCONNECT.

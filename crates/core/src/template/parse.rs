@@ -1,12 +1,12 @@
 //! Parses the text of a template into its parts.
 
-use super::{InvalidTemplate, Part, TemplateProblem};
+use super::{InvalidTemplate, TemplatePart, TemplateProblem};
 
 /// The largest bound of a range: a topic of 65,535 bytes has at most 65,536 levels.
 const MAX_LEVEL: usize = 65_536;
 
 /// The parts of `text`. Adjacent literals are joined, and must not contain `wildcards`.
-pub(super) fn parts<P: From<Part>>(
+pub(super) fn parts<P: From<TemplatePart>>(
     text: &str,
     wildcards: &[char],
     placeholder: fn(&str) -> Result<P, TemplateProblem>,
@@ -37,7 +37,7 @@ pub(super) fn parts<P: From<Part>>(
                 return Err(wrong(at, rest.len(), TemplateProblem::Unclosed));
             };
             if !literal.is_empty() {
-                parts.push(Part::Literal(std::mem::take(&mut literal)).into());
+                parts.push(TemplatePart::Literal(std::mem::take(&mut literal)).into());
             }
             parts.push(placeholder(inner).map_err(|p| wrong(at, inner.len() + 2, p))?);
             rest = after;
@@ -54,18 +54,18 @@ pub(super) fn parts<P: From<Part>>(
         }
     }
     if !literal.is_empty() {
-        parts.push(Part::Literal(literal).into());
+        parts.push(TemplatePart::Literal(literal).into());
     }
     Ok(parts)
 }
 
 /// Parses the text between `{` and `}`.
-pub(super) fn placeholder(inner: &str) -> Result<Part, TemplateProblem> {
+pub(super) fn placeholder(inner: &str) -> Result<TemplatePart, TemplateProblem> {
     let unknown = || TemplateProblem::Unknown(inner.to_owned());
     match inner {
-        "topic" => Ok(Part::Levels { from: 0, to: None }),
-        "session" => Ok(Part::Session),
-        "route" => Ok(Part::Route),
+        "topic" => Ok(TemplatePart::Levels { from: 0, to: None }),
+        "session" => Ok(TemplatePart::Session),
+        "route" => Ok(TemplatePart::Route),
         _ => {
             let selector = inner.strip_prefix("topic").ok_or_else(unknown)?;
             let selector = selector.strip_prefix('[').ok_or_else(unknown)?;
@@ -75,7 +75,7 @@ pub(super) fn placeholder(inner: &str) -> Result<Part, TemplateProblem> {
 }
 
 /// Parses the text between `[` and `]`.
-fn range(selector: &str) -> Result<Part, TemplateProblem> {
+fn range(selector: &str) -> Result<TemplatePart, TemplateProblem> {
     let bound = |digits: &str| {
         // Only digits: `parse` alone would also accept a sign.
         let plain = !digits.is_empty() && digits.bytes().all(|b| b.is_ascii_digit());
@@ -96,6 +96,6 @@ fn range(selector: &str) -> Result<Part, TemplateProblem> {
     };
     match to {
         Some(to) if to <= from => Err(TemplateProblem::EmptyRange(selector.to_owned())),
-        _ => Ok(Part::Levels { from, to }),
+        _ => Ok(TemplatePart::Levels { from, to }),
     }
 }

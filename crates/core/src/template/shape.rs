@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use super::{Part, TopicTemplate};
+use super::{TemplatePart, TopicTemplate};
 use crate::topic::MAX_BYTES;
 use crate::{Name, Topic, TopicFilter};
 
@@ -14,14 +14,14 @@ use crate::{Name, Topic, TopicFilter};
 /// that do not meet have no topic in common.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct TopicShape {
-    levels: Vec<Level>,
+    levels: Vec<LevelPattern>,
     /// Whether any number of levels may follow `levels`.
-    open: bool,
+    open_ended: bool,
 }
 
 /// The possible texts of one level.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-enum Level {
+enum LevelPattern {
     /// Exactly this text.
     Exact(String),
     /// Any text with this prefix and this suffix, which do not overlap.
@@ -35,13 +35,13 @@ enum Level {
 }
 
 /// A level with any text.
-static ANY: Level = Level::Like {
+static ANY: LevelPattern = LevelPattern::Like {
     prefix: String::new(),
     suffix: String::new(),
     plain: false,
 };
 
-impl Level {
+impl LevelPattern {
     const PLAIN: Self = Self::Like {
         prefix: String::new(),
         suffix: String::new(),
@@ -49,14 +49,14 @@ impl Level {
     };
 
     /// The length of its shortest text in bytes.
-    fn least_length(&self) -> usize {
+    fn min_length(&self) -> usize {
         match self {
             Self::Exact(text) => text.len(),
             Self::Like { prefix, suffix, .. } => prefix.len() + suffix.len(),
         }
     }
 
-    fn holds(&self, text: &str) -> bool {
+    fn matches(&self, text: &str) -> bool {
         match self {
             Self::Exact(exact) => exact == text,
             Self::Like {
@@ -85,7 +85,7 @@ impl Level {
     fn meet(&self, other: &Self) -> Option<Self> {
         match (self, other) {
             (Self::Exact(text), level) | (level, Self::Exact(text)) => {
-                level.holds(text).then(|| Self::Exact(text.clone()))
+                level.matches(text).then(|| Self::Exact(text.clone()))
             }
             (
                 Self::Like {
@@ -132,7 +132,7 @@ impl Level {
     }
 
     /// The level whose texts are a text of `self` directly followed by a text of `next`.
-    fn then(&self, next: &Self) -> Self {
+    fn concat(&self, next: &Self) -> Self {
         match (self, next) {
             (Self::Exact(a), Self::Exact(b)) => Self::Exact(format!("{a}{b}")),
             (
@@ -185,19 +185,19 @@ impl TopicShape {
     pub fn of(filter: &TopicFilter) -> Self {
         let mut shape = Self {
             levels: Vec::new(),
-            open: false,
+            open_ended: false,
         };
         for level in filter.levels() {
             let first = shape.levels.is_empty();
             match level {
                 // Every topic has a first level, so `#` is one plain level and any number of levels
                 // after it.
-                "#" | "+" if first => shape.levels.push(Level::PLAIN),
+                "#" | "+" if first => shape.levels.push(LevelPattern::PLAIN),
                 "#" => {}
                 "+" => shape.levels.push(ANY.clone()),
-                text => shape.levels.push(Level::Exact(text.to_owned())),
+                text => shape.levels.push(LevelPattern::Exact(text.to_owned())),
             }
-            shape.open |= level == "#";
+            shape.open_ended |= level == "#";
         }
         shape
     }
@@ -207,8 +207,8 @@ impl TopicShape {
         let mut levels = self.levels.iter();
         for text in topic.levels() {
             match levels.next() {
-                Some(level) if level.holds(text) => {}
-                None if self.open => return true,
+                Some(level) if level.matches(text) => {}
+                None if self.open_ended => return true,
                 _ => return false,
             }
         }
@@ -222,7 +222,7 @@ impl TopicShape {
             .collect::<Option<Vec<_>>>()?;
         Some(Self {
             levels,
-            open: self.open && other.open,
+            open_ended: self.open_ended && other.open_ended,
         })
     }
 
@@ -234,54 +234,56 @@ impl TopicShape {
             let level = levels.next();
             // A wildcard in the first level does not match topics that begin with `$` (MQTT 5
             // §4.7.2).
-            let hidden = first && level.is_some_and(Level::may_be_hidden);
+            let hidden = first && level.is_some_and(LevelPattern::may_be_hidden);
             first = false;
             match (wanted, level) {
                 ("#", _) => return !hidden,
                 ("+", Some(_)) if !hidden => {}
-                (text, Some(Level::Exact(exact))) if text == exact => {}
+                (text, Some(LevelPattern::Exact(exact))) if text == exact => {}
                 _ => return false,
             }
         }
-        levels.next().is_none() && !self.open
+        levels.next().is_none() && !self.open_ended
     }
 
     /// The level at index `at`; `None` if all topics are shorter.
-    fn level(&self, at: usize) -> Option<&Level> {
-        self.levels.get(at).or_else(|| self.open.then_some(&ANY))
+    fn level(&self, at: usize) -> Option<&LevelPattern> {
+        self.levels
+            .get(at)
+            .or_else(|| self.open_ended.then_some(&ANY))
     }
 
     /// Appends `next` to the text of the last level.
-    fn append(&mut self, next: &Level) {
-        if self.open {
+    fn append(&mut self, next: &LevelPattern) {
+        if self.open_ended {
             // The number of levels is unknown, so `next` belongs to a last level that may or may
             // not be in `levels`. The last known level may therefore end with `next`.
             if let Some(last) = self.levels.last_mut()
-                && *next != Level::Exact(String::new())
+                && *next != LevelPattern::Exact(String::new())
             {
-                *last = last.then(&ANY);
+                *last = last.concat(&ANY);
             }
         } else if let Some(last) = self.levels.last_mut() {
-            *last = last.then(next);
+            *last = last.concat(next);
         }
     }
 
     /// Starts a new, empty level.
     fn next_level(&mut self) {
-        if !self.open {
-            self.levels.push(Level::Exact(String::new()));
+        if !self.open_ended {
+            self.levels.push(LevelPattern::Exact(String::new()));
         }
     }
 
     fn append_text(&mut self, text: &str) {
         let mut levels = text.split('/');
         if let Some(first) = levels.next() {
-            self.append(&Level::Exact(first.to_owned()));
+            self.append(&LevelPattern::Exact(first.to_owned()));
         }
         for level in levels {
             self.next_level();
-            if !self.open {
-                self.append(&Level::Exact(level.to_owned()));
+            if !self.open_ended {
+                self.append(&LevelPattern::Exact(level.to_owned()));
             }
         }
     }
@@ -293,17 +295,17 @@ impl TopicShape {
         let mut length = end - from - 1;
         for at in from..end {
             let level = input.level(at)?;
-            length += level.least_length();
+            length += level.min_length();
             if at == from {
                 self.append(level);
             } else {
                 self.next_level();
-                if !self.open {
+                if !self.open_ended {
                     self.append(level);
                 }
             }
         }
-        self.open |= to.is_none() && input.open;
+        self.open_ended |= to.is_none() && input.open_ended;
         Some(length)
     }
 }
@@ -313,16 +315,16 @@ impl TopicTemplate {
     /// topic.
     pub fn shape(&self, input: &TopicShape, session: &Name, route: &Name) -> Option<TopicShape> {
         let mut shape = TopicShape {
-            levels: vec![Level::Exact(String::new())],
-            open: false,
+            levels: vec![LevelPattern::Exact(String::new())],
+            open_ended: false,
         };
         let mut length: usize = 0;
         for part in &self.parts {
             let text = match part {
-                Part::Literal(text) => text,
-                Part::Session => session.as_str(),
-                Part::Route => route.as_str(),
-                Part::Levels { from, to } => {
+                TemplatePart::Literal(text) => text,
+                TemplatePart::Session => session.as_str(),
+                TemplatePart::Route => route.as_str(),
+                TemplatePart::Levels { from, to } => {
                     length += shape.append_levels(input, *from, *to)?;
                     ""
                 }
@@ -333,7 +335,7 @@ impl TopicTemplate {
                 return None;
             }
         }
-        let empty = !shape.open && shape.levels == [Level::Exact(String::new())];
+        let empty = !shape.open_ended && shape.levels == [LevelPattern::Exact(String::new())];
         (!empty).then_some(shape)
     }
 }
@@ -343,9 +345,9 @@ impl fmt::Display for TopicShape {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let everything = matches!(
             self.levels.as_slice(),
-            [Level::Like { prefix, suffix, .. }] if prefix.is_empty() && suffix.is_empty()
+            [LevelPattern::Like { prefix, suffix, .. }] if prefix.is_empty() && suffix.is_empty()
         );
-        if self.open && everything {
+        if self.open_ended && everything {
             return f.write_str("#");
         }
         for (at, level) in self.levels.iter().enumerate() {
@@ -353,11 +355,11 @@ impl fmt::Display for TopicShape {
                 f.write_str("/")?;
             }
             match level {
-                Level::Exact(text) => f.write_str(text)?,
-                Level::Like { prefix, suffix, .. } => write!(f, "{prefix}+{suffix}")?,
+                LevelPattern::Exact(text) => f.write_str(text)?,
+                LevelPattern::Like { prefix, suffix, .. } => write!(f, "{prefix}+{suffix}")?,
             }
         }
-        if self.open {
+        if self.open_ended {
             f.write_str("/#")?;
         }
         Ok(())

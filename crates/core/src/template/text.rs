@@ -1,6 +1,6 @@
 //! Templates for texts that are not topics, such as the value of a header.
 
-use super::{InvalidTemplate, Part, RenderError, TemplateContext, TemplateProblem, parse};
+use super::{InvalidTemplate, RenderError, TemplateContext, TemplatePart, TemplateProblem, parse};
 
 /// A template for any text. It has the placeholders of a [`TopicTemplate`](super::TopicTemplate),
 /// and `{header[name]}`: the first user property with this name, in upper or lower case, or nothing.
@@ -9,12 +9,12 @@ pub struct TextTemplate(Vec<TextPart>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum TextPart {
-    Common(Part),
+    Common(TemplatePart),
     Header(String),
 }
 
-impl From<Part> for TextPart {
-    fn from(part: Part) -> Self {
+impl From<TemplatePart> for TextPart {
+    fn from(part: TemplatePart) -> Self {
         Self::Common(part)
     }
 }
@@ -37,7 +37,7 @@ impl TextTemplate {
     pub fn constant(&self) -> Option<&str> {
         match self.0.as_slice() {
             [] => Some(""),
-            [TextPart::Common(Part::Literal(text))] => Some(text),
+            [TextPart::Common(TemplatePart::Literal(text))] => Some(text),
             _ => None,
         }
     }

@@ -5,11 +5,11 @@
 
 use super::Closing::{Packet, Passing, TakenOver, Unwanted};
 use super::Verdict::{Accepted, RefusedByPolicy, RefusedForGood, RefusedForNow};
-use super::{Closing, Rule, Verdict};
+use super::{Closing, ReasonCodeRule, Verdict};
 use crate::ReasonCode;
 
-const fn rule(verdict: Verdict, closing: Closing, source: &'static str) -> Rule {
-    Rule {
+const fn rule(verdict: Verdict, closing: Closing, source: &'static str) -> ReasonCodeRule {
+    ReasonCodeRule {
         verdict,
         closing,
         source,
@@ -19,7 +19,7 @@ const fn rule(verdict: Verdict, closing: Closing, source: &'static str) -> Rule 
 impl ReasonCode {
     /// How the bridge interprets this reason code.
     #[rustfmt::skip]
-    pub const fn rule(self) -> Rule {
+    pub const fn rule(self) -> ReasonCodeRule {
         match self.get() {
             // code     in PUBACK, PUBREC             in DISCONNECT
             0x00..=0x7F => rule(Accepted,        Passing,   "§2.4: below 0x80 is success, unknown codes too"),
