@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
 
-use crate::keep_alive::{KeepAlive, PingDeadline, Pulse};
-use crate::output::Output;
-use crate::packet::{Ack, Codes, ConnAck, Disconnect, Packet, Publish};
+use crate::inbound::{AckDecision, AckScope, ArrivalKind, InboundPublish, InboundState, Ticket};
+use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
+use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState};
+use crate::output::OutputBuffer;
+use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck};
 use crate::progress::{ConnectionProgress, Timeouts};
-use crate::receiving::{Arrival, Concern, Given, Incoming, Receiving, Ticket};
-use crate::sending::{Exchange, Left, Sending, Stage};
 use crate::{AckKind, Connect, Protocol, encode};
 
 /// How long after the CONNACK a published QoS 2 message may be the repetition of a message that an
@@ -28,24 +28,24 @@ const REPUBLISH_WITHIN: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub struct Client<C> {
     protocol: Protocol,
-    phase: Phase,
-    output: Output,
+    phase: ConnectionPhase,
+    output: OutputBuffer,
     /// How many bytes have been put into the output on this connection.
     encoded: u64,
     /// The number of messages that were published and released so far. It defines the order of the
     /// messages.
-    turns: u64,
+    sequence: u64,
     /// QoS 0 messages that are not written yet: the number, the range of bytes in the connection,
     /// and the claim.
     unwritten: VecDeque<(u64, Range<u64>, C)>,
-    sending: Sending<C>,
+    outbound: OutboundState<C>,
     /// The configured limit for unanswered messages; the broker may allow fewer.
     window: u16,
     /// When the broker accepted the connection.
-    welcomed: Duration,
+    connected_at: Duration,
     /// Claims on the answers to SUBSCRIBE and UNSUBSCRIBE, by packet id.
-    asked: BTreeMap<u16, C>,
-    receiving: Receiving,
+    subscribe_requests: BTreeMap<u16, C>,
+    inbound: InboundState,
     /// Packet ids of received QoS 2 messages that were acknowledged with PUBREC and for which the
     /// broker has not sent PUBREL yet.
     releasing: HashSet<u16>,
@@ -59,7 +59,7 @@ pub struct Client<C> {
 
 /// The state of the connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Phase {
+enum ConnectionPhase {
     Down,
     /// The CONNECT was sent. `follows` says that no other client can have used the session since
     /// the last connection.
@@ -69,12 +69,12 @@ enum Phase {
     },
     Up,
     /// The client has disconnected; nothing more may be sent.
-    Leaving,
+    Disconnecting,
 }
 
 /// The meaning of a packet from the broker.
 #[derive(Debug)]
-pub enum Event<C> {
+pub enum ClientEvent<C> {
     /// The broker has accepted the connection.
     Connected(Box<Welcome>),
     /// The broker has refused the connection.
@@ -83,22 +83,22 @@ pub enum Event<C> {
     Message(Publish, Option<Ticket>),
     /// The broker has repeated a message that was already handed out. It must not be handed out
     /// again.
-    Recognised,
+    Duplicate,
     /// A published message was answered.
     Answered(C, Ack),
     /// A SUBSCRIBE or UNSUBSCRIBE was answered.
-    Granted(C, Codes),
+    Granted(C, SubAck),
     /// The broker has released a message of QoS 2.
     Released,
     /// The broker ends the connection.
     Disconnected(Disconnect),
     /// An unexpected packet, with its name. It is ignored.
-    Unasked(&'static str),
+    Unsolicited(&'static str),
     /// The caller has nothing to do.
     Nothing,
 }
 
-/// The terms of a new connection.
+/// The parameters of a new connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Welcome {
     /// The CONNACK.
@@ -112,7 +112,7 @@ pub struct Welcome {
 
 /// The result of [`Client::publish`].
 #[derive(Debug)]
-pub enum Published<C> {
+pub enum PublishResult<C> {
     /// The message was put into the output.
     Sent,
     /// An earlier connection had published the message, and the broker has already answered on this
@@ -124,11 +124,11 @@ pub enum Published<C> {
 
 /// A claim on an answer that will not arrive.
 #[derive(Debug, PartialEq, Eq)]
-pub struct Unanswered<C> {
+pub struct UnansweredClaim<C> {
     /// The claim.
     pub claim: C,
     /// Whether part of the message was written, so that the broker may have it.
-    pub begun: bool,
+    pub partly_written: bool,
 }
 
 impl<C> Client<C> {
@@ -137,16 +137,16 @@ impl<C> Client<C> {
     pub fn new(protocol: Protocol, window: u16, receive_maximum: u16) -> Self {
         Self {
             protocol,
-            phase: Phase::Down,
-            output: Output::default(),
+            phase: ConnectionPhase::Down,
+            output: OutputBuffer::default(),
             encoded: 0,
-            turns: 0,
+            sequence: 0,
             unwritten: VecDeque::new(),
-            sending: Sending::new(),
+            outbound: OutboundState::new(),
             window,
-            welcomed: Duration::ZERO,
-            asked: BTreeMap::new(),
-            receiving: Receiving::new(receive_maximum),
+            connected_at: Duration::ZERO,
+            subscribe_requests: BTreeMap::new(),
+            inbound: InboundState::new(receive_maximum),
             releasing: HashSet::new(),
             digests: RandomState::new(),
             keep_alive: KeepAlive::new(0, Duration::ZERO),
@@ -168,22 +168,22 @@ impl<C> Client<C> {
     pub fn connect(&mut self, connect: &Connect, follows: bool, now: Duration) {
         if connect.clean_start && follows {
             // The broker may start a new session even if its answer does not reach us.
-            self.forget();
-            self.receiving.begin(false);
+            self.reset_session();
+            self.inbound.begin(false);
         }
         self.output.clear();
         self.encoded = 0;
-        self.phase = Phase::Connecting {
+        self.phase = ConnectionPhase::Connecting {
             follows,
             since: now,
         };
         self.progress = ConnectionProgress::default();
         self.keep_alive = KeepAlive::new(connect.keep_alive, now);
-        self.say(now, |out, protocol| encode::connect(out, protocol, connect));
+        self.enqueue(now, |out, protocol| encode::connect(out, protocol, connect));
     }
 
     /// Swaps `written`, if all of it has been written, for the bytes to write next.
-    pub fn output(&mut self, written: &mut Output) {
+    pub fn output(&mut self, written: &mut OutputBuffer) {
         if written.is_empty() {
             std::mem::swap(&mut self.output, written);
         }
@@ -206,8 +206,8 @@ impl<C> Client<C> {
 
     /// Puts a packet into the output. Does nothing after a DISCONNECT, which must be the last
     /// packet (MQTT 5 §3.14.4).
-    fn say(&mut self, now: Duration, put: impl FnOnce(&mut Output, Protocol)) {
-        if self.phase == Phase::Leaving {
+    fn enqueue(&mut self, now: Duration, put: impl FnOnce(&mut OutputBuffer, Protocol)) {
+        if self.phase == ConnectionPhase::Disconnecting {
             return;
         }
         let before = self.output.len();
@@ -222,15 +222,15 @@ impl<C> Client<C> {
     ///
     /// If the session was resumed, a QoS 2 message that the last connection left unanswered
     /// continues where it stopped, so the broker gets it only once.
-    pub fn publish(&mut self, message: &Message, claim: C, now: Duration) -> Published<C> {
+    pub fn publish(&mut self, message: &Message, claim: C, now: Duration) -> PublishResult<C> {
         let qos = message.qos;
-        if self.phase != Phase::Up || (qos > QoS::AtMostOnce && self.sending.is_full()) {
-            return Published::NotNow(claim);
+        if self.phase != ConnectionPhase::Up || (qos > QoS::AtMostOnce && self.outbound.is_full()) {
+            return PublishResult::NotNow(claim);
         }
-        self.turns += 1;
-        let (number, begins) = (self.turns, self.encoded);
+        self.sequence += 1;
+        let (number, begins) = (self.sequence, self.encoded);
         if qos == QoS::AtMostOnce {
-            self.say(now, |out, protocol| {
+            self.enqueue(now, |out, protocol| {
                 encode::publish(out, protocol, message, 0, false);
             });
             let place = begins..self.encoded;
@@ -238,31 +238,35 @@ impl<C> Client<C> {
             if self.progress.sent_qos0(self.encoded - begins, now) {
                 self.ping(now);
             }
-            return Published::Sent;
+            return PublishResult::Sent;
         }
-        let content = (qos == QoS::ExactlyOnce).then(|| self.digests.hash_one(Content(message)));
-        if now.saturating_sub(self.welcomed) > REPUBLISH_WITHIN {
-            self.sending.expect_nothing();
+        let content =
+            (qos == QoS::ExactlyOnce).then(|| self.digests.hash_one(MessageIdentity(message)));
+        if now.saturating_sub(self.connected_at) > REPUBLISH_WITHIN {
+            self.outbound.abandon_resends();
         }
-        let left = content.and_then(|content| self.sending.take_left(content));
+        let left = content.and_then(|content| self.outbound.take_interrupted(content));
         let dup = left.is_some();
         let (packet_id, stage) = match left {
-            Some(Left::Answered(ack)) => return Published::Finished(claim, ack),
-            Some(Left::At(packet_id, stage)) => (packet_id, stage),
-            None => match self.sending.next_id(|id| self.asked.contains_key(&id)) {
-                Some(packet_id) => (packet_id, Stage::Published(qos)),
-                None => return Published::NotNow(claim),
+            Some(InterruptedExchange::Answered(ack)) => return PublishResult::Finished(claim, ack),
+            Some(InterruptedExchange::At(packet_id, stage)) => (packet_id, stage),
+            None => match self
+                .outbound
+                .next_id(|id| self.subscribe_requests.contains_key(&id))
+            {
+                Some(packet_id) => (packet_id, ExchangeStage::Published(qos)),
+                None => return PublishResult::NotNow(claim),
             },
         };
-        let request = if let Stage::Published(_) = stage {
-            self.say(now, |out, protocol| {
+        let request = if let ExchangeStage::Published(_) = stage {
+            self.enqueue(now, |out, protocol| {
                 encode::publish(out, protocol, message, packet_id, dup);
             });
             self.progress
                 .sent_request(self.encoded - begins, self.encoded, now)
         } else {
             // The PUBREL was sent when the session was resumed.
-            self.sending.get(packet_id).map_or(0, |open| open.request)
+            self.outbound.get(packet_id).map_or(0, |open| open.request)
         };
         self.progress.expect_answer(request, now);
         let exchange = Exchange {
@@ -271,21 +275,21 @@ impl<C> Client<C> {
             request,
             number,
             // The broker may have received a repeated message before this connection began.
-            begins: if dup { 0 } else { begins },
+            stream_offset: if dup { 0 } else { begins },
             content: content.unwrap_or_default(),
         };
-        self.sending.put(packet_id, exchange);
-        Published::Sent
+        self.outbound.put(packet_id, exchange);
+        PublishResult::Sent
     }
 
     /// How many published messages are not answered.
     pub const fn unanswered(&self) -> usize {
-        self.sending.open()
+        self.outbound.open()
     }
 
     /// The claims of the messages that [`Client::unanswered`] counts.
     pub fn claims(&self) -> impl Iterator<Item = &C> {
-        self.sending.claims()
+        self.outbound.claims()
     }
 
     /// How many QoS 0 messages are written, but not confirmed by the answer to a later packet.
@@ -303,44 +307,48 @@ impl<C> Client<C> {
 
     /// How many requests for subscriptions are not answered.
     pub fn requests(&self) -> usize {
-        self.asked.len()
+        self.subscribe_requests.len()
     }
 
     /// Whether the next connection should resume the session: some QoS 2 messages were released
     /// with PUBREL, and the broker has not confirmed this with PUBCOMP.
-    pub fn is_unfinished(&self) -> bool {
-        !self.sending.released().is_empty()
+    pub fn has_session_state(&self) -> bool {
+        !self.outbound.released().is_empty()
     }
 
-    fn answered(&mut self, ack: Ack, now: Duration) -> Event<C> {
+    fn on_ack(&mut self, ack: Ack, now: Duration) -> ClientEvent<C> {
         let packet = ack.kind.name();
-        let Some(open) = self.sending.get(ack.packet_id) else {
-            return Event::Unasked(packet);
+        let Some(open) = self.outbound.get(ack.packet_id) else {
+            return ClientEvent::Unsolicited(packet);
         };
         let request = open.request;
         match (open.stage, ack.kind) {
             // An earlier connection has published the message, but this one has not.
-            (Stage::Published(_), _) if open.claim.is_none() => return Event::Unasked(packet),
-            (Stage::Published(QoS::ExactlyOnce), AckKind::PubRec) if !ack.code.is_refusal() => {
-                self.turns += 1;
-                open.stage = Stage::Released(self.turns);
+            (ExchangeStage::Published(_), _) if open.claim.is_none() => {
+                return ClientEvent::Unsolicited(packet);
+            }
+            (ExchangeStage::Published(QoS::ExactlyOnce), AckKind::PubRec)
+                if !ack.code.is_refusal() =>
+            {
+                self.sequence += 1;
+                open.stage = ExchangeStage::Released(self.sequence);
                 self.progress.answered(request, now);
                 let request = self.release(ack.packet_id, now);
                 self.progress.expect_answer(request, now);
-                return Event::Nothing;
+                return ClientEvent::Nothing;
             }
-            (Stage::Published(QoS::AtLeastOnce), AckKind::PubAck)
-            | (Stage::Published(QoS::ExactlyOnce), AckKind::PubRec)
-            | (Stage::Released(_), AckKind::PubComp) => {}
+            (ExchangeStage::Published(QoS::AtLeastOnce), AckKind::PubAck)
+            | (ExchangeStage::Published(QoS::ExactlyOnce), AckKind::PubRec)
+            | (ExchangeStage::Released(_), AckKind::PubComp) => {}
             // RabbitMQ 3.10 answers a QoS 2 message like this when it treats it as QoS 1.
-            (Stage::Published(QoS::ExactlyOnce), AckKind::PubAck)
+            (ExchangeStage::Published(QoS::ExactlyOnce), AckKind::PubAck)
                 if self.protocol == Protocol::V311 => {}
-            _ => return Event::Unasked(packet),
+            _ => return ClientEvent::Unsolicited(packet),
         }
         self.progress.answered(request, now);
-        match self.sending.end(ack) {
-            Some((claim, ack)) => Event::Answered(claim, ack),
-            None => Event::Nothing,
+        match self.outbound.end(ack) {
+            Some((claim, ack)) => ClientEvent::Answered(claim, ack),
+            None => ClientEvent::Nothing,
         }
     }
 
@@ -348,14 +356,14 @@ impl<C> Client<C> {
     fn release(&mut self, packet_id: u16, now: Duration) -> u64 {
         self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
         let request = self.progress.sent_request(0, self.encoded, now);
-        if let Some(open) = self.sending.get(packet_id) {
+        if let Some(open) = self.outbound.get(packet_id) {
             open.request = request;
         }
         request
     }
 
     fn acknowledge(&mut self, kind: AckKind, packet_id: u16, code: ReasonCode, now: Duration) {
-        self.say(now, |out, protocol| {
+        self.enqueue(now, |out, protocol| {
             encode::acknowledge(out, protocol, kind, packet_id, code);
         });
     }
@@ -376,8 +384,8 @@ impl<C> Client<C> {
         claim: C,
         now: Duration,
     ) -> Result<(), C> {
-        let id = self.ask(claim)?;
-        self.say(now, |out, protocol| {
+        let id = self.send_request(claim)?;
+        self.enqueue(now, |out, protocol| {
             encode::subscribe(out, protocol, id, to, again);
         });
         Ok(())
@@ -389,42 +397,43 @@ impl<C> Client<C> {
     ///
     /// Returns `claim` if there is no connection or no free packet id. Nothing is sent then.
     pub fn unsubscribe(&mut self, from: &[&str], claim: C, now: Duration) -> Result<(), C> {
-        let id = self.ask(claim)?;
-        self.say(now, |out, protocol| {
+        let id = self.send_request(claim)?;
+        self.enqueue(now, |out, protocol| {
             encode::unsubscribe(out, protocol, id, from);
         });
         Ok(())
     }
 
-    fn ask(&mut self, claim: C) -> Result<u16, C> {
-        if self.phase != Phase::Up {
+    fn send_request(&mut self, claim: C) -> Result<u16, C> {
+        if self.phase != ConnectionPhase::Up {
             return Err(claim);
         }
-        let free = (1..=u16::MAX)
-            .find(|id| !self.asked.contains_key(id) && self.sending.get(*id).is_none());
+        let free = (1..=u16::MAX).find(|id| {
+            !self.subscribe_requests.contains_key(id) && self.outbound.get(*id).is_none()
+        });
         let Some(id) = free else { return Err(claim) };
-        self.asked.insert(id, claim);
+        self.subscribe_requests.insert(id, claim);
         Ok(id)
     }
 
     // === receiving ===
 
     /// Processes a packet from the broker.
-    pub fn received(&mut self, packet: Packet, now: Duration) -> Event<C> {
+    pub fn received(&mut self, packet: Packet, now: Duration) -> ClientEvent<C> {
         match packet {
             Packet::ConnAck(connack) if connack.code.is_refusal() => {
-                Event::Refused(Box::new(connack))
+                ClientEvent::Refused(Box::new(connack))
             }
             Packet::ConnAck(connack) => match self.phase {
-                Phase::Connecting { follows, since } => {
+                ConnectionPhase::Connecting { follows, since } => {
                     self.progress.connected(now.saturating_sub(since));
-                    let welcome = self.welcomed(connack, follows, now);
-                    Event::Connected(Box::new(welcome))
+                    let params = self.on_connack(connack, follows, now);
+                    ClientEvent::Connected(Box::new(params))
                 }
                 // The client had already disconnected when the CONNACK arrived.
-                _ => Event::Nothing,
+                _ => ClientEvent::Nothing,
             },
-            Packet::Publish(publish) => self.arrived(publish, now),
+            Packet::Publish(publish) => self.on_publish(publish, now),
             Packet::Ack(ack) if ack.kind == AckKind::PubRel => {
                 // A PUBREL with an unknown packet id is allowed (§4.3.3): the broker may remember
                 // more than we do.
@@ -434,44 +443,44 @@ impl<C> Client<C> {
                     ReasonCode::PACKET_IDENTIFIER_NOT_FOUND
                 };
                 self.acknowledge(AckKind::PubComp, ack.packet_id, code, now);
-                Event::Released
+                ClientEvent::Released
             }
-            Packet::Ack(ack) => self.answered(ack, now),
-            Packet::SubAck(codes) => self.granted(codes, "SUBACK"),
-            Packet::UnsubAck(codes) => self.granted(codes, "UNSUBACK"),
+            Packet::Ack(ack) => self.on_ack(ack, now),
+            Packet::SubAck(codes) => self.on_suback(codes, "SUBACK"),
+            Packet::UnsubAck(codes) => self.on_suback(codes, "UNSUBACK"),
             Packet::PingResp => {
                 self.progress.ping_answered(now);
-                Event::Nothing
+                ClientEvent::Nothing
             }
-            Packet::Disconnect(disconnect) => Event::Disconnected(disconnect),
+            Packet::Disconnect(disconnect) => ClientEvent::Disconnected(disconnect),
         }
     }
 
-    fn granted(&mut self, codes: Codes, name: &'static str) -> Event<C> {
-        match self.asked.remove(&codes.packet_id) {
-            Some(claim) => Event::Granted(claim, codes),
-            None => Event::Unasked(name),
+    fn on_suback(&mut self, codes: SubAck, name: &'static str) -> ClientEvent<C> {
+        match self.subscribe_requests.remove(&codes.packet_id) {
+            Some(claim) => ClientEvent::Granted(claim, codes),
+            None => ClientEvent::Unsolicited(name),
         }
     }
 
-    fn welcomed(&mut self, connack: ConnAck, follows: bool, now: Duration) -> Welcome {
-        (self.phase, self.welcomed) = (Phase::Up, now);
+    fn on_connack(&mut self, connack: ConnAck, follows: bool, now: Duration) -> Welcome {
+        (self.phase, self.connected_at) = (ConnectionPhase::Up, now);
         let resumed = connack.session_present && follows;
-        let repeats_all = connack.session_present && (!resumed || self.receiving.any_left());
-        self.receiving.begin(resumed);
+        let repeats_all = connack.session_present && (!resumed || self.inbound.any_left());
+        self.inbound.begin(resumed);
         if resumed {
-            for packet_id in self.sending.released() {
+            for packet_id in self.outbound.released() {
                 self.release(packet_id, now);
             }
         } else {
             self.releasing.clear();
-            self.sending.forget();
+            self.outbound.reset();
         }
         if let Some(seconds) = connack.keep_alive {
-            self.keep_alive.at_most(seconds);
+            self.keep_alive.apply_server_keep_alive(seconds);
         }
         let window = self.window.min(connack.receive_maximum).max(1);
-        self.sending.limit(window);
+        self.outbound.limit(window);
         Welcome {
             connack,
             window,
@@ -479,7 +488,7 @@ impl<C> Client<C> {
         }
     }
 
-    fn arrived(&mut self, publish: Publish, now: Duration) -> Event<C> {
+    fn on_publish(&mut self, publish: Publish, now: Duration) -> ClientEvent<C> {
         let Publish {
             packet_id,
             qos,
@@ -488,61 +497,63 @@ impl<C> Client<C> {
         } = publish;
         self.progress.carried_a_message(now);
         if qos == QoS::AtMostOnce {
-            return Event::Message(publish, None);
+            return ClientEvent::Message(publish, None);
         }
         let retained = publish.content.as_ref().ok();
         let retained = retained.filter(|message| message.retain);
         let retained = retained.map(|message| self.digests.hash_one(&message.topic));
         if qos == QoS::ExactlyOnce && self.releasing.contains(&packet_id) {
-            if dup && !self.receiving.is_overtaken(retained) {
+            if dup && !self.inbound.is_overtaken(retained) {
                 // The broker has not read our PUBREC.
                 self.acknowledge(AckKind::PubRec, packet_id, ReasonCode::SUCCESS, now);
-                return Event::Recognised;
+                return ClientEvent::Duplicate;
             }
             self.releasing.remove(&packet_id);
         }
         let content = match &publish.content {
-            Ok(message) => self.digests.hash_one(Content(message)),
+            Ok(message) => self.digests.hash_one(MessageIdentity(message)),
             Err(why) => self.digests.hash_one(why),
         };
-        let incoming = Incoming {
+        let incoming = InboundPublish {
             packet_id,
             qos,
             dup,
             content,
             retained,
         };
-        match self.receiving.arrived(incoming) {
-            Arrival::New(ticket) => Event::Message(publish, Some(ticket)),
-            Arrival::Recognised => {
-                self.send_what_is_due(now);
-                Event::Recognised
+        match self.inbound.arrived(incoming) {
+            ArrivalKind::New(ticket) => ClientEvent::Message(publish, Some(ticket)),
+            ArrivalKind::Duplicate => {
+                self.send_due_acks(now);
+                ClientEvent::Duplicate
             }
-            Arrival::Repeated => Event::Unasked("PUBLISH with a packet id that is in use"),
+            ArrivalKind::Repeated => {
+                ClientEvent::Unsolicited("PUBLISH with a packet id that is in use")
+            }
         }
     }
 
     /// Reports that a received message was settled or left. Acknowledgements are sent in the order
     /// in which the messages arrived, MQTT 5 §4.6.
-    pub fn give(&mut self, ticket: Ticket, given: Given, now: Duration) -> Concern {
-        let concern = self.receiving.give(ticket, given);
-        self.send_what_is_due(now);
+    pub fn settle(&mut self, ticket: Ticket, given: AckDecision, now: Duration) -> AckScope {
+        let concern = self.inbound.settle(ticket, given);
+        self.send_due_acks(now);
         concern
     }
 
-    fn send_what_is_due(&mut self, now: Duration) {
-        if self.phase != Phase::Up {
+    fn send_due_acks(&mut self, now: Duration) {
+        if self.phase != ConnectionPhase::Up {
             return;
         }
         let Self {
             protocol,
             output,
-            receiving,
+            inbound,
             releasing,
             ..
         } = self;
         let before = output.len();
-        receiving.send_what_is_due(|packet_id, qos| {
+        inbound.send_due_acks(|packet_id, qos| {
             let mut kind = AckKind::PubAck;
             if qos == QoS::ExactlyOnce {
                 releasing.insert(packet_id);
@@ -558,45 +569,49 @@ impl<C> Client<C> {
     }
 
     /// Whether a message that arrived on this connection is neither settled nor left.
-    pub fn is_owing(&self) -> bool {
-        self.receiving.is_owing()
+    pub fn has_pending_acks(&self) -> bool {
+        self.inbound.has_pending_acks()
     }
 
     /// Whether the broker expects nothing more from us: all messages of this connection are settled
     /// or left, and the broker has released all acknowledged QoS 2 messages.
-    pub fn owes_nothing(&self) -> bool {
-        !self.receiving.is_owing() && self.releasing.is_empty()
+    pub fn is_fully_acknowledged(&self) -> bool {
+        !self.inbound.has_pending_acks() && self.releasing.is_empty()
     }
 
     // === the connection ===
 
     /// Reports that bytes have arrived from the broker.
-    pub fn heard(&mut self, now: Duration) {
-        self.keep_alive.heard(now);
+    pub fn bytes_received(&mut self, now: Duration) {
+        self.keep_alive.received(now);
     }
 
     /// Checks the deadlines, and sends a PINGREQ if one is due. Pass `listen` as false while
     /// nothing is read from the socket: then silence does not mean that the broker is gone.
-    pub fn pulse(&mut self, now: Duration, listen: bool) -> Pulse {
-        if !matches!(self.phase, Phase::Up | Phase::Leaving) {
-            return Pulse::Quiet(Duration::MAX);
+    pub fn check_deadlines(&mut self, now: Duration, listen: bool) -> KeepAliveStatus {
+        if !matches!(
+            self.phase,
+            ConnectionPhase::Up | ConnectionPhase::Disconnecting
+        ) {
+            return KeepAliveStatus::Alive(Duration::MAX);
         }
-        let heard = self.keep_alive.last_heard();
+        let heard = self.keep_alive.last_received();
         let probe = if listen {
             self.progress.probe(heard, self.timeouts)
         } else {
             self.progress.restart_answer_timer(now);
             PingDeadline::IDLE
         };
-        // Only a sign of life after the deadline tells an ignored message from an outage.
+        // A packet after the deadline shows that the broker is up and has ignored the message.
+        // Without one, this may be an outage.
         if self
             .progress
             .answer_due(self.timeouts)
             .is_some_and(|due| heard >= due)
         {
-            return Pulse::Overdue;
+            return KeepAliveStatus::Overdue;
         }
-        let (ping, pulse) = self.keep_alive.pulse(now, listen, probe);
+        let (ping, pulse) = self.keep_alive.check(now, listen, probe);
         if ping {
             self.ping(now);
         }
@@ -605,8 +620,8 @@ impl<C> Client<C> {
 
     /// Sends a PINGREQ, whose answer confirms all earlier messages.
     pub fn ping(&mut self, now: Duration) {
-        if self.phase == Phase::Up {
-            self.say(now, |out, _| encode::ping(out));
+        if self.phase == ConnectionPhase::Up {
+            self.enqueue(now, |out, _| encode::ping(out));
             self.progress.sent_ping(self.encoded, now);
         }
     }
@@ -615,32 +630,32 @@ impl<C> Client<C> {
     /// reason, so it is only sent for a normal end.
     pub fn disconnect(&mut self, code: ReasonCode, now: Duration) {
         if code == ReasonCode::SUCCESS || self.protocol == Protocol::V5 {
-            self.say(now, |out, protocol| encode::disconnect(out, protocol, code));
+            self.enqueue(now, |out, protocol| encode::disconnect(out, protocol, code));
         }
-        self.phase = Phase::Leaving;
+        self.phase = ConnectionPhase::Disconnecting;
     }
 
     /// Forgets the state of the session, because another client may use it from now on.
-    pub fn forget(&mut self) {
+    pub fn reset_session(&mut self) {
         self.releasing.clear();
-        self.sending.forget();
+        self.outbound.reset();
     }
 
     /// Reports that the connection has ended after `written` bytes. Returns the claims on answers
     /// to published messages, in the order of publishing. Claims of other requests are dropped.
-    pub fn disconnected(&mut self, written: u64) -> Vec<Unanswered<C>> {
-        self.phase = Phase::Down;
+    pub fn disconnected(&mut self, written: u64) -> Vec<UnansweredClaim<C>> {
+        self.phase = ConnectionPhase::Down;
         self.output.clear();
-        self.asked.clear();
+        self.subscribe_requests.clear();
         self.progress = ConnectionProgress::default();
-        self.receiving.end();
-        let mut all = self.sending.interrupt();
+        self.inbound.end();
+        let mut all = self.outbound.interrupt();
         let unwritten = self.unwritten.drain(..);
         all.extend(unwritten.map(|(number, place, claim)| (number, place.start, claim)));
         all.sort_unstable_by_key(|(number, ..)| *number);
-        let unanswered = all.into_iter().map(|(_, begins, claim)| Unanswered {
+        let unanswered = all.into_iter().map(|(_, begins, claim)| UnansweredClaim {
             claim,
-            begun: begins < written,
+            partly_written: begins < written,
         });
         unanswered.collect()
     }
@@ -648,9 +663,9 @@ impl<C> Client<C> {
 
 /// The parts of a message that make two messages equal. The expiry is not one of them, because the
 /// broker counts it down.
-struct Content<'a>(&'a Message);
+struct MessageIdentity<'a>(&'a Message);
 
-impl Hash for Content<'_> {
+impl Hash for MessageIdentity<'_> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         let Self(message) = self;
         let properties = &message.properties;

@@ -9,55 +9,56 @@ use std::collections::HashMap;
 use bridge_core::{Message, PayloadFormat, QoS, ReasonCode, Topic};
 use bytes::{Buf, Bytes, BytesMut};
 
-use crate::encode::MOST_ALIASES;
-use crate::packet::{Ack, Codes, ConnAck, Disconnect, Packet, Publish, SetAside};
-use crate::property::{Properties, Value, id, words};
-use crate::wire::{self, MAX_TEXT, Rest};
-use crate::{AckKind, Protocol, Violation};
+use crate::encode::MAX_TOPIC_ALIASES;
+use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck, UnusableMessage};
+use crate::property::{PropertyIter, PropertyValue, id, lossy_text};
+use crate::wire::{self, MAX_TEXT, PacketReader};
+use crate::{AckKind, Protocol, ProtocolViolation};
 
 /// The largest size of a packet other than PUBLISH. Such packets are kept as a whole, whatever size
 /// the client allows: an answer must not be lost because of a long reason string.
-const ANSWER: usize = 1 << 20;
+const MAX_CONTROL_PACKET: usize = 1 << 20;
 /// The largest size of topic and packet id in a PUBLISH.
-const HEAD: usize = 2 + MAX_TEXT + 2;
-const MALFORMED_PUBLISH: Violation = Violation::Malformed { packet: "PUBLISH" };
+const MAX_PUBLISH_HEADER: usize = 2 + MAX_TEXT + 2;
+const MALFORMED_PUBLISH: ProtocolViolation = ProtocolViolation::Malformed { packet: "PUBLISH" };
 
 /// Reads the packets of one connection.
 #[derive(Debug)]
 pub struct Decoder {
     protocol: Protocol,
     /// The Maximum Packet Size that was declared to the broker.
-    declared: Option<usize>,
+    max_packet_size: Option<usize>,
     /// The largest PUBLISH that is kept as a whole.
-    keep: usize,
+    max_message_size: usize,
     /// How many bytes of a large packet still have to be discarded.
     skip: usize,
     /// The CONNACK has arrived.
-    welcomed: bool,
-    aliases: HashMap<u16, Result<Topic, SetAside>>,
-    flawed: u64,
+    has_connack: bool,
+    aliases: HashMap<u16, Result<Topic, UnusableMessage>>,
+    ignored_errors: u64,
 }
 
 impl Decoder {
-    /// Creates a decoder for one connection. `declared` is the Maximum Packet Size that was sent to
-    /// the broker, if any: a larger packet is a violation. A message with more than `keep` bytes is
-    /// [set aside][SetAside::TooLarge], and is never in memory as a whole.
+    /// Creates a decoder for one connection. `max_packet_size` is the Maximum Packet Size that was
+    /// sent to the broker, if any: a larger packet is a violation. A message with more than
+    /// `max_message_size` bytes is [set aside][UnusableMessage::TooLarge], and is never in memory
+    /// as a whole.
     pub fn new(protocol: Protocol, declared: Option<u32>, keep: u32) -> Self {
         let size = |bytes| usize::try_from(bytes).unwrap_or(usize::MAX);
         Self {
             protocol,
-            declared: declared.filter(|_| protocol == Protocol::V5).map(size),
-            keep: size(keep),
+            max_packet_size: declared.filter(|_| protocol == Protocol::V5).map(size),
+            max_message_size: size(keep),
             skip: 0,
-            welcomed: false,
+            has_connack: false,
             aliases: HashMap::new(),
-            flawed: 0,
+            ignored_errors: 0,
         }
     }
 
     /// How many packets had errors that were ignored.
-    pub const fn flawed(&self) -> u64 {
-        self.flawed
+    pub const fn ignored_errors(&self) -> u64 {
+        self.ignored_errors
     }
 
     /// How many bytes are missing of the packet at the front of `input`. `None` if this is not
@@ -66,7 +67,7 @@ impl Decoder {
         let after = input.get(1..)?;
         let (remaining, bytes) = wire::read_length(after).ok()??;
         let size = 1 + bytes + remaining;
-        (self.skip == 0 && size <= self.keep).then(|| size.saturating_sub(input.len()))
+        (self.skip == 0 && size <= self.max_message_size).then(|| size.saturating_sub(input.len()))
     }
 
     /// Removes the next packet from `input`; `None` if the packet is not complete yet.
@@ -75,8 +76,8 @@ impl Decoder {
     ///
     /// Fails if the packet is malformed, exceeds the size limit, uses an unknown topic alias, or is
     /// not allowed at this point. Nothing more may be read from the connection then: disconnect
-    /// with [`Violation::code`].
-    pub fn decode(&mut self, input: &mut BytesMut) -> Result<Option<Packet>, Violation> {
+    /// with [`ProtocolViolation::code`].
+    pub fn decode(&mut self, input: &mut BytesMut) -> Result<Option<Packet>, ProtocolViolation> {
         if self.skip > 0 {
             let step = self.skip.min(input.len());
             input.advance(step);
@@ -85,68 +86,71 @@ impl Decoder {
         let Some((&first, after)) = input.split_first() else {
             return Ok(None);
         };
-        let length = wire::read_length(after).map_err(|wire::Overlong| Violation::Overlong)?;
+        let length =
+            wire::read_length(after).map_err(|wire::OverlongVarInt| ProtocolViolation::Overlong)?;
         let Some((remaining, bytes)) = length else {
             return Ok(None);
         };
-        let (kind, header) = (Kind::of(first), 1 + bytes);
+        let (kind, header) = (PacketType::of(first), 1 + bytes);
         let size = header + remaining;
-        self.is_in_turn(kind)?;
+        self.is_expected(kind)?;
         let maximum = match kind {
-            Kind::Publish => self.declared.unwrap_or(usize::MAX),
-            _ => ANSWER,
+            PacketType::Publish => self.max_packet_size.unwrap_or(usize::MAX),
+            _ => MAX_CONTROL_PACKET,
         };
         if size > maximum {
-            return Err(Violation::TooLarge { size, maximum });
+            return Err(ProtocolViolation::TooLarge { size, maximum });
         }
-        if kind == Kind::Publish && size > self.keep {
+        if kind == PacketType::Publish && size > self.max_message_size {
             return self.too_large(first, header, size, input);
         }
         let Some(body) = input.get(header..size) else {
             return Ok(None);
         };
-        if kind == Kind::Publish {
+        if kind == PacketType::Publish {
             let mut packet = input.split_to(size).freeze();
             packet.advance(header);
             return self.publish(first, packet).map(Some);
         }
-        let mut flawed = false;
-        let packet = self.short(kind, first, body, &mut flawed);
-        let packet = packet.ok_or(Violation::Malformed {
+        let mut ignored_errors = false;
+        let packet = self.control_packet(kind, first, body, &mut ignored_errors);
+        let packet = packet.ok_or(ProtocolViolation::Malformed {
             packet: kind.name(),
         })?;
         input.advance(size);
-        self.welcomed |= kind == Kind::ConnAck;
-        self.flawed += u64::from(flawed);
+        self.has_connack |= kind == PacketType::ConnAck;
+        self.ignored_errors += u64::from(ignored_errors);
         Ok(Some(packet))
     }
 
     /// Checks that a broker may send a packet of this kind now.
-    fn is_in_turn(&self, kind: Kind) -> Result<(), Violation> {
+    fn is_expected(&self, kind: PacketType) -> Result<(), ProtocolViolation> {
         let packet = kind.name();
-        match (kind, self.welcomed) {
-            (Kind::ConnAck, false) => Ok(()),
-            (Kind::Disconnect, _) if self.protocol == Protocol::V311 => {
-                Err(Violation::Unexpected { packet })
+        match (kind, self.has_connack) {
+            (PacketType::ConnAck, false) => Ok(()),
+            (PacketType::Disconnect, _) if self.protocol == Protocol::V311 => {
+                Err(ProtocolViolation::Unexpected { packet })
             }
             // We use no authentication that needs more than a CONNECT, MQTT 5 §4.12.
-            (Kind::ConnAck | Kind::ClientOnly(_), _) => Err(Violation::Unexpected { packet }),
+            (PacketType::ConnAck | PacketType::ClientOnly(_), _) => {
+                Err(ProtocolViolation::Unexpected { packet })
+            }
             // A DISCONNECT before the CONNACK is not allowed either, but it contains the reason.
-            (Kind::Disconnect, _) | (_, true) => Ok(()),
-            (_, false) => Err(Violation::TooSoon { packet }),
+            (PacketType::Disconnect, _) | (_, true) => Ok(()),
+            (_, false) => Err(ProtocolViolation::TooSoon { packet }),
         }
     }
 
     // === PUBLISH ===
 
-    fn publish(&mut self, first: u8, mut packet: Bytes) -> Result<Packet, Violation> {
-        let mut rest = Rest(&packet);
+    fn publish(&mut self, first: u8, mut packet: Bytes) -> Result<Packet, ProtocolViolation> {
+        let mut rest = PacketReader(&packet);
         let (topic, packet_id, qos) = head(first, &mut rest).ok_or(MALFORMED_PUBLISH)?;
         let mut properties = bridge_core::Properties::default();
         let (mut alias, mut sound) = (None, true);
         if self.protocol == Protocol::V5 {
-            let mut all = Properties::split(&mut rest);
-            sound = read(&mut all, &mut properties, &mut alias) && !all.flawed;
+            let mut all = PropertyIter::split(&mut rest);
+            sound = read(&mut all, &mut properties, &mut alias) && !all.is_malformed;
         }
         let topic = self.topic(topic, alias)?;
         let read = packet.len() - rest.0.len();
@@ -167,7 +171,7 @@ impl Decoder {
             if sound {
                 Ok(message)
             } else {
-                Err(SetAside::InvalidProperties)
+                Err(UnusableMessage::InvalidProperties)
             }
         });
         Ok(Packet::Publish(Publish {
@@ -183,16 +187,16 @@ impl Decoder {
         &mut self,
         text: &[u8],
         alias: Option<u16>,
-    ) -> Result<Result<Topic, SetAside>, Violation> {
+    ) -> Result<Result<Topic, UnusableMessage>, ProtocolViolation> {
         let Some(alias) = alias else {
-            return Ok(Topic::from_bytes(text).map_err(|_| SetAside::InvalidTopic));
+            return Ok(Topic::from_bytes(text).map_err(|_| UnusableMessage::InvalidTopic));
         };
         if text.is_empty() {
             let known = self.aliases.get(&alias).cloned();
-            return known.ok_or(Violation::UnknownAlias { alias });
+            return known.ok_or(ProtocolViolation::UnknownAlias { alias });
         }
-        let topic = Topic::from_bytes(text).map_err(|_| SetAside::InvalidTopic);
-        if alias <= MOST_ALIASES {
+        let topic = Topic::from_bytes(text).map_err(|_| UnusableMessage::InvalidTopic);
+        if alias <= MAX_TOPIC_ALIASES {
             self.aliases.insert(alias, topic.clone());
         }
         Ok(topic)
@@ -205,12 +209,12 @@ impl Decoder {
         header: usize,
         size: usize,
         input: &mut BytesMut,
-    ) -> Result<Option<Packet>, Violation> {
+    ) -> Result<Option<Packet>, ProtocolViolation> {
         let come = size.min(input.len());
         let body = input.get(header..come).unwrap_or_default();
-        let mut rest = Rest(body);
+        let mut rest = PacketReader(body);
         let Some((text, packet_id, qos)) = head(first, &mut rest) else {
-            let more_may_help = come < size && body.len() < HEAD;
+            let more_may_help = come < size && body.len() < MAX_PUBLISH_HEADER;
             return if more_may_help {
                 Ok(None)
             } else {
@@ -220,15 +224,15 @@ impl Decoder {
         let mut alias = None;
         if self.protocol == Protocol::V5 {
             match rest.section() {
-                Some(properties) => alias = Properties::of(properties).topic_alias(),
-                None if come < size && body.len() < ANSWER => return Ok(None),
+                Some(properties) => alias = PropertyIter::of(properties).topic_alias(),
+                None if come < size && body.len() < MAX_CONTROL_PACKET => return Ok(None),
                 // The properties cannot be read, or they are too large to wait for.
                 None => {}
             }
         }
         let topic = match self.topic(text, alias)? {
             Ok(topic) => topic.as_str().to_owned(),
-            Err(_) => words(text, &mut false),
+            Err(_) => lossy_text(text, &mut false),
         };
         input.advance(come);
         self.skip = size - come;
@@ -236,72 +240,78 @@ impl Decoder {
             packet_id,
             qos,
             dup: first & 0x08 != 0,
-            content: Err(SetAside::TooLarge { topic, size }),
+            content: Err(UnusableMessage::TooLarge { topic, size }),
         })))
     }
 
     // === all the others ===
 
     /// Decodes a packet other than PUBLISH. `None` if its main content is missing; all other errors
-    /// are ignored and set `flawed`.
-    fn short(&self, kind: Kind, first: u8, body: &[u8], flawed: &mut bool) -> Option<Packet> {
-        let flags = if kind == Kind::Ack(AckKind::PubRel) {
+    /// are ignored and set `ignored_errors`.
+    fn control_packet(
+        &self,
+        kind: PacketType,
+        first: u8,
+        body: &[u8],
+        ignored_errors: &mut bool,
+    ) -> Option<Packet> {
+        let flags = if kind == PacketType::Ack(AckKind::PubRel) {
             2
         } else {
             0
         };
-        *flawed = first & 0x0F != flags;
-        let mut rest = Rest(body);
+        *ignored_errors = first & 0x0F != flags;
+        let mut rest = PacketReader(body);
         Some(match kind {
-            Kind::ConnAck => Packet::ConnAck(self.connack(rest, flawed)?),
-            Kind::Ack(kind) => Packet::Ack(Ack {
+            PacketType::ConnAck => Packet::ConnAck(self.connack(rest, ignored_errors)?),
+            PacketType::Ack(kind) => Packet::Ack(Ack {
                 kind,
                 packet_id: rest.u16()?,
                 code: ReasonCode::new(rest.u8().unwrap_or_default()),
-                reason_string: self.reason_string(&mut rest, flawed),
+                reason_string: self.reason_string(&mut rest, ignored_errors),
             }),
-            Kind::SubAck | Kind::UnsubAck => {
-                let codes = Codes {
+            PacketType::SubAck | PacketType::UnsubAck => {
+                let codes = SubAck {
                     packet_id: rest.u16()?,
-                    reason_string: self.reason_string(&mut rest, flawed),
+                    reason_string: self.reason_string(&mut rest, ignored_errors),
                     codes: rest.0.iter().copied().map(ReasonCode::new).collect(),
                 };
                 match kind {
-                    Kind::SubAck => Packet::SubAck(codes),
+                    PacketType::SubAck => Packet::SubAck(codes),
                     _ => Packet::UnsubAck(codes),
                 }
             }
-            Kind::PingResp => {
-                *flawed |= !body.is_empty();
+            PacketType::PingResp => {
+                *ignored_errors |= !body.is_empty();
                 Packet::PingResp
             }
-            Kind::Disconnect => {
+            PacketType::Disconnect => {
                 let code = ReasonCode::new(rest.u8().unwrap_or_default());
                 let (mut reason_string, mut server_reference) = (None, None);
-                let mut properties = Properties::split(&mut rest);
+                let mut properties = PropertyIter::split(&mut rest);
                 for (id, value) in &mut properties {
                     match (id, value) {
-                        (id::REASON_STRING, Value::Text(text)) => {
-                            reason_string = Some(words(text, flawed));
+                        (id::REASON_STRING, PropertyValue::Text(text)) => {
+                            reason_string = Some(lossy_text(text, ignored_errors));
                         }
-                        (id::SERVER_REFERENCE, Value::Text(text)) => {
-                            server_reference = Some(words(text, flawed));
+                        (id::SERVER_REFERENCE, PropertyValue::Text(text)) => {
+                            server_reference = Some(lossy_text(text, ignored_errors));
                         }
                         _ => {}
                     }
                 }
-                *flawed |= properties.flawed;
+                *ignored_errors |= properties.is_malformed;
                 Packet::Disconnect(Disconnect {
                     code,
                     reason_string,
                     server_reference,
                 })
             }
-            Kind::Publish | Kind::ClientOnly(_) => return None,
+            PacketType::Publish | PacketType::ClientOnly(_) => return None,
         })
     }
 
-    fn connack(&self, mut rest: Rest<'_>, flawed: &mut bool) -> Option<ConnAck> {
+    fn connack(&self, mut rest: PacketReader<'_>, ignored_errors: &mut bool) -> Option<ConnAck> {
         let (flags, code) = (rest.u8()?, rest.u8()?);
         let mut connack = ConnAck {
             session_present: flags & 1 == 1,
@@ -333,25 +343,25 @@ impl Decoder {
         if self.protocol == Protocol::V311 {
             return Some(connack);
         }
-        let mut properties = Properties::split(&mut rest);
+        let mut properties = PropertyIter::split(&mut rest);
         for (id, value) in &mut properties {
             let number = match value {
-                Value::Number(number) => number,
-                Value::Text(text) => {
+                PropertyValue::Number(number) => number,
+                PropertyValue::Text(text) => {
                     let place = match id {
                         id::ASSIGNED_CLIENT_ID => {
                             connack.client_id = std::str::from_utf8(text).ok().map(str::to_owned);
-                            *flawed |= connack.client_id.is_none();
+                            *ignored_errors |= connack.client_id.is_none();
                             continue;
                         }
                         id::REASON_STRING => &mut connack.reason_string,
                         id::SERVER_REFERENCE => &mut connack.server_reference,
                         _ => continue,
                     };
-                    *place = Some(words(text, flawed));
+                    *place = Some(lossy_text(text, ignored_errors));
                     continue;
                 }
-                Value::Pair(..) => continue,
+                PropertyValue::Pair(..) => continue,
             };
             // The properties that use `short` have two bytes, so the conversion never fails for
             // them.
@@ -370,20 +380,24 @@ impl Decoder {
                 _ => {}
             }
         }
-        *flawed |= properties.flawed;
+        *ignored_errors |= properties.is_malformed;
         Some(connack)
     }
 
-    fn reason_string(&self, rest: &mut Rest<'_>, flawed: &mut bool) -> Option<String> {
+    fn reason_string(
+        &self,
+        rest: &mut PacketReader<'_>,
+        ignored_errors: &mut bool,
+    ) -> Option<String> {
         match self.protocol {
-            Protocol::V5 => Properties::split(rest).reason_string(flawed),
+            Protocol::V5 => PropertyIter::split(rest).reason_string(ignored_errors),
             Protocol::V311 => None,
         }
     }
 }
 
 /// Topic, packet id and QoS of a PUBLISH; `None` if they are incomplete, or if the QoS is invalid.
-fn head<'a>(first: u8, rest: &mut Rest<'a>) -> Option<(&'a [u8], u16, QoS)> {
+fn head<'a>(first: u8, rest: &mut PacketReader<'a>) -> Option<(&'a [u8], u16, QoS)> {
     let qos = QoS::from_u8(first >> 1 & 3)?;
     let topic = rest.text()?;
     let packet_id = match qos {
@@ -395,7 +409,7 @@ fn head<'a>(first: u8, rest: &mut Rest<'a>) -> Option<(&'a [u8], u16, QoS)> {
 
 /// Reads the properties of the message and its topic alias. Returns whether all texts are valid.
 fn read(
-    all: &mut Properties<'_>,
+    all: &mut PropertyIter<'_>,
     properties: &mut bridge_core::Properties,
     alias: &mut Option<u16>,
 ) -> bool {
@@ -409,23 +423,25 @@ fn read(
     };
     for (id, value) in all {
         match (id, value) {
-            (id::PAYLOAD_FORMAT, Value::Number(format)) => {
+            (id::PAYLOAD_FORMAT, PropertyValue::Number(format)) => {
                 properties.payload_format = match format {
                     0 => Some(PayloadFormat::Bytes),
                     1 => Some(PayloadFormat::Utf8),
                     _ => None,
                 }
             }
-            (id::MESSAGE_EXPIRY, Value::Number(seconds)) => {
+            (id::MESSAGE_EXPIRY, PropertyValue::Number(seconds)) => {
                 properties.message_expiry = Some(seconds);
             }
-            (id::TOPIC_ALIAS, Value::Number(number)) => *alias = u16::try_from(number).ok(),
-            (id::CONTENT_TYPE, Value::Text(bytes)) => properties.content_type = text(bytes),
-            (id::RESPONSE_TOPIC, Value::Text(bytes)) => properties.response_topic = text(bytes),
-            (id::CORRELATION_DATA, Value::Text(bytes)) => {
+            (id::TOPIC_ALIAS, PropertyValue::Number(number)) => *alias = u16::try_from(number).ok(),
+            (id::CONTENT_TYPE, PropertyValue::Text(bytes)) => properties.content_type = text(bytes),
+            (id::RESPONSE_TOPIC, PropertyValue::Text(bytes)) => {
+                properties.response_topic = text(bytes);
+            }
+            (id::CORRELATION_DATA, PropertyValue::Text(bytes)) => {
                 properties.correlation_data = Some(Bytes::copy_from_slice(bytes));
             }
-            (id::USER_PROPERTY, Value::Pair(name, value)) => {
+            (id::USER_PROPERTY, PropertyValue::Pair(name, value)) => {
                 if let (Some(name), Some(value)) = (text(name), text(value)) {
                     properties.user_properties.push((name, value));
                 }
@@ -438,7 +454,7 @@ fn read(
 
 /// The type of a packet, from its first byte.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum PacketType {
     ConnAck,
     Publish,
     Ack(AckKind),
@@ -450,7 +466,7 @@ enum Kind {
     ClientOnly(&'static str),
 }
 
-impl Kind {
+impl PacketType {
     const fn of(first: u8) -> Self {
         match first >> 4 {
             1 => Self::ClientOnly("CONNECT"),

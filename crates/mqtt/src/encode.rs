@@ -3,14 +3,14 @@
 use bridge_core::{Message, Properties, QoS, ReasonCode, Subscription};
 use bytes::{BufMut, BytesMut};
 
-use crate::output::Output;
+use crate::output::OutputBuffer;
 use crate::property::id;
 use crate::wire::{MAX_TEXT, length_size, put_length, put_text};
 use crate::{AckKind, Protocol};
 
 /// The highest number of topic aliases that a broker may use. Each alias keeps a topic of up to 64
 /// KiB in memory for as long as the connection exists.
-pub(crate) const MOST_ALIASES: u16 = 256;
+pub(crate) const MAX_TOPIC_ALIASES: u16 = 256;
 
 /// The content of a CONNECT, MQTT 5 §3.1. Fields that MQTT 3.1.1 does not have are left out there.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -123,7 +123,7 @@ fn properties_size(properties: &Properties) -> usize {
 
 /// `dup` says that the message was already sent with this packet id.
 pub(crate) fn publish(
-    out: &mut Output,
+    out: &mut OutputBuffer,
     protocol: Protocol,
     message: &Message,
     packet_id: u16,
@@ -177,7 +177,7 @@ fn put_properties(out: &mut BytesMut, properties: &Properties) {
 }
 
 pub(crate) fn acknowledge(
-    out: &mut Output,
+    out: &mut OutputBuffer,
     protocol: Protocol,
     kind: AckKind,
     packet_id: u16,
@@ -193,7 +193,7 @@ pub(crate) fn acknowledge(
 }
 
 pub(crate) fn subscribe(
-    out: &mut Output,
+    out: &mut OutputBuffer,
     protocol: Protocol,
     packet_id: u16,
     subscriptions: &[Subscription],
@@ -218,7 +218,12 @@ pub(crate) fn subscribe(
     put_packet(out, 0x82, &body);
 }
 
-pub(crate) fn unsubscribe(out: &mut Output, protocol: Protocol, packet_id: u16, filters: &[&str]) {
+pub(crate) fn unsubscribe(
+    out: &mut OutputBuffer,
+    protocol: Protocol,
+    packet_id: u16,
+    filters: &[&str],
+) {
     let mut body = begin_request(protocol, packet_id);
     for filter in filters {
         put_text(&mut body, filter.as_bytes());
@@ -235,19 +240,19 @@ fn begin_request(protocol: Protocol, packet_id: u16) -> BytesMut {
     body
 }
 
-pub(crate) fn ping(out: &mut Output) {
+pub(crate) fn ping(out: &mut OutputBuffer) {
     out.gather().put_slice(&[0xC0, 0]);
 }
 
 /// On MQTT 3.1.1 a DISCONNECT has no reason code.
-pub(crate) fn disconnect(out: &mut Output, protocol: Protocol, code: ReasonCode) {
+pub(crate) fn disconnect(out: &mut OutputBuffer, protocol: Protocol, code: ReasonCode) {
     match (protocol, code) {
         (Protocol::V311, _) | (_, ReasonCode::SUCCESS) => out.gather().put_slice(&[0xE0, 0]),
         (Protocol::V5, code) => out.gather().put_slice(&[0xE0, 1, code.get()]),
     }
 }
 
-pub(crate) fn connect(out: &mut Output, protocol: Protocol, connect: &Connect) {
+pub(crate) fn connect(out: &mut OutputBuffer, protocol: Protocol, connect: &Connect) {
     let will = connect.will.as_ref();
     let username = match (protocol, &connect.username, &connect.password) {
         // MQTT 3.1.1 §3.1.2.9 forbids a password without a user name, but an empty user name is
@@ -283,7 +288,7 @@ pub(crate) fn connect(out: &mut Output, protocol: Protocol, connect: &Connect) {
         }
         if connect.topic_alias_maximum > 0 {
             properties.put_u8(id::TOPIC_ALIAS_MAXIMUM);
-            properties.put_u16(connect.topic_alias_maximum.min(MOST_ALIASES));
+            properties.put_u16(connect.topic_alias_maximum.min(MAX_TOPIC_ALIASES));
         }
         put_length(&mut body, properties.len());
         body.put_slice(&properties);
@@ -311,7 +316,7 @@ pub(crate) fn connect(out: &mut Output, protocol: Protocol, connect: &Connect) {
     put_packet(out, 0x10, &body);
 }
 
-fn put_packet(out: &mut Output, first: u8, body: &[u8]) {
+fn put_packet(out: &mut OutputBuffer, first: u8, body: &[u8]) {
     let out = out.gather();
     out.put_u8(first);
     put_length(out, body.len());

@@ -7,10 +7,13 @@ use std::time::Duration;
 use bridge_core::{Message, QoS, Subscription, Topic, TopicFilter};
 use bytes::BytesMut;
 
-use crate::{Client, Connect, Decoder, Event, Given, Output, Protocol, Published, Ticket};
+use crate::{
+    AckDecision, Client, ClientEvent, Connect, Decoder, OutputBuffer, Protocol, PublishResult,
+    Ticket,
+};
 
 /// The largest message that the client accepts.
-const KEEP: u32 = 4096;
+const MAX_MESSAGE_SIZE: u32 = 4096;
 const WINDOW: u16 = 8;
 /// The claim for SUBSCRIBE and UNSUBSCRIBE.
 const REQUEST: usize = usize::MAX;
@@ -39,15 +42,15 @@ pub fn listen(input: &[u8]) {
         0 => Protocol::V5,
         _ => Protocol::V311,
     };
-    let mut listener = Listener {
+    let mut listener = FuzzSession {
         client: Client::new(protocol, WINDOW, 16),
         protocol,
         resumes: flags & 2 != 0,
-        declared: (flags & 4 != 0).then_some(KEEP / 2),
+        declared: (flags & 4 != 0).then_some(MAX_MESSAGE_SIZE / 2),
         now: Duration::ZERO,
         published: 0,
         waiting: HashSet::new(),
-        in_hand: Vec::new(),
+        unsettled: Vec::new(),
         written: 0,
     };
     let mut pieces = said.chunks(usize::from(*piece).max(1));
@@ -56,7 +59,7 @@ pub fn listen(input: &[u8]) {
     }
 }
 
-struct Listener {
+struct FuzzSession {
     client: Client<usize>,
     protocol: Protocol,
     /// Whether the client resumes its session.
@@ -67,11 +70,11 @@ struct Listener {
     /// Published messages that are not answered yet.
     waiting: HashSet<usize>,
     /// Tickets of received messages that are not settled yet.
-    in_hand: Vec<Ticket>,
+    unsettled: Vec<Ticket>,
     written: u64,
 }
 
-impl Listener {
+impl FuzzSession {
     /// Reads until something ends the connection, but at least one piece.
     fn connection<'a>(&mut self, pieces: &mut impl Iterator<Item = &'a [u8]>) {
         let connect = Connect {
@@ -81,20 +84,20 @@ impl Listener {
         };
         self.written = 0;
         self.client.connect(&connect, self.resumes, self.now);
-        let mut decoder = Decoder::new(self.protocol, self.declared, KEEP);
+        let mut decoder = Decoder::new(self.protocol, self.declared, MAX_MESSAGE_SIZE);
         let (mut input, mut heard) = (BytesMut::new(), 0);
         'connection: for piece in pieces {
             input.extend_from_slice(piece);
             heard += piece.len() as u64;
             self.now += Duration::from_secs(1);
-            self.client.heard(self.now);
+            self.client.bytes_received(self.now);
             loop {
                 let before = input.len();
                 match decoder.decode(&mut input) {
                     Ok(Some(packet)) => {
                         assert!(input.len() < before, "a decoded packet must use up bytes");
                         let event = self.client.received(packet, self.now);
-                        if self.happened(event) {
+                        if self.on_event(event) {
                             break 'connection;
                         }
                     }
@@ -106,7 +109,7 @@ impl Listener {
                 }
             }
             self.client
-                .pulse(self.now, self.published.is_multiple_of(2));
+                .check_deadlines(self.now, self.published.is_multiple_of(2));
             self.write();
             // The client answers each packet, and publishes 8 messages of 8 bytes in each round.
             assert!(
@@ -123,10 +126,10 @@ impl Listener {
         assert_eq!(self.client.unanswered(), 0);
     }
 
-    /// Reacts to the event as a session would. Returns whether the connection is over.
-    fn happened(&mut self, event: Event<usize>) -> bool {
+    /// Reacts to the event as a session would. Returns whether the connection has ended.
+    fn on_event(&mut self, event: ClientEvent<usize>) -> bool {
         match event {
-            Event::Connected(_) => {
+            ClientEvent::Connected(_) => {
                 self.publish();
                 let filter = TopicFilter::parse("t").expect("a filter");
                 let wanted = Subscription {
@@ -139,29 +142,32 @@ impl Listener {
                 let asked = self.client.unsubscribe(&["u"], REQUEST, self.now);
                 asked.expect("it is connected");
             }
-            Event::Message(publish, ticket) => {
+            ClientEvent::Message(publish, ticket) => {
                 if let Ok(message) = publish.content {
-                    assert!(message.payload.len() <= KEEP as usize);
+                    assert!(message.payload.len() <= MAX_MESSAGE_SIZE as usize);
                 }
-                self.in_hand.extend(ticket);
+                self.unsettled.extend(ticket);
                 // Keep every third ticket for later.
-                if !self.in_hand.len().is_multiple_of(3)
-                    && let Some(ticket) = self.in_hand.pop()
+                if !self.unsettled.len().is_multiple_of(3)
+                    && let Some(ticket) = self.unsettled.pop()
                 {
-                    let given = match self.in_hand.len() % 5 {
-                        4 => Given::Left,
-                        _ => Given::Settled,
+                    let given = match self.unsettled.len() % 5 {
+                        4 => AckDecision::Left,
+                        _ => AckDecision::Settled,
                     };
-                    self.client.give(ticket, given, self.now);
+                    self.client.settle(ticket, given, self.now);
                 }
             }
-            Event::Answered(claim, _) => {
+            ClientEvent::Answered(claim, _) => {
                 self.is_answered(claim);
                 self.publish();
             }
-            Event::Granted(claim, _) => assert_eq!(claim, REQUEST),
-            Event::Refused(_) | Event::Disconnected(_) => return true,
-            Event::Recognised | Event::Released | Event::Unasked(_) | Event::Nothing => {}
+            ClientEvent::Granted(claim, _) => assert_eq!(claim, REQUEST),
+            ClientEvent::Refused(_) | ClientEvent::Disconnected(_) => return true,
+            ClientEvent::Duplicate
+            | ClientEvent::Released
+            | ClientEvent::Unsolicited(_)
+            | ClientEvent::Nothing => {}
         }
         false
     }
@@ -179,16 +185,16 @@ impl Listener {
             };
             self.published += 1;
             match self.client.publish(&message, self.published, self.now) {
-                Published::Sent => assert!(self.waiting.insert(self.published)),
-                Published::Finished(claim, _) => assert_eq!(claim, self.published),
-                Published::NotNow(_) => break,
+                PublishResult::Sent => assert!(self.waiting.insert(self.published)),
+                PublishResult::Finished(claim, _) => assert_eq!(claim, self.published),
+                PublishResult::NotNow(_) => break,
             }
         }
         assert!(self.client.unanswered() <= usize::from(WINDOW));
     }
 
     fn write(&mut self) {
-        let mut output = Output::default();
+        let mut output = OutputBuffer::default();
         self.client.output(&mut output);
         self.written += output.len() as u64;
         let written: Vec<_> = self.client.written(self.written, self.now).collect();

@@ -9,18 +9,18 @@ pub(crate) struct KeepAlive {
     /// How long either side may be silent; [`Duration::MAX`] means no limit.
     interval: Duration,
     /// When we last sent something.
-    sent: Duration,
+    last_sent: Duration,
     /// When we last received something.
-    heard: Duration,
+    last_received: Duration,
     /// When the PINGREQ was sent, if nothing has arrived since.
-    asked: Option<Duration>,
+    ping_sent_at: Option<Duration>,
 }
 
 /// The result of a keep-alive check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Pulse {
+pub enum KeepAliveStatus {
     /// Nothing to do until this instant.
-    Quiet(Duration),
+    Alive(Duration),
     /// The broker has been silent for this long and has not answered the PINGREQ.
     Dead(Duration),
     /// The broker is alive and has read the oldest message, but has not answered it in time.
@@ -55,58 +55,71 @@ impl KeepAlive {
     pub(crate) fn new(seconds: u16, now: Duration) -> Self {
         Self {
             interval: interval(seconds),
-            sent: now,
-            heard: now,
-            asked: None,
+            last_sent: now,
+            last_received: now,
+            ping_sent_at: None,
         }
     }
 
     /// Applies the keep-alive that the broker requests, if it is shorter than ours. If the broker
     /// switches the keep-alive off, ours stays on, because we still need to notice a dead broker.
-    pub(crate) fn at_most(&mut self, seconds: u16) {
+    pub(crate) fn apply_server_keep_alive(&mut self, seconds: u16) {
         self.interval = self.interval.min(interval(seconds));
     }
 
     pub(crate) const fn sent(&mut self, now: Duration) {
-        self.sent = now;
+        self.last_sent = now;
     }
 
-    pub(crate) const fn heard(&mut self, now: Duration) {
-        self.heard = now;
-        self.asked = None;
+    pub(crate) const fn received(&mut self, now: Duration) {
+        self.last_received = now;
+        self.ping_sent_at = None;
     }
 
-    pub(crate) const fn last_heard(&self) -> Duration {
-        self.heard
+    pub(crate) const fn last_received(&self) -> Duration {
+        self.last_received
     }
 
     /// Whether a PINGREQ is due, and when to check again. Without `listen` nothing is read from the
     /// socket: then the broker only seems silent, but we still have to send in time.
-    pub(crate) fn pulse(
+    pub(crate) fn check(
         &mut self,
         now: Duration,
         listen: bool,
         probe: PingDeadline,
-    ) -> (bool, Pulse) {
+    ) -> (bool, KeepAliveStatus) {
         if !listen {
-            self.heard(now);
+            self.received(now);
         }
-        if self.asked.is_some() && now >= self.due(probe) {
-            return (false, Pulse::Dead(now.saturating_sub(self.heard)));
+        if self.ping_sent_at.is_some() && now >= self.due(probe) {
+            return (
+                false,
+                KeepAliveStatus::Dead(now.saturating_sub(self.last_received)),
+            );
         }
-        let ping = now >= self.sent.saturating_add(self.interval).min(self.due(probe));
+        let ping = now
+            >= self
+                .last_sent
+                .saturating_add(self.interval)
+                .min(self.due(probe));
         if ping {
-            self.sent = now;
-            self.asked.get_or_insert(now);
+            self.last_sent = now;
+            self.ping_sent_at.get_or_insert(now);
         }
-        let next = self.sent.saturating_add(self.interval).min(self.due(probe));
-        (ping, Pulse::Quiet(next))
+        let next = self
+            .last_sent
+            .saturating_add(self.interval)
+            .min(self.due(probe));
+        (ping, KeepAliveStatus::Alive(next))
     }
 
     /// When a silent broker gets a PINGREQ, or is dead if it has got one.
     fn due(&self, probe: PingDeadline) -> Duration {
-        match self.asked {
-            None => self.heard.saturating_add(self.interval).min(probe.at),
+        match self.ping_sent_at {
+            None => self
+                .last_received
+                .saturating_add(self.interval)
+                .min(probe.at),
             Some(asked) => asked
                 .max(probe.last_write)
                 .saturating_add(probe.transfer)
@@ -132,21 +145,21 @@ mod tests {
     fn a_silent_broker_gets_one_ping_and_is_dead_after_one_interval_without_an_answer() {
         let mut keep_alive = KeepAlive::new(30, Duration::ZERO);
         assert_eq!(
-            keep_alive.pulse(SECOND * 29, true, PingDeadline::IDLE),
-            (false, Pulse::Quiet(SECOND * 30))
+            keep_alive.check(SECOND * 29, true, PingDeadline::IDLE),
+            (false, KeepAliveStatus::Alive(SECOND * 30))
         );
         assert_eq!(
-            keep_alive.pulse(SECOND * 30, true, PingDeadline::IDLE),
-            (true, Pulse::Quiet(SECOND * 60))
+            keep_alive.check(SECOND * 30, true, PingDeadline::IDLE),
+            (true, KeepAliveStatus::Alive(SECOND * 60))
         );
         assert_eq!(
-            keep_alive.pulse(SECOND * 60, true, PingDeadline::IDLE),
-            (false, Pulse::Dead(SECOND * 60))
+            keep_alive.check(SECOND * 60, true, PingDeadline::IDLE),
+            (false, KeepAliveStatus::Dead(SECOND * 60))
         );
-        keep_alive.heard(SECOND * 60);
+        keep_alive.received(SECOND * 60);
         assert_eq!(
-            keep_alive.pulse(SECOND * 60, true, PingDeadline::IDLE),
-            (true, Pulse::Quiet(SECOND * 90))
+            keep_alive.check(SECOND * 60, true, PingDeadline::IDLE),
+            (true, KeepAliveStatus::Alive(SECOND * 90))
         );
     }
 
@@ -158,28 +171,28 @@ mod tests {
             keep_alive.sent(SECOND * second);
             asked += u32::from(
                 keep_alive
-                    .pulse(SECOND * second, true, PingDeadline::IDLE)
+                    .check(SECOND * second, true, PingDeadline::IDLE)
                     .0,
             );
         }
         assert_eq!(asked, 1);
         assert!(matches!(
-            keep_alive.pulse(SECOND * 60, true, PingDeadline::IDLE),
-            (_, Pulse::Dead(_))
+            keep_alive.check(SECOND * 60, true, PingDeadline::IDLE),
+            (_, KeepAliveStatus::Dead(_))
         ));
     }
 
     #[test]
     fn without_a_keep_alive_there_are_no_pings_until_the_broker_requests_one() {
         let mut keep_alive = KeepAlive::new(0, SECOND);
-        keep_alive.at_most(0);
+        keep_alive.apply_server_keep_alive(0);
         let year = SECOND * 31_536_000;
         assert_eq!(
-            keep_alive.pulse(year, true, PingDeadline::IDLE),
-            (false, Pulse::Quiet(Duration::MAX))
+            keep_alive.check(year, true, PingDeadline::IDLE),
+            (false, KeepAliveStatus::Alive(Duration::MAX))
         );
-        keep_alive.at_most(30);
-        let (ping, _) = keep_alive.pulse(year, true, PingDeadline::IDLE);
+        keep_alive.apply_server_keep_alive(30);
+        let (ping, _) = keep_alive.check(year, true, PingDeadline::IDLE);
         assert!(ping);
     }
 
@@ -188,9 +201,9 @@ mod tests {
         let mut keep_alive = KeepAlive::new(10, Duration::ZERO);
         let mut asked = 0;
         for second in 0..=100 {
-            let (ping, pulse) = keep_alive.pulse(SECOND * second, false, PingDeadline::IDLE);
+            let (ping, pulse) = keep_alive.check(SECOND * second, false, PingDeadline::IDLE);
             asked += u32::from(ping);
-            assert!(matches!(pulse, Pulse::Quiet(_)));
+            assert!(matches!(pulse, KeepAliveStatus::Alive(_)));
         }
         assert_eq!(asked, 10);
     }

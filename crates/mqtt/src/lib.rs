@@ -6,15 +6,16 @@
 //! never ends a connection.
 //!
 //! ```text
-//!   socket ── bytes ──► Decoder ── Packet ──► Client ── Event ──► the caller
-//!   socket ◄────────── Output ◄───────────── Client ◄── publish, give, subscribe, pulse
+//!   socket ── bytes ──► Decoder ── Packet ──► Client ── ClientEvent ──► the caller
+//!   socket ◄─────── OutputBuffer ◄─────────── Client ◄── publish, settle, subscribe,
+//!                                                        check_deadlines
 //! ```
 //!
 //! A complete exchange with a broker that refuses the message:
 //!
 //! ```
-//! # use bridge_core::{Message, ReasonCode, Topic};
-//! # use bridge_mqtt::{Client, Connect, Decoder, Event, Output, Protocol};
+//! # use bridge_core::{ModelMessage, ReasonCode, Topic};
+//! # use bridge_mqtt::{Client, Connect, Decoder, ClientEvent, OutputBuffer, Protocol};
 //! # use std::time::Duration;
 //! # let now = Duration::ZERO;
 //! let mut client = Client::new(Protocol::V5, 100, 100);
@@ -24,18 +25,18 @@
 //!     decoder.decode(&mut bytes.into()).map(|packet| client.received(packet.unwrap(), now))
 //! };
 //! hear(&mut client, b"\x20\x03\0\0\0")?; // CONNACK
-//! client.publish(&Message::new(Topic::parse("t")?, "21.5"), "my claim", now);
+//! client.publish(&ModelMessage::new(Topic::parse("t")?, "21.5"), "my claim", now);
 //! let answer = hear(&mut client, b"\x40\x03\0\x01\x87")?; // PUBACK
-//! let Event::Answered("my claim", ack) = answer else { panic!("{answer:?}") };
+//! let ClientEvent::Answered("my claim", ack) = answer else { panic!("{answer:?}") };
 //! assert_eq!(ack.code, ReasonCode::NOT_AUTHORIZED);
-//! let mut output = Output::default();
+//! let mut output = OutputBuffer::default();
 //! client.output(&mut output); // CONNECT and PUBLISH, for the socket
 //! # assert_eq!(output.len(), 37);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 
 #[cfg(test)]
-mod any;
+mod arbitrary;
 mod client;
 mod decode;
 mod encode;
@@ -48,24 +49,24 @@ mod encode;
     reason = "only for tests, which have to fail loudly"
 )]
 pub mod hostile;
+mod inbound;
 mod keep_alive;
+mod outbound;
 mod output;
 mod packet;
 mod progress;
 mod property;
 mod protocol;
-mod receiving;
-mod sending;
 mod violation;
 mod wire;
 
-pub use client::{Client, Event, Published, Unanswered, Welcome};
+pub use client::{Client, ClientEvent, PublishResult, UnansweredClaim, Welcome};
 pub use decode::Decoder;
 pub use encode::{Connect, Will, fits, publish_size};
-pub use keep_alive::Pulse;
-pub use output::Output;
-pub use packet::{Ack, AckKind, Codes, ConnAck, Disconnect, Packet, Publish, SetAside};
+pub use inbound::{AckDecision, AckScope, Ticket};
+pub use keep_alive::KeepAliveStatus;
+pub use output::OutputBuffer;
+pub use packet::{Ack, AckKind, ConnAck, Disconnect, Packet, Publish, SubAck, UnusableMessage};
 pub use progress::Timeouts;
 pub use protocol::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
-pub use receiving::{Concern, Given, Ticket};
-pub use violation::Violation;
+pub use violation::ProtocolViolation;

@@ -6,19 +6,19 @@ use std::io::IoSlice;
 use bytes::{Buf, Bytes, BytesMut};
 
 /// Payloads of at least this size are written without a copy.
-const LARGE: usize = 4096;
+const ZERO_COPY_THRESHOLD: usize = 4096;
 
 /// Bytes to write, in order. A large payload is a separate piece that shares its memory with the
 /// message; everything else is collected in one buffer.
 #[derive(Debug, Default)]
-pub struct Output {
-    pieces: VecDeque<Bytes>,
+pub struct OutputBuffer {
+    chunks: VecDeque<Bytes>,
     last: BytesMut,
-    /// The total length of `pieces`.
+    /// The total length of `chunks`.
     length: usize,
 }
 
-impl Output {
+impl OutputBuffer {
     /// Whether there is nothing to write.
     pub fn is_empty(&self) -> bool {
         self.length == 0 && self.last.is_empty()
@@ -32,9 +32,9 @@ impl Output {
     /// Points `slices` at the next bytes, and returns how many slices are used.
     pub fn slices<'a>(&'a self, slices: &mut [IoSlice<'a>]) -> usize {
         let last = Some(&self.last[..]).filter(|last| !last.is_empty());
-        let pieces = self.pieces.iter().map(|piece| &piece[..]).chain(last);
+        let chunks = self.chunks.iter().map(|piece| &piece[..]).chain(last);
         let mut used = 0;
-        for (slice, piece) in slices.iter_mut().zip(pieces) {
+        for (slice, piece) in slices.iter_mut().zip(chunks) {
             *slice = IoSlice::new(piece);
             used += 1;
         }
@@ -43,14 +43,14 @@ impl Output {
 
     /// Removes the first `written` bytes, which have been written.
     pub fn advance(&mut self, mut written: usize) {
-        while let Some(piece) = self.pieces.front_mut() {
+        while let Some(piece) = self.chunks.front_mut() {
             let step = written.min(piece.len());
             piece.advance(step);
             (written, self.length) = (written - step, self.length - step);
             if !piece.is_empty() {
                 return;
             }
-            self.pieces.pop_front();
+            self.chunks.pop_front();
         }
         if written >= self.last.len() {
             // Keeps the memory for the next packets.
@@ -70,12 +70,12 @@ impl Output {
     }
 
     pub(crate) fn payload(&mut self, payload: &Bytes) {
-        if payload.len() < LARGE {
+        if payload.len() < ZERO_COPY_THRESHOLD {
             return self.last.extend_from_slice(payload);
         }
         let before = self.last.split().freeze();
         self.length += before.len() + payload.len();
-        self.pieces.extend([before, payload.clone()]);
+        self.chunks.extend([before, payload.clone()]);
     }
 }
 
@@ -85,9 +85,9 @@ mod tests {
 
     #[test]
     fn the_bytes_are_the_same_however_they_are_written() {
-        let large = Bytes::from(vec![7; LARGE + 1]);
+        let large = Bytes::from(vec![7; ZERO_COPY_THRESHOLD + 1]);
         for step in [1, 3, 4096, 10_000] {
-            let mut output = Output::default();
+            let mut output = OutputBuffer::default();
             output.gather().extend_from_slice(b"abc");
             output.payload(&large);
             output.gather().extend_from_slice(b"de");

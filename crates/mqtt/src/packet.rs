@@ -12,10 +12,10 @@ pub enum Packet {
     /// PUBACK, PUBREC, PUBREL or PUBCOMP.
     Ack(Ack),
     /// The answer to a SUBSCRIBE.
-    SubAck(Codes),
+    SubAck(SubAck),
     /// The answer to an UNSUBSCRIBE. On MQTT 3.1.1 it has no codes and means that all filters were
     /// removed.
-    UnsubAck(Codes),
+    UnsubAck(SubAck),
     /// The answer to a PINGREQ.
     PingResp,
     /// The broker ends the connection and gives the reason.
@@ -64,12 +64,12 @@ pub struct Publish {
     /// The broker has marked the packet as sent before.
     pub dup: bool,
     /// The message, or why it cannot be used and has to be set aside.
-    pub content: Result<Message, SetAside>,
+    pub content: Result<Message, UnusableMessage>,
 }
 
 /// Why a received message cannot be used.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, thiserror::Error)]
-pub enum SetAside {
+pub enum UnusableMessage {
     /// The topic is not valid.
     #[error("its topic is not valid")]
     InvalidTopic,
@@ -134,7 +134,7 @@ impl AckKind {
 
 /// A SUBACK or UNSUBACK.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Codes {
+pub struct SubAck {
     /// The packet id of the request.
     pub packet_id: u16,
     /// One code for each filter, in the order of the request.

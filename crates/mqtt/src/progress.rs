@@ -22,7 +22,7 @@ const PROBE_AFTER: Duration = Duration::from_secs(2);
 /// seconds to reconnect before 100 messages/s have filled the default queue of Mosquitto.
 const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
 /// What each message adds to the load, a leaky bucket that drains in real time.
-const LOAD_OF_A_MESSAGE: Duration = Duration::from_millis(500);
+const LOAD_PER_MESSAGE: Duration = Duration::from_millis(500);
 /// From this load on, the connection is busy until the load has drained.
 const BUSY_LOAD: Duration = Duration::from_secs(5);
 const MAX_LOAD: Duration = Duration::from_secs(15);
@@ -31,7 +31,7 @@ const BYTES_PER_TIMEOUT: u32 = 16 << 10;
 /// More bytes in buffers do not extend a deadline further.
 const MAX_BUFFERED: u32 = 256 << 10;
 /// A PINGREQ follows this many bytes of QoS 0 without another request.
-const PING_EVERY: u64 = 8 << 10;
+const PING_EVERY_BYTES: u64 = 8 << 10;
 /// The bounds of the window for unconfirmed bytes of QoS 0.
 const MIN_WINDOW: u64 = 32 << 10;
 const MAX_WINDOW: u64 = 4 << 20;
@@ -115,7 +115,7 @@ impl ConnectionProgress {
         self.carried_a_message(now);
         let last = self.in_transit.back();
         let covered = last.map_or(&self.confirmed, |request| &request.counts);
-        self.sent.qos0_bytes - covered.qos0_bytes >= PING_EVERY
+        self.sent.qos0_bytes - covered.qos0_bytes >= PING_EVERY_BYTES
     }
 
     /// Records a PUBLISH of `bytes` bytes or a PUBREL. Returns the number of the request.
@@ -213,7 +213,7 @@ impl ConnectionProgress {
     }
 
     pub(crate) fn carried_a_message(&mut self, now: Duration) {
-        let load = (self.drained.saturating_sub(now) + LOAD_OF_A_MESSAGE).min(MAX_LOAD);
+        let load = (self.drained.saturating_sub(now) + LOAD_PER_MESSAGE).min(MAX_LOAD);
         self.drained = now + load;
         if load >= BUSY_LOAD {
             self.busy_until = self.drained;
@@ -257,22 +257,27 @@ impl ConnectionProgress {
             .then(|| self.answer_timer_start.saturating_add(timeouts.answer))
     }
 
-    /// When to ping a broker that was last `heard` at this instant, and how long to wait then.
-    pub(crate) fn probe(&self, heard: Duration, timeouts: Timeouts) -> PingDeadline {
+    /// When to ping a broker that was last `last_received` at this instant, and how long to wait
+    /// then.
+    pub(crate) fn probe(&self, last_received: Duration, timeouts: Timeouts) -> PingDeadline {
         let mut probe = PingDeadline::IDLE;
         let next = self.in_transit.front();
-        let congested = self.is_congested().then_some(heard);
+        let congested = self.is_congested().then_some(last_received);
         if let Some(since) = self.waiting_since().or(congested) {
             // Incoming messages confirm nothing, so they postpone only a second ping.
             let has_pinged = self.sent.pings > self.confirmed.pings;
-            let since = if has_pinged { since.max(heard) } else { since };
+            let since = if has_pinged {
+                since.max(last_received)
+            } else {
+                since
+            };
             let after = PROBE_AFTER.min(timeouts.answer / 4).min(timeouts.write);
             probe.at = self.answer_due(timeouts).unwrap_or(since + after);
             probe.timeout = timeouts.answer;
         }
-        if heard + PROBE_AFTER <= self.busy_until {
+        if last_received + PROBE_AFTER <= self.busy_until {
             let timeout = BUSY_TIMEOUT.max(timeouts.answer / 4) + self.round_trip * 2;
-            probe.at = probe.at.min(heard + PROBE_AFTER);
+            probe.at = probe.at.min(last_received + PROBE_AFTER);
             probe.timeout = probe.timeout.min(timeout);
         }
         if next.is_some_and(|next| {

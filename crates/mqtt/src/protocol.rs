@@ -39,7 +39,7 @@ impl Protocol {
     pub const fn unsaid(self) -> &'static [Unsaid] {
         match self {
             Self::V5 => &[],
-            Self::V311 => &UNSAID_311,
+            Self::V311 => &UNSUPPORTED_IN_311,
         }
     }
 
@@ -67,7 +67,7 @@ impl fmt::Display for Protocol {
 /// ones.
 pub const PORTABLE_CLIENT_ID: usize = 23;
 
-const UNSAID_311: [Unsaid; 8] = [
+const UNSUPPORTED_IN_311: [Unsaid; 8] = [
     Unsaid {
         name: "refusals",
         writing: true,

@@ -5,7 +5,7 @@ use bridge_core::ReasonCode;
 /// Why nothing more may be read from a connection. The texts contain nothing that the broker sent,
 /// so they are safe to show.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum Violation {
+pub enum ProtocolViolation {
     /// The packet is larger than the Maximum Packet Size that the broker was told, MQTT 5
     /// §3.1.2.11.4, or it is an answer of unreasonable length.
     #[error("the broker sent a packet of {size} bytes, but at most {maximum} are allowed")]
@@ -44,7 +44,7 @@ pub enum Violation {
     },
 }
 
-impl Violation {
+impl ProtocolViolation {
     /// The reason code to disconnect with, MQTT 5 §4.13.
     pub const fn code(self) -> ReasonCode {
         ReasonCode::new(match self {

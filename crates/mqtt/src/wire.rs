@@ -8,9 +8,9 @@ pub(crate) const MAX_TEXT: usize = 65_535;
 /// The part of a packet that has not been read yet. Each method reads from the front, and returns
 /// `None` if there are not enough bytes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rest<'a>(pub(crate) &'a [u8]);
+pub(crate) struct PacketReader<'a>(pub(crate) &'a [u8]);
 
-impl<'a> Rest<'a> {
+impl<'a> PacketReader<'a> {
     pub(crate) fn take(&mut self, bytes: usize) -> Option<&'a [u8]> {
         let (taken, rest) = self.0.split_at_checked(bytes)?;
         self.0 = rest;
@@ -57,11 +57,11 @@ impl<'a> Rest<'a> {
 
 /// A variable byte integer of more than four bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Overlong;
+pub(crate) struct OverlongVarInt;
 
 /// The variable byte integer at the front of `bytes`, and how many bytes it has; `None` if it is
 /// incomplete.
-pub(crate) fn read_length(bytes: &[u8]) -> Result<Option<(usize, usize)>, Overlong> {
+pub(crate) fn read_length(bytes: &[u8]) -> Result<Option<(usize, usize)>, OverlongVarInt> {
     let mut value = 0;
     for (at, byte) in bytes.iter().take(4).enumerate() {
         value |= usize::from(byte & 0x7F) << (7 * at);
@@ -72,7 +72,7 @@ pub(crate) fn read_length(bytes: &[u8]) -> Result<Option<(usize, usize)>, Overlo
     if bytes.len() < 4 {
         Ok(None)
     } else {
-        Err(Overlong)
+        Err(OverlongVarInt)
     }
 }
 
@@ -127,6 +127,9 @@ mod tests {
             assert_eq!(read_length(&out), Ok(Some((value, out.len()))));
             assert_eq!(read_length(&out[..out.len() - 1]), Ok(None));
         }
-        assert_eq!(read_length(&[0x80, 0x80, 0x80, 0x80, 1]), Err(Overlong));
+        assert_eq!(
+            read_length(&[0x80, 0x80, 0x80, 0x80, 1]),
+            Err(OverlongVarInt)
+        );
     }
 }

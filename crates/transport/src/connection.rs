@@ -6,14 +6,14 @@
 //! the broker then only seems silent.
 //!
 //! ```text
-//!   Stream ── bytes ──► Decoder ──► Client ──► Receive (messages), Claim (answers)
-//!   Stream ◄── bytes ── Output ◄─── Client ◄── Line ◄── publishers, acknowledgements
+//!   Stream ── bytes ──► Decoder ────► Client ──► MessageHandler, ResponseSlot (answers)
+//!   Stream ◄─ bytes ─ OutputBuffer ◄─ Client ◄── SharedClient ◄── publishers, acknowledgements
 //! ```
 
-mod ending;
-mod goodbye;
-mod line;
+mod disconnect;
+mod disconnect_reason;
 mod reading;
+mod shared_client;
 
 use std::future::poll_fn;
 use std::io::{self, IoSlice};
@@ -24,7 +24,8 @@ use std::time::Duration;
 
 use bridge_core::{Answer, Limits, ReasonCode, Unanswered};
 use bridge_mqtt::{
-    ConnAck, Connect, Decoder, Event, Output, Protocol, Publish, Pulse, Ticket, Violation, Welcome,
+    ClientEvent, ConnAck, Connect, Decoder, KeepAliveStatus, OutputBuffer, Protocol,
+    ProtocolViolation, Publish, Ticket, Welcome,
 };
 use bytes::BytesMut;
 use tokio::io::AsyncWrite;
@@ -35,31 +36,31 @@ use tracing::warn;
 use crate::dial::{SocketHandle, Stream};
 use crate::session::approach::Approach;
 use crate::session::gate::Pass;
-use crate::session::reconnect::Clue;
-use crate::session::status::Status;
+use crate::session::reconnect::LossHint;
+use crate::session::status::StatusPublisher;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Oversized, SessionConfig};
 
-pub(crate) use ending::Ending;
-pub(crate) use line::{Claim, Line, NotGranted, answer_of};
+pub(crate) use disconnect_reason::DisconnectReason;
+pub(crate) use shared_client::{Line, ResponseSlot, SubscribeError, answer_of};
 
 /// How many topic aliases a broker may use.
 const TOPIC_ALIASES: u16 = 64;
 /// The client disconnects, but the broker has to publish its will anyway: MQTT 5 §3.14.2.1.
 pub(crate) const WITH_WILL: ReasonCode = ReasonCode::new(0x04);
 /// The smallest and the largest size of the read buffer. It grows and shrinks with the traffic.
-const READ: std::ops::RangeInclusive<usize> = 4 * 1024..=128 * 1024;
+const READ_BUFFER_BYTES: std::ops::RangeInclusive<usize> = 4 * 1024..=128 * 1024;
 /// How many pieces of output one write may contain.
-const PIECES: usize = 64;
+const MAX_WRITE_SLICES: usize = 64;
 /// How many packets are decoded before their answers and messages are passed on.
-const BATCH: usize = 256;
+const DECODE_BATCH: usize = 256;
 /// How often one poll reads and writes before other tasks get a turn.
-const TURNS: usize = 16;
+const MAX_POLL_ROUNDS: usize = 16;
 /// How long the connection is still read after a write has failed: the broker may have sent the
 /// reason.
-const LAST_WORDS: Duration = Duration::from_millis(500);
+const READ_AFTER_WRITE_ERROR: Duration = Duration::from_millis(500);
 /// How long each step of an orderly disconnect may take.
-const GOODBYE: Duration = Duration::from_secs(1);
+const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// If the broker closes the connection without a reason within this time after a refusal, the
 /// refusal is the cause.
 const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
@@ -67,9 +68,9 @@ const AFTER_A_REFUSAL: Duration = Duration::from_secs(2);
 /// the cause.
 const AFTER_A_MESSAGE: Duration = Duration::from_millis(500);
 /// If the broker closes the connection within this time after an answer, both have the same cause.
-pub(crate) const AT_ONCE: Duration = Duration::from_millis(10);
+pub(crate) const IMMEDIATE_CLOSE: Duration = Duration::from_millis(10);
 /// The longest time between two checks of the deadlines.
-const BEAT: Duration = Duration::from_secs(5);
+const MAX_TIMER_INTERVAL: Duration = Duration::from_secs(5);
 /// Traffic can bring a deadline forward, so they are checked within this time after it.
 const DEADLINE_CHECK_DELAY: Duration = Duration::from_millis(250);
 
@@ -80,7 +81,7 @@ pub(crate) trait Receive: Send {
     const READS: bool;
 
     /// The broker has accepted the connection. Later packets have not been handled yet.
-    fn connected(&mut self, welcome: &Welcome);
+    fn connected(&mut self, params: &Welcome);
     /// Whether there is room for more messages. If not, `cx` is woken when there is room.
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool;
     /// A message has arrived. Without a ticket it needs no acknowledgement.
@@ -98,12 +99,12 @@ pub(crate) struct Opening<'a> {
     /// Whether no other client can have used the session since the last connection.
     pub(crate) follows: bool,
     /// The status messages of the session, if any.
-    pub(crate) status: Option<&'a Status>,
+    pub(crate) status: Option<&'a StatusPublisher>,
 }
 
 /// The broker's answer to a new connection.
 #[derive(Debug)]
-pub(crate) struct Greeting {
+pub(crate) struct ConnAckInfo {
     pub(crate) connack: ConnAck,
     /// The limits of the broker.
     pub(crate) limits: Limits,
@@ -121,55 +122,55 @@ pub(crate) struct Connection<R: Receive> {
     config: Arc<SessionConfig>,
     stream: Stream,
     /// A second handle to the socket, for an orderly disconnect.
-    held: Option<SocketHandle>,
+    shutdown_handle: Option<SocketHandle>,
     pass: Pass,
     decoder: Decoder,
     input: BytesMut,
-    room: usize,
-    events: Vec<Event<Claim>>,
-    output: Output,
+    read_capacity: usize,
+    events: Vec<ClientEvent<ResponseSlot>>,
+    output: OutputBuffer,
     /// The total number of bytes written.
     written: u64,
     /// When the first and the last QoS 0 message was written.
     written_off: Option<(Instant, Instant)>,
     unflushed: bool,
     /// The error of a failed write, and until when the connection is still read.
-    broken: Option<(io::Error, Instant)>,
+    write_error: Option<(io::Error, Instant)>,
     /// A DISCONNECT has been sent.
-    leaving: bool,
+    disconnecting: bool,
     /// The violation after which nothing more is read.
-    violation: Option<Violation>,
-    beat: Pin<Box<Sleep>>,
+    violation: Option<ProtocolViolation>,
+    timer: Pin<Box<Sleep>>,
     listening: bool,
     /// What the end of the connection means for the oldest message that was sent.
     cause: Unanswered,
-    standing: ConnectedGuard,
+    connected_guard: ConnectedGuard,
     /// The status whose birth message is sent as soon as the session is connected.
-    status: Option<Status>,
-    greeting: Option<Greeting>,
+    status: Option<StatusPublisher>,
+    connack_info: Option<ConnAckInfo>,
     /// The connection ended immediately after the CONNACK.
-    over: Option<Ending>,
+    early_disconnect: Option<DisconnectReason>,
     /// The free places in the window.
-    places: Arc<Semaphore>,
-    course: Course,
-    told_odd: bool,
+    window_permits: Arc<Semaphore>,
+    history: ConnectionHistory,
+    logged_unexpected: bool,
     /// How many packets with ignored errors have been counted so far.
-    flawed: u64,
+    ignored_errors: u64,
 }
 
 /// The events on a connection that help to explain why it ended.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Course {
+pub(crate) struct ConnectionHistory {
     /// The broker accepted a message or sent one.
-    pub(crate) useful: bool,
-    /// What may explain an end without a reason.
-    pub(crate) clue: Clue,
+    pub(crate) made_progress: bool,
+    /// A hint at why the connection ended, if the broker gave no reason.
+    pub(crate) hint: LossHint,
     /// When the broker last refused something, if it has not accepted anything since.
     refused: Option<Instant>,
     /// When the broker last accepted something.
     accepted: Option<Instant>,
     /// The connection ended before the broker had answered the birth message.
-    pub(crate) amid_birth: bool,
+    pub(crate) birth_in_flight: bool,
 }
 
 impl<R: Receive> Connection<R> {
@@ -177,13 +178,13 @@ impl<R: Receive> Connection<R> {
     pub(crate) async fn open(
         line: &Arc<Line>,
         opening: Opening<'_>,
-        approach: &mut Approach,
+        connector: &mut Approach,
         receive: R,
-    ) -> Result<(Self, Greeting), Ending> {
+    ) -> Result<(Self, ConnAckInfo), DisconnectReason> {
         let began = Instant::now();
-        let way = approach.open().await?;
+        let way = connector.open().await?;
         let held = way.stream.hold()?;
-        let config = Arc::clone(approach.config());
+        let config = Arc::clone(connector.config());
         let password = way.keys.password.as_ref();
         let credentials = config.credentials.as_ref();
         let withheld = config.oversized == Oversized::Withheld || !R::READS;
@@ -196,7 +197,7 @@ impl<R: Receive> Connection<R> {
                 .max(1),
             username: credentials.map(|credentials| credentials.username.clone()),
             password: password.map(|password| password.expose().as_bytes().to_vec()),
-            will: opening.status.and_then(Status::will),
+            will: opening.status.and_then(StatusPublisher::will),
             session_expiry: opening.session_expiry,
             receive_maximum: config.receive_maximum.get(),
             maximum_packet_size: declared,
@@ -207,65 +208,65 @@ impl<R: Receive> Connection<R> {
         let mut connection = Self {
             line: Arc::clone(line),
             receive: Some(receive),
-            counters: Arc::clone(approach.counters()),
+            counters: Arc::clone(connector.counters()),
             stream: way.stream,
-            held: Some(held),
-            pass: approach.pass().clone(),
+            shutdown_handle: Some(held),
+            pass: connector.pass().clone(),
             decoder: Decoder::new(config.protocol, declared, config.max_packet_size),
             input: BytesMut::new(),
-            room: *READ.start(),
+            read_capacity: *READ_BUFFER_BYTES.start(),
             events: Vec::new(),
-            output: Output::default(),
+            output: OutputBuffer::default(),
             written: 0,
             written_off: None,
             unflushed: false,
-            broken: None,
-            leaving: false,
+            write_error: None,
+            disconnecting: false,
             violation: None,
-            beat: Box::pin(sleep(BEAT)),
+            timer: Box::pin(sleep(MAX_TIMER_INTERVAL)),
             listening: true,
             cause: Unanswered::MayHaveBeenSent,
-            standing: approach.standing(),
+            connected_guard: connector.connected_guard(),
             status: opening
                 .status
-                .filter(|status| status.is_said(line.now()))
+                .filter(|status| status.is_enabled(line.now()))
                 .cloned(),
-            greeting: None,
-            over: None,
-            places: Arc::new(Semaphore::new(0)),
-            course: Course::default(),
-            told_odd: false,
-            flawed: 0,
+            connack_info: None,
+            early_disconnect: None,
+            window_permits: Arc::new(Semaphore::new(0)),
+            history: ConnectionHistory::default(),
+            logged_unexpected: false,
+            ignored_errors: 0,
             config,
         };
         let left = connection
             .config
             .connect_timeout
             .saturating_sub(began.elapsed());
-        match timeout(left, connection.greeted()).await {
-            Ok(Ok(greeting)) => Ok((connection, greeting)),
-            Ok(Err(ending)) => Err(ending.before_an_answer()),
-            Err(_) => Err(Ending::NotWelcomed),
+        match timeout(left, connection.wait_for_connack()).await {
+            Ok(Ok(connack_info)) => Ok((connection, connack_info)),
+            Ok(Err(disconnect_reason)) => Err(disconnect_reason.before_an_answer()),
+            Err(_) => Err(DisconnectReason::NoConnAck),
         }
     }
 
-    async fn greeted(&mut self) -> Result<Greeting, Ending> {
+    async fn wait_for_connack(&mut self) -> Result<ConnAckInfo, DisconnectReason> {
         poll_fn(|cx| {
-            let ending = self.poll(cx);
-            let Some(greeting) = self.greeting.take() else {
-                return ending.map(Err);
+            let disconnect_reason = self.poll(cx);
+            let Some(connack_info) = self.connack_info.take() else {
+                return disconnect_reason.map(Err);
             };
-            if let Poll::Ready(ending) = ending {
-                self.over = Some(ending);
+            if let Poll::Ready(disconnect_reason) = disconnect_reason {
+                self.early_disconnect = Some(disconnect_reason);
             }
-            Poll::Ready(Ok(greeting))
+            Poll::Ready(Ok(connack_info))
         })
         .await
     }
 
     /// Transfers bytes until the connection has ended, and returns the reason. Must not be called
     /// again after that.
-    pub(crate) async fn run(&mut self) -> Ending {
+    pub(crate) async fn run(&mut self) -> DisconnectReason {
         poll_fn(|cx| self.poll(cx)).await
     }
 
@@ -273,47 +274,48 @@ impl<R: Receive> Connection<R> {
     pub(crate) async fn run_during<T>(
         &mut self,
         future: impl Future<Output = T>,
-    ) -> Result<T, Ending> {
+    ) -> Result<T, DisconnectReason> {
         let mut future = pin!(future);
         tokio::select! {
             biased;
             value = &mut future => Ok(value),
-            ending = self.run() => Err(ending),
+            disconnect_reason = self.run() => Err(disconnect_reason),
         }
     }
 
     /// The events that help to explain the end of the connection.
-    pub(crate) const fn course(&self) -> Course {
-        self.course
+    pub(crate) const fn history(&self) -> ConnectionHistory {
+        self.history
     }
 
     /// The free places in the window, for publishing the status messages.
-    pub(crate) const fn places(&self) -> &Arc<Semaphore> {
-        &self.places
+    pub(crate) const fn window_permits(&self) -> &Arc<Semaphore> {
+        &self.window_permits
     }
 
     // === transferring bytes ===
 
-    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<Ending> {
-        if let Some(ending) = self.over.take() {
-            return Poll::Ready(ending);
+    fn poll(&mut self, cx: &mut Context<'_>) -> Poll<DisconnectReason> {
+        if let Some(disconnect_reason) = self.early_disconnect.take() {
+            return Poll::Ready(disconnect_reason);
         }
-        self.line.carrier.register(cx.waker());
-        for _ in 0..TURNS {
+        self.line.io_waker.register(cx.waker());
+        for _ in 0..MAX_POLL_ROUNDS {
             let (written, read) = (self.write(cx), self.read(cx));
             let result = match (written, read) {
-                (_, Err(ending)) => Err(ending),
+                (_, Err(disconnect_reason)) => Err(disconnect_reason),
                 (written, Ok(read)) => {
                     if written || read {
                         self.check_soon();
                     }
-                    self.time(cx).map(|beat| written || read || beat)
+                    self.check_deadlines(cx)
+                        .map(|timer| written || read || timer)
                 }
             };
             match result {
                 Ok(true) => {}
                 Ok(false) => return Poll::Pending,
-                Err(ending) => return Poll::Ready(self.ended(ending)),
+                Err(disconnect_reason) => return Poll::Ready(self.ended(disconnect_reason)),
             }
         }
         cx.waker().wake_by_ref();
@@ -323,31 +325,31 @@ impl<R: Receive> Connection<R> {
     /// Writes as much output as the socket accepts. Returns whether anything was written.
     fn write(&mut self, cx: &mut Context<'_>) -> bool {
         let before = self.written;
-        while self.broken.is_none() {
+        while self.write_error.is_none() {
             if self.output.is_empty() {
                 self.line.lock().output(&mut self.output);
             }
             if self.output.is_empty() {
                 break;
             }
-            let mut slices = [IoSlice::new(&[]); PIECES];
+            let mut slices = [IoSlice::new(&[]); MAX_WRITE_SLICES];
             let used = self.output.slices(&mut slices);
             let slices = slices.get(..used).unwrap_or_default();
             match Pin::new(&mut self.stream).poll_write_vectored(cx, slices) {
-                Poll::Ready(Ok(0)) => self.broke(io::ErrorKind::WriteZero.into()),
+                Poll::Ready(Ok(0)) => self.on_write_error(io::ErrorKind::WriteZero.into()),
                 Poll::Ready(Ok(bytes)) => {
                     self.output.advance(bytes);
                     self.written += bytes as u64;
                     self.unflushed = true;
                 }
-                Poll::Ready(Err(error)) => self.broke(error),
+                Poll::Ready(Err(error)) => self.on_write_error(error),
                 Poll::Pending => break,
             }
         }
-        if self.unflushed && self.broken.is_none() {
+        if self.unflushed && self.write_error.is_none() {
             match Pin::new(&mut self.stream).poll_flush(cx) {
                 Poll::Ready(Ok(())) => self.unflushed = false,
-                Poll::Ready(Err(error)) => self.broke(error),
+                Poll::Ready(Err(error)) => self.on_write_error(error),
                 Poll::Pending => {}
             }
         }
@@ -367,64 +369,66 @@ impl<R: Receive> Connection<R> {
             self.written_off = Some((first, now));
         }
         for claim in written {
-            claim.told(line::WRITTEN, &self.counters);
+            claim.complete(shared_client::WRITTEN, &self.counters);
         }
     }
 
-    fn broke(&mut self, error: io::Error) {
+    fn on_write_error(&mut self, error: io::Error) {
         self.output.clear();
-        let until = Instant::now() + LAST_WORDS;
-        self.beat.as_mut().reset(until);
-        self.broken.get_or_insert((error, until));
+        let until = Instant::now() + READ_AFTER_WRITE_ERROR;
+        self.timer.as_mut().reset(until);
+        self.write_error.get_or_insert((error, until));
     }
 
     // === time ===
 
     fn check_soon(&mut self) {
         let soon = Instant::now() + DEADLINE_CHECK_DELAY;
-        if self.beat.deadline() > soon {
-            self.beat.as_mut().reset(soon);
+        if self.timer.deadline() > soon {
+            self.timer.as_mut().reset(soon);
         }
     }
 
     /// Checks all deadlines. Returns whether there may be something to write now.
-    fn time(&mut self, cx: &mut Context<'_>) -> Result<bool, Ending> {
+    fn check_deadlines(&mut self, cx: &mut Context<'_>) -> Result<bool, DisconnectReason> {
         if let Some(violation) = self.violation
-            && (self.broken.is_some() || self.is_all_written())
+            && (self.write_error.is_some() || self.is_all_written())
         {
-            return Err(Ending::Violated(violation));
+            return Err(DisconnectReason::ProtocolError(violation));
         }
-        if self.leaving && self.broken.is_none() && self.is_all_written() {
-            return Err(Ending::Closed);
+        if self.disconnecting && self.write_error.is_none() && self.is_all_written() {
+            return Err(DisconnectReason::Closed);
         }
-        if self.beat.as_mut().poll(cx).is_pending() {
+        if self.timer.as_mut().poll(cx).is_pending() {
             return Ok(false);
         }
-        if let Some((_, until)) = &self.broken {
+        if let Some((_, until)) = &self.write_error {
             if Instant::now() >= *until {
-                return Err(self.closed(Ending::ClosedByPeer));
+                return Err(self.closed(DisconnectReason::ClosedByPeer));
             }
-            self.beat.as_mut().reset(*until);
+            self.timer.as_mut().reset(*until);
             return Ok(true);
         }
         let now = self.line.now();
-        let pulse = self.line.lock().pulse(now, self.listening);
+        let pulse = self.line.lock().check_deadlines(now, self.listening);
         let after = self.config.answer_timeout;
         let due = match pulse {
-            Pulse::Overdue => {
+            KeepAliveStatus::Overdue => {
                 self.counters.answer_timeouts.add(1);
                 self.cause = Unanswered::TimedOut;
-                return Err(Ending::Unanswered {
+                return Err(DisconnectReason::Unanswered {
                     what: "PUBLISH",
                     after,
                 });
             }
-            Pulse::Dead(silence) => return Err(Ending::Silent(silence)),
-            Pulse::Quiet(until) => until.saturating_sub(now),
+            KeepAliveStatus::Dead(silence) => {
+                return Err(DisconnectReason::KeepAliveTimeout(silence));
+            }
+            KeepAliveStatus::Alive(until) => until.saturating_sub(now),
         };
         let shortest = Duration::from_millis(10);
-        let next = due.min(after / 4).clamp(shortest, BEAT);
-        self.beat.as_mut().reset(Instant::now() + next);
+        let next = due.min(after / 4).clamp(shortest, MAX_TIMER_INTERVAL);
+        self.timer.as_mut().reset(Instant::now() + next);
         Ok(true)
     }
 
@@ -433,22 +437,22 @@ impl<R: Receive> Connection<R> {
     }
 
     /// Records what explains the end.
-    fn ended(&mut self, ending: Ending) -> Ending {
-        if ending.is_outage() {
+    fn ended(&mut self, disconnect_reason: DisconnectReason) -> DisconnectReason {
+        if disconnect_reason.is_outage() {
             self.cause = Unanswered::Interrupted;
         }
-        let refused = self.course.refused.take();
+        let refused = self.history.refused.take();
         let refused = refused.is_some_and(|at| at.elapsed() < AFTER_A_REFUSAL);
         let client = self.line.lock();
         let open = client.unanswered() + client.requests();
-        let busy = open > 1 || client.is_owing();
+        let busy = open > 1 || client.has_pending_acks();
         drop(client);
         // On MQTT 3.1.1, Mosquitto with `max_queued_messages 0` acknowledges a message that it
         // denies, and then closes the connection.
         let accepted = self
-            .course
+            .history
             .accepted
-            .is_some_and(|at| at.elapsed() < AT_ONCE);
+            .is_some_and(|at| at.elapsed() < IMMEDIATE_CLOSE);
         let accepted = accepted && self.config.protocol == Protocol::V311;
         // A QoS 0 message has no answer, but a broker may refuse it by closing the connection.
         let (mut unheard, mut passed) = (false, false);
@@ -456,20 +460,22 @@ impl<R: Receive> Connection<R> {
             unheard = last.elapsed() < AFTER_A_MESSAGE;
             passed = first.elapsed() > AFTER_A_MESSAGE;
         }
-        self.course.useful |= passed;
-        self.course.clue = match ending {
-            Ending::Disconnected(_) if (refused || open == 1) && !ending.is_takeover() => {
-                Clue::Refusal
+        self.history.made_progress |= passed;
+        self.history.hint = match disconnect_reason {
+            DisconnectReason::Disconnected(_)
+                if (refused || open == 1) && !disconnect_reason.is_takeover() =>
+            {
+                LossHint::Refusal
             }
-            _ if !ending.is_wordless() => Clue::Nothing,
-            _ if refused || accepted || unheard || open == 1 => Clue::Refusal,
-            _ if busy && self.course.useful => Clue::Work,
-            _ => Clue::Nothing,
+            _ if !disconnect_reason.is_unexplained() => LossHint::Nothing,
+            _ if refused || accepted || unheard || open == 1 => LossHint::Refusal,
+            _ if busy && self.history.made_progress => LossHint::Work,
+            _ => LossHint::Nothing,
         };
         // `Drop` reads this: other messages were in flight when the broker closed the connection
         // because of one message.
-        self.course.refused = refused.then(Instant::now);
-        ending
+        self.history.refused = refused.then(Instant::now);
+        disconnect_reason
     }
 }
 
@@ -489,14 +495,14 @@ impl<R: Receive> Drop for Connection<R> {
         }
         // The link must be down before a publisher learns that its answer will not arrive.
         self.receive = None;
-        self.places.close();
-        if let Some(held) = self.held.take() {
+        self.window_permits.close();
+        if let Some(held) = self.shutdown_handle.take() {
             held.close_unread(&self.pass);
         }
         let unanswered = self.line.lock().disconnected(self.written);
-        let begun = if self.pass.is_over() {
+        let begun = if self.pass.is_revoked() {
             Unanswered::SteppedDown
-        } else if self.course.clue == Clue::Refusal && self.course.refused.is_some() {
+        } else if self.history.hint == LossHint::Refusal && self.history.refused.is_some() {
             Unanswered::AfterAnother
         } else {
             self.cause
@@ -509,16 +515,18 @@ impl<R: Receive> Drop for Connection<R> {
             begun
         };
         for message in unanswered {
-            let how = if !message.begun {
+            let how = if !message.partly_written {
                 Unanswered::NeverSent
             } else if std::mem::take(&mut late) {
                 Unanswered::TimedOut
             } else {
                 begun
             };
-            message.claim.told(Answer::Unanswered(how), &self.counters);
+            message
+                .claim
+                .complete(Answer::Unanswered(how), &self.counters);
         }
         self.line.progress.notify_waiters();
-        self.line.heard.notify_waiters();
+        self.line.activity.notify_waiters();
     }
 }

@@ -8,9 +8,9 @@
 //! itself: it only reports the answers of the broker.
 //!
 //! ```text
-//!   Writer ─┐             ┌─ Approach: which broker, with which credentials ─► dial
-//!           ├─ Session ───┼─ Connection: bytes ─► bridge_mqtt::Client ─► bytes
-//!   Reader ─┘             └─ Reconnect: when to connect again
+//!   MqttWriter ─┐               ┌─ BrokerConnector: which broker, which credentials ─► dial
+//!               ├─ MqttSession ─┼─ MqttConnection: bytes ─► bridge_mqtt::Client ─► bytes
+//!   MqttReader ─┘               └─ ReconnectPolicy: when to connect again
 //! ```
 //!
 //! | to find | look at |

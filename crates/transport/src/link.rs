@@ -5,9 +5,9 @@ use tokio::sync::watch;
 
 /// A value that one task sets and other tasks watch.
 #[derive(Debug)]
-pub(crate) struct Seen<T>(watch::Sender<T>);
+pub(crate) struct Observable<T>(watch::Sender<T>);
 
-impl<T: Copy + PartialEq> Seen<T> {
+impl<T: Copy + PartialEq> Observable<T> {
     pub(crate) fn new(initial: T) -> Self {
         Self(watch::Sender::new(initial))
     }
@@ -41,4 +41,4 @@ impl<T: Copy + PartialEq> Seen<T> {
 }
 
 /// The watchable state of a link.
-pub(crate) type LinkState = Seen<Link>;
+pub(crate) type LinkWatch = Observable<Link>;

@@ -5,14 +5,14 @@
 //! on a connection on which they arrived. If the broker repeats a message that is still being
 //! processed or is already settled, the reader recognises it and does not hand it out again.
 
-mod asking;
-mod held;
+mod ack;
+mod drain;
 mod inbox;
-mod leftovers;
-mod receipt;
+mod known_filters;
+mod planner;
 mod receiving;
+mod stale;
 mod subscribing;
-mod winding;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -29,26 +29,26 @@ use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
 use crate::connection::Line;
-use crate::link::Seen;
-use crate::session::lifecycle::Lifecycle;
+use crate::link::Observable;
+use crate::session::lifecycle::SessionLifecycle;
 use crate::session::task::SessionTask;
-use crate::session::{Broker, Parting, Session, Side};
+use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
 use crate::{SessionConfig, SessionKind, SessionStats};
 
-use asking::Asking;
-use held::KnownFilters;
+use ack::AckSender;
 use inbox::Inbox;
-use leftovers::Leftovers;
-use receipt::Acks;
-use receiving::Receiver;
+use known_filters::KnownFilters;
+use planner::SubscribePlanner;
+use receiving::DeliveryHandler;
+use stale::StaleSubscriptions;
 use subscribing::SubscriptionStatus;
 pub use subscribing::{DowngradedSubscription, RefusedSubscription};
 
 /// How many QoS 0 messages may wait in the inbox.
-const QOS0_ROOM: usize = 4096;
+const INBOX_MAX_QOS0: usize = 4096;
 /// How many bytes may wait in the inbox. One message may exceed the limit.
-const BYTES_ROOM: u64 = 32 << 20;
+const INBOX_MAX_BYTES: u64 = 32 << 20;
 
 /// The delays of a reader. The defaults are suitable for a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -76,12 +76,12 @@ impl Default for ReaderTuning {
 /// A reader connects and reconnects by itself. When it is dropped, it stops without a DISCONNECT.
 #[derive(Debug)]
 pub struct Reader {
-    shared: Arc<Shared>,
+    shared: Arc<ReaderShared>,
     task: SessionTask,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct ReaderShared {
     config: Arc<SessionConfig>,
     wanted: watch::Sender<Arc<Wanted>>,
     /// The latest subscriptions that the broker has completely answered.
@@ -91,15 +91,15 @@ struct Shared {
     tuning: ReaderTuning,
     clock: Arc<dyn Clock>,
     counters: Arc<Counters>,
-    state: Seen<SourceState>,
+    state: Observable<SourceState>,
     inbox: Inbox,
-    acks: Arc<Acks>,
+    acks: Arc<AckSender>,
     /// A message was left with the broker, and the next connection has not begun yet.
     leaving: AtomicBool,
-    asking: Mutex<Asking>,
-    standing: Mutex<SubscriptionStatus>,
+    planner: Mutex<SubscribePlanner>,
+    subscription_status: Mutex<SubscriptionStatus>,
     /// Cancelled when an orderly stop has begun and the broker does not keep the session.
-    winding: CancellationToken,
+    draining: CancellationToken,
     /// Notified before a planned reconnect, if the broker does not keep the session.
     reconnecting: Notify,
 }
@@ -143,7 +143,7 @@ impl Reader {
         let counters = Arc::new(Counters::default());
         let takes_part = Arc::new(AtomicBool::new(wanted.shares()));
         let line = Arc::new(Line::reading(&config, Arc::clone(&clock)));
-        let lifecycle = Lifecycle::new(
+        let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
             config.client_id.clone(),
             "reader",
@@ -151,20 +151,20 @@ impl Reader {
             Arc::clone(&counters),
         )
         .sharing(Arc::clone(&takes_part));
-        let session = Session::new(
+        let session = MqttSession::new(
             Arc::clone(&line),
             lifecycle,
             Arc::clone(&clock),
             Arc::clone(&counters),
             permit,
         );
-        let acks = Acks {
+        let acks = AckSender {
             line,
             counters: Arc::clone(&counters),
             left: Notify::new(),
         };
-        let shared = Arc::new(Shared {
-            asking: Mutex::new(Asking::new(config.protocol, tuning.resubscribe)),
+        let shared = Arc::new(ReaderShared {
+            planner: Mutex::new(SubscribePlanner::new(config.protocol, tuning.resubscribe)),
             config,
             answered: watch::Sender::default(),
             wanted: watch::Sender::new(Arc::new(wanted)),
@@ -172,12 +172,12 @@ impl Reader {
             tuning,
             clock,
             counters,
-            state: Seen::new(SourceState::Down),
-            inbox: Inbox::new(QOS0_ROOM, BYTES_ROOM),
+            state: Observable::new(SourceState::Down),
+            inbox: Inbox::new(INBOX_MAX_QOS0, INBOX_MAX_BYTES),
             acks: Arc::new(acks),
             leaving: AtomicBool::new(false),
-            standing: Mutex::default(),
-            winding: CancellationToken::new(),
+            subscription_status: Mutex::default(),
+            draining: CancellationToken::new(),
             reconnecting: Notify::new(),
         });
         let clock = Arc::clone(&shared.clock);
@@ -221,12 +221,12 @@ impl Reader {
 
     /// The subscriptions that the broker does not grant at the moment.
     pub fn refused_subscriptions(&self) -> Vec<RefusedSubscription> {
-        self.shared.standing().refused.clone()
+        self.shared.subscription_status().refused.clone()
     }
 
     /// The subscriptions that the broker currently grants with a lower QoS than requested.
     pub fn downgraded_subscriptions(&self) -> Vec<DowngradedSubscription> {
-        self.shared.standing().downgraded.clone()
+        self.shared.subscription_status().downgraded.clone()
     }
 
     /// Completes when the state differs from `seen`, and returns the new one.
@@ -256,21 +256,21 @@ impl Source for Reader {
     }
 
     fn refused(&self) -> Vec<TopicFilter> {
-        let standing = self.shared.standing();
-        let refused = standing.refused.iter();
+        let status = self.shared.subscription_status();
+        let refused = status.refused.iter();
         refused.map(|r| r.subscription.filter.clone()).collect()
     }
 
     fn redelivers(&self) -> bool {
-        self.shared.keep().is_some()
+        self.shared.session_expiry().is_some()
     }
 
     /// If the broker keeps the session, there is nothing to do.
     fn wind_down(&self) -> Remainder {
-        if self.shared.keep().is_some() {
+        if self.shared.session_expiry().is_some() {
             return Remainder::Kept;
         }
-        self.shared.winding.cancel();
+        self.shared.draining.cancel();
         Remainder::Lost
     }
 
@@ -279,9 +279,9 @@ impl Source for Reader {
     }
 }
 
-impl Shared {
+impl ReaderShared {
     /// How many seconds the broker keeps the session; `None` if it does not.
-    fn keep(&self) -> Option<u32> {
+    fn session_expiry(&self) -> Option<u32> {
         match self.config.kind {
             SessionKind::Ephemeral => None,
             SessionKind::Persistent { expiry } => {
@@ -294,31 +294,33 @@ impl Shared {
         Arc::ptr_eq(wanted, &self.wanted.borrow())
     }
 
-    fn standing(&self) -> MutexGuard<'_, SubscriptionStatus> {
-        self.standing.lock().unwrap_or_else(PoisonError::into_inner)
+    fn subscription_status(&self) -> MutexGuard<'_, SubscriptionStatus> {
+        self.subscription_status
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 // === the session's side ===
 
-async fn run(shared: Arc<Shared>, session: Session, cancel: CancellationToken) {
-    let _over = Over(Arc::clone(&shared));
+async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: CancellationToken) {
+    let _over = InboxCloseGuard(Arc::clone(&shared));
     let held = KnownFilters::open(shared.config.filters_file.clone()).await;
-    let side = Reading {
+    let side = ReaderRole {
         shared,
-        held: tokio::sync::Mutex::new(held),
+        known_filters: tokio::sync::Mutex::new(held),
     };
     session.run(side, cancel).await;
 }
 
 /// Closes the inbox when the session is over, even if its task panics.
-struct Over(Arc<Shared>);
+struct InboxCloseGuard(Arc<ReaderShared>);
 
-impl Drop for Over {
+impl Drop for InboxCloseGuard {
     fn drop(&mut self) {
         let Self(shared) = self;
         shared.state.set(SourceState::Down);
-        if shared.keep().is_some() {
+        if shared.session_expiry().is_some() {
             // The broker keeps these messages and sends them again. Acknowledgements would be too
             // late now.
             shared.inbox.forget_acknowledgeable();
@@ -328,64 +330,64 @@ impl Drop for Over {
 }
 
 #[derive(Debug)]
-struct Reading {
-    shared: Arc<Shared>,
+struct ReaderRole {
+    shared: Arc<ReaderShared>,
     /// The filters that the brokers keep for the session. Only one connection uses this at a time.
-    held: tokio::sync::Mutex<KnownFilters>,
+    known_filters: tokio::sync::Mutex<KnownFilters>,
 }
 
-impl Side for Reading {
-    type Receive = Receiver;
+impl SessionRole for ReaderRole {
+    type Receive = DeliveryHandler;
 
-    fn keeps(&self, _: bool) -> (u32, bool) {
-        let keep = self.shared.keep();
+    fn session_expiry(&self, _: bool) -> (u32, bool) {
+        let keep = self.shared.session_expiry();
         (keep.unwrap_or_default(), keep.is_some())
     }
 
-    fn receive(&self) -> Receiver {
-        Receiver::new(Arc::clone(&self.shared))
+    fn receive(&self) -> DeliveryHandler {
+        DeliveryHandler::new(Arc::clone(&self.shared))
     }
 
     /// Also completes when the session winds down: a new connection would subscribe again, and the
     /// messages that the broker had for the old connection are lost with it.
-    async fn over(&self, cancel: &CancellationToken) {
+    async fn finished(&self, cancel: &CancellationToken) {
         tokio::select! {
             () = cancel.cancelled() => {}
-            () = self.shared.winding.cancelled() => {}
+            () = self.shared.draining.cancelled() => {}
         }
     }
 
     async fn ready(&self) {
         let room = usize::from(self.shared.config.receive_maximum.get());
-        self.shared.inbox.at_most(room).await;
+        self.shared.inbox.wait_until_at_most(room).await;
     }
 
-    async fn work(&self, broker: Broker<'_>) -> Parting {
+    async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let shared = &self.shared;
         let now = shared.clock.monotonic();
-        shared.asking(|asking| {
-            asking.connected(broker.endpoint, broker.after_refusal, now, rand::random());
+        shared.planner(|planner| {
+            planner.connected(broker.endpoint, broker.after_refusal, now, rand::random());
         });
-        let mut held = self.held.lock().await;
-        let mut leftovers = Leftovers::new(&mut held, broker);
+        let mut held = self.known_filters.lock().await;
+        let mut stale = StaleSubscriptions::new(&mut held, broker);
         let subscribed = async {
             tokio::select! {
                 biased;
-                () = shared.winding.cancelled() => {}
+                () = shared.draining.cancelled() => {}
                 // The subscriptions of this connection end now, unless a stop comes first.
-                () = shared.reconnecting.notified() => shared.winding.cancelled().await,
-                ending = subscribing::keep_subscribed(shared, broker.connack, &mut leftovers) => {
-                    return Parting::Useless(ending);
+                () = shared.reconnecting.notified() => shared.draining.cancelled().await,
+                disconnect_reason = subscribing::keep_subscribed(shared, broker.connack, &mut stale) => {
+                    return CloseReason::Useless(disconnect_reason);
                 }
             }
-            winding::wind_down(shared, broker.connack, Duration::MAX).await;
+            drain::wind_down(shared, broker.connack, Duration::MAX).await;
             shared.inbox.close();
             std::future::pending().await
         };
         let left = async {
             let not_before = Instant::now() + shared.tuning.leave_pacing;
             shared.acks.left.notified().await;
-            if shared.keep().is_none() {
+            if shared.session_expiry().is_none() {
                 // The broker does not keep the session, so it would not send the message again.
                 std::future::pending::<()>().await;
             }
@@ -394,14 +396,14 @@ impl Side for Reading {
             sleep_until(not_before).await;
         };
         tokio::select! {
-            parting = subscribed => parting,
-            () = left => Parting::Reconnect,
+            close_reason = subscribed => close_reason,
+            () = left => CloseReason::Reconnect,
         }
     }
 
     async fn before_reconnect(&self, connack: &ConnAck) {
-        if self.shared.keep().is_none() {
-            winding::before_reconnect(&self.shared, connack).await;
+        if self.shared.session_expiry().is_none() {
+            drain::before_reconnect(&self.shared, connack).await;
         }
     }
 
@@ -412,7 +414,7 @@ impl Side for Reading {
     /// Another client may have used the session. Waiting QoS 1 and 2 messages are dropped, because
     /// the broker sends them again.
     fn forget(&self) {
-        if self.shared.keep().is_some() {
+        if self.shared.session_expiry().is_some() {
             self.shared.inbox.forget_acknowledgeable();
         }
     }

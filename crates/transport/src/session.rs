@@ -2,12 +2,12 @@
 //! again.
 //!
 //! ```text
-//!   Gate ─► Approach ─► Connection ─► keep ─► Reconnect ─┐
-//!    ▲   lease   which broker,   bytes    until it ends   how long to wait
-//!    └───────────────────────────────────────────────────┘
+//! ┌─► PermitGate ─► BrokerConnector ─► MqttConnection ─► run_connection ─► ReconnectPolicy ─┐
+//! │   the lease     which broker       bytes             until it ends     how long to wait │
+//! └─────────────────────────────────────────────────────────────────────────────────────────┘
 //! ```
 //!
-//! A [`Side`] contains the differences between receiving and publishing.
+//! A [`SessionRole`] contains the differences between receiving and publishing.
 
 pub(crate) mod approach;
 mod failover;
@@ -28,34 +28,36 @@ use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use self::approach::{Approach, Renewal};
+use self::approach::{Approach, ReconnectCause};
 use self::gate::Gate;
-use self::lifecycle::Lifecycle;
-use self::reconnect::Clue;
-use crate::connection::{Connection, Course, Ending, Greeting, Line, Opening, Receive, WITH_WILL};
+use self::lifecycle::SessionLifecycle;
+use self::reconnect::LossHint;
+use crate::connection::{
+    ConnAckInfo, Connection, ConnectionHistory, DisconnectReason, Line, Opening, Receive, WITH_WILL,
+};
 use crate::stats::Counters;
 use crate::{Endpoint, SessionConfig};
 
 /// How long the session waits for missing answers before it disconnects.
-const LAST_ANSWERS: Duration = Duration::from_secs(5);
-/// The same when the session is closed. Its bindings have waited before, and during a stop no source
-/// is read.
-const LAST_ANSWERS_AT_CLOSE: Duration = Duration::from_secs(2);
+const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The same limit for a session that is being closed. Its bindings have waited before, and during a
+/// stop no source is read.
+const IN_FLIGHT_TIMEOUT_AT_CLOSE: Duration = Duration::from_secs(2);
 
 /// The differences between a side that receives and a side that publishes.
-pub(crate) trait Side: Send + Sync {
+pub(crate) trait SessionRole: Send + Sync {
     /// Receives the messages of a connection.
     type Receive: Receive;
 
     /// How many seconds the broker keeps the session, and whether the next connection resumes it.
     /// `follows` says that no other client can have used the session since the last connection.
-    fn keeps(&self, follows: bool) -> (u32, bool);
+    fn session_expiry(&self, follows: bool) -> (u32, bool);
 
     /// Creates the receiver for the next connection.
     fn receive(&self) -> Self::Receive;
 
     /// Completes when the session must not connect again.
-    fn over(&self, cancel: &CancellationToken) -> impl Future<Output = ()> + Send {
+    fn finished(&self, cancel: &CancellationToken) -> impl Future<Output = ()> + Send {
         async { cancel.cancelled().await }
     }
 
@@ -65,7 +67,7 @@ pub(crate) trait Side: Send + Sync {
     }
 
     /// Uses an open connection. Completes only when the connection has to be closed.
-    fn work(&self, broker: Broker<'_>) -> impl Future<Output = Parting> + Send {
+    fn work(&self, broker: ConnectedBroker<'_>) -> impl Future<Output = CloseReason> + Send {
         let _ = broker;
         pending()
     }
@@ -91,7 +93,7 @@ pub(crate) trait Side: Send + Sync {
 
 /// The broker of an open connection.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Broker<'a> {
+pub(crate) struct ConnectedBroker<'a> {
     /// The address of the broker.
     pub(crate) endpoint: &'a str,
     /// The client id of the connection.
@@ -101,7 +103,7 @@ pub(crate) struct Broker<'a> {
     /// The limits of the broker.
     pub(crate) limits: Limits,
     /// The free places in the window.
-    pub(crate) places: &'a Arc<Semaphore>,
+    pub(crate) window_permits: &'a Arc<Semaphore>,
     /// The number of this connection within the session.
     pub(crate) epoch: u64,
     /// The broker closed the last connection because it refused something.
@@ -110,9 +112,9 @@ pub(crate) struct Broker<'a> {
 
 /// Why the session closes an open connection.
 #[derive(Debug)]
-pub(crate) enum Parting {
+pub(crate) enum CloseReason {
     /// The connection can no longer be used.
-    Useless(Ending),
+    Useless(DisconnectReason),
     /// The session will reconnect to the same broker immediately: to use changed keys, or to
     /// receive again the messages that were left.
     Reconnect,
@@ -124,22 +126,22 @@ pub(crate) enum Parting {
 
 /// One side of a session, with the state that outlives its connections.
 #[derive(Debug)]
-pub(crate) struct Session {
+pub(crate) struct MqttSession {
     config: Arc<SessionConfig>,
     line: Arc<Line>,
-    lifecycle: Lifecycle,
-    approach: Approach,
+    lifecycle: SessionLifecycle,
+    connector: Approach,
     gate: Gate,
     /// The broker of the last connection, as long as no other client can have used the session
     /// since.
-    known: Option<Endpoint>,
+    last_broker: Option<Endpoint>,
     after_refusal: bool,
 }
 
-impl Session {
+impl MqttSession {
     pub(crate) fn new(
         line: Arc<Line>,
-        lifecycle: Lifecycle,
+        lifecycle: SessionLifecycle,
         clock: Arc<dyn Clock>,
         counters: Arc<Counters>,
         permit: Option<Arc<dyn Permit>>,
@@ -149,65 +151,67 @@ impl Session {
         let lifecycle = lifecycle.exclusive(exclusive);
         Self {
             gate: Gate::new(config.name.clone(), role, permit, Arc::clone(&clock)),
-            approach: Approach::new(Arc::clone(&config), role, clock, counters),
+            connector: Approach::new(Arc::clone(&config), role, clock, counters),
             config,
             line,
             lifecycle,
-            known: None,
+            last_broker: None,
             after_refusal: false,
         }
     }
 
-    /// Connects and reconnects until `side` is over.
-    pub(crate) async fn run<S: Side>(mut self, side: S, cancel: CancellationToken) {
+    /// Connects and reconnects until `side` has finished.
+    pub(crate) async fn run<S: SessionRole>(mut self, side: S, cancel: CancellationToken) {
         loop {
             let pass = tokio::select! {
-                () = side.over(&cancel) => return,
-                pass = self.gate.admitted(|| self.lifecycle.waits_for_its_lease()) => pass,
+                () = side.finished(&cancel) => return,
+                pass = self.gate.admitted(|| self.lifecycle.record_waiting_for_lease()) => pass,
             };
-            self.lifecycle.tries();
-            if !pass.follows(self.approach.pass()) {
-                self.known = None;
+            self.lifecycle.record_attempt();
+            if !pass.follows(self.connector.pass()) {
+                self.last_broker = None;
                 side.forget();
             }
-            self.approach.admitted(pass.clone());
+            self.connector.admitted(pass.clone());
             let opened = tokio::select! {
-                () = side.over(&cancel) => return,
-                () = pass.over() => continue,
+                () = side.finished(&cancel) => return,
+                () = pass.revoked() => continue,
                 opened = self.open(&side) => opened,
             };
-            let broker = self.approach.endpoint().clone();
+            let broker = self.connector.endpoint().clone();
             let has_failed = opened.is_err();
             let delay = match opened {
-                Ok((connection, greeting)) => {
-                    self.approach.connected();
-                    self.lifecycle.connected(&broker, &greeting);
-                    let (ending, course) = self.keep(&side, connection, greeting, &cancel).await;
-                    self.part(&side, &broker, &ending, course)
+                Ok((connection, connack_info)) => {
+                    self.connector.connected();
+                    self.lifecycle.connected(&broker, &connack_info);
+                    let (disconnect_reason, history) = self
+                        .run_connection(&side, connection, connack_info, &cancel)
+                        .await;
+                    self.close_connection(&side, &broker, &disconnect_reason, history)
                 }
-                Err(ending) => {
+                Err(disconnect_reason) => {
                     // The broker is not available, and may behave differently when it returns.
                     self.after_refusal = false;
-                    let all = self.approach.failed();
-                    self.lifecycle.failed(&broker, &ending, all)
+                    let all = self.connector.failed();
+                    self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }
             };
             tokio::select! {
                 biased;
-                () = side.over(&cancel) => return,
-                () = self.line.hurry.notified(), if has_failed => {}
+                () = side.finished(&cancel) => return,
+                () = self.line.reconnect_now.notified(), if has_failed => {}
                 () = sleep(delay) => {}
             }
         }
     }
 
-    async fn open<S: Side>(
+    async fn open<S: SessionRole>(
         &mut self,
         side: &S,
-    ) -> Result<(Connection<S::Receive>, Greeting), Ending> {
+    ) -> Result<(Connection<S::Receive>, ConnAckInfo), DisconnectReason> {
         side.ready().await;
-        let follows = self.known.as_ref() == Some(self.approach.endpoint());
-        let (session_expiry, resumes) = side.keeps(follows);
+        let follows = self.last_broker.as_ref() == Some(self.connector.endpoint());
+        let (session_expiry, resumes) = side.session_expiry(follows);
         let opening = Opening {
             client_id: self.lifecycle.client_id(),
             clean_start: !resumes,
@@ -215,40 +219,40 @@ impl Session {
             follows,
             status: self.lifecycle.status(),
         };
-        Connection::open(&self.line, opening, &mut self.approach, side.receive()).await
+        Connection::open(&self.line, opening, &mut self.connector, side.receive()).await
     }
 
     /// Uses a connection until it has ended.
-    async fn keep<S: Side>(
+    async fn run_connection<S: SessionRole>(
         &mut self,
         side: &S,
         mut connection: Connection<S::Receive>,
-        greeting: Greeting,
+        connack_info: ConnAckInfo,
         cancel: &CancellationToken,
-    ) -> (Ending, Course) {
-        let Greeting {
+    ) -> (DisconnectReason, ConnectionHistory) {
+        let ConnAckInfo {
             connack,
             limits,
             birth,
-        } = greeting;
+        } = connack_info;
         let Self {
             config,
             line,
             lifecycle,
-            approach,
+            connector,
             after_refusal,
             ..
         } = self;
-        let pass = approach.pass().clone();
+        let pass = connector.pass().clone();
         let status = lifecycle.status();
-        let endpoint = approach.endpoint().to_string();
-        let places = Arc::clone(connection.places());
-        let broker = Broker {
+        let endpoint = connector.endpoint().to_string();
+        let window_permits = Arc::clone(connection.window_permits());
+        let broker = ConnectedBroker {
             endpoint: &endpoint,
             client_id: lifecycle.client_id(),
             connack: &connack,
             limits,
-            places: &places,
+            window_permits: &window_permits,
             epoch: lifecycle.epoch(),
             after_refusal: *after_refusal,
         };
@@ -257,105 +261,112 @@ impl Session {
             if let (Some(status), Some(birth)) = (status, birth) {
                 // Wait for the answer to the birth message before other work begins. If the
                 // connection ends now, the birth message is the reason.
-                status.heard(config, birth).await;
+                status.await_birth_ack(config, birth).await;
                 born.store(true, Ordering::Relaxed);
             }
             side.work(broker).await
         };
         let telling = async {
             if let Some(status) = status {
-                status.say_again(config, line, &places, &limits).await;
+                status
+                    .repeat_birth(config, line, &window_permits, &limits)
+                    .await;
             }
             pending::<()>().await;
         };
         let renewal = async {
             let due = async {
-                let renewal = approach.due().await;
+                let renewal = connector.reconnect_due().await;
                 side.before_reconnect(&connack).await;
                 renewal
             };
             tokio::select! {
                 biased;
-                () = side.over(cancel) => pending().await,
+                () = side.finished(cancel) => pending().await,
                 renewal = due => renewal,
             }
         };
-        let parting = tokio::select! {
-            ending = connection.run() => {
+        let close_reason = tokio::select! {
+            disconnect_reason = connection.run() => {
                 // The replica that now holds the lease has taken over the session.
-                let ending = if pass.is_over() { Ending::SteppedDown } else { ending };
-                let mut course = connection.course();
-                course.amid_birth = !born.load(Ordering::Relaxed);
-                return (ending, course);
+                let disconnect_reason = if pass.is_revoked() { DisconnectReason::SteppedDown } else { disconnect_reason };
+                let mut history = connection.history();
+                history.birth_in_flight = !born.load(Ordering::Relaxed);
+                return (disconnect_reason, history);
             }
-            parting = working => parting,
-            () = telling => Parting::Closing,
-            () = pass.over() => Parting::SteppingDown,
+            close_reason = working => close_reason,
+            () = telling => CloseReason::Closing,
+            () = pass.revoked() => CloseReason::SteppingDown,
             renewal = renewal => match renewal {
-                Renewal::Keys => Parting::Reconnect,
-                Renewal::FailBack => Parting::Closing,
+                ReconnectCause::Keys => CloseReason::Reconnect,
+                ReconnectCause::FailBack => CloseReason::Closing,
             },
-            () = cancel.cancelled() => Parting::Closing,
+            () = cancel.cancelled() => CloseReason::Closing,
         };
-        if let Parting::Useless(ending) = parting {
-            return (ending, Course::default());
+        if let CloseReason::Useless(disconnect_reason) = close_reason {
+            return (disconnect_reason, ConnectionHistory::default());
         }
         // Publishers should now wait for the next connection instead of trying this one again and
         // again.
         side.retire();
-        let mut patience = config.answer_timeout.min(LAST_ANSWERS);
-        if matches!(parting, Parting::SteppingDown) {
-            patience = patience.min(pass.left() / 2);
-        } else if matches!(parting, Parting::Closing) {
-            patience = patience.min(LAST_ANSWERS_AT_CLOSE);
+        let mut answer_timeout = config.answer_timeout.min(IN_FLIGHT_TIMEOUT);
+        if matches!(close_reason, CloseReason::SteppingDown) {
+            answer_timeout = answer_timeout.min(pass.time_left() / 2);
+        } else if matches!(close_reason, CloseReason::Closing) {
+            answer_timeout = answer_timeout.min(IN_FLIGHT_TIMEOUT_AT_CLOSE);
         }
         // Messages without an answer by then are reported as unanswered.
-        let settled = timeout(patience, side.settled());
-        if let Err(ending) = connection.run_during(settled).await {
-            let ending = match parting {
-                Parting::SteppingDown => Ending::SteppedDown,
-                _ => ending,
+        let settled = timeout(answer_timeout, side.settled());
+        if let Err(disconnect_reason) = connection.run_during(settled).await {
+            let disconnect_reason = match close_reason {
+                CloseReason::SteppingDown => DisconnectReason::SteppedDown,
+                _ => disconnect_reason,
             };
-            return (ending, connection.course());
+            return (disconnect_reason, connection.history());
         }
-        let farewell = status.map(|status| status.offline(&limits));
-        match parting {
-            Parting::SteppingDown => {
-                connection.step_down(farewell).await;
-                return (Ending::SteppedDown, Course::default());
+        let offline_status = status.map(|status| status.offline(&limits));
+        match close_reason {
+            CloseReason::SteppingDown => {
+                connection.step_down(offline_status).await;
+                return (DisconnectReason::SteppedDown, ConnectionHistory::default());
             }
-            Parting::Reconnect if status.is_some_and(|status| status.outlives().is_some()) => {
+            CloseReason::Reconnect
+                if status.is_some_and(|status| status.min_session_expiry().is_some()) =>
+            {
                 // Keep the will, in case the next connection fails.
-                connection.goodbye(None, WITH_WILL).await;
+                connection.disconnect(None, WITH_WILL).await;
             }
-            Parting::Reconnect | Parting::Closing | Parting::Useless(_) => {
-                connection.goodbye(farewell, ReasonCode::SUCCESS).await;
+            CloseReason::Reconnect | CloseReason::Closing | CloseReason::Useless(_) => {
+                connection
+                    .disconnect(offline_status, ReasonCode::SUCCESS)
+                    .await;
             }
         }
-        (Ending::Closed, Course::default())
+        (DisconnectReason::Closed, ConnectionHistory::default())
     }
 
     /// Handles the end of a connection. Returns the delay before the next attempt.
-    fn part<S: Side>(
+    fn close_connection<S: SessionRole>(
         &mut self,
         side: &S,
         broker: &Endpoint,
-        ending: &Ending,
-        course: Course,
+        disconnect_reason: &DisconnectReason,
+        history: ConnectionHistory,
     ) -> Duration {
-        let stepped_down = matches!(ending, Ending::SteppedDown);
+        let stepped_down = matches!(disconnect_reason, DisconnectReason::SteppedDown);
         if stepped_down {
             side.forget();
         }
-        if ending.is_takeover() {
-            self.gate.doubt();
+        if disconnect_reason.is_takeover() {
+            self.gate.on_takeover();
         }
-        let lived = self.lifecycle.lived();
-        self.approach.ended(ending, course.clue, lived);
-        self.after_refusal = course.clue == Clue::Refusal;
-        let delay = self.lifecycle.ended(broker, ending, course);
+        let uptime = self.lifecycle.uptime();
+        self.connector
+            .ended(disconnect_reason, history.hint, uptime);
+        self.after_refusal = history.hint == LossHint::Refusal;
+        let delay = self.lifecycle.ended(broker, disconnect_reason, history);
         let ours = !self.lifecycle.was_replaced() && !stepped_down;
-        self.known = ours.then(|| broker.clone());
+        self.last_broker = ours.then(|| broker.clone());
         delay
     }
 }

@@ -62,7 +62,7 @@ impl Trial {
                 let way = steps.iter().map(|(_, took)| *took).sum();
                 let all = clock.monotonic().saturating_sub(began);
                 steps.push(("logging in", all.saturating_sub(way)));
-                connection.goodbye(None, ReasonCode::SUCCESS).await;
+                connection.disconnect(None, ReasonCode::SUCCESS).await;
                 let said = greeting.connack;
                 Ok(BrokerLimits {
                     maximum_qos: said.maximum_qos,

@@ -7,8 +7,8 @@
 //! next connection, because the broker already has the message. If the caller publishes this
 //! message again, it gets the answer of that exchange.
 
-mod door;
 mod packet;
+mod publish_handle;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -17,18 +17,18 @@ use bridge_mqtt::{Publish, Ticket, Welcome};
 use std::task::Context;
 
 use crate::connection::{Line, Receive};
-use crate::link::LinkState;
-use crate::session::lifecycle::Lifecycle;
+use crate::link::LinkWatch;
+use crate::session::lifecycle::SessionLifecycle;
 use crate::session::task::SessionTask;
-use crate::session::{Broker, Parting, Session, Side};
+use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
 use crate::{Protocol, SessionConfig, SessionStats};
 
-use door::Door;
+use publish_handle::PublishHandle;
 
 /// How many seconds a broker keeps a session that publishes, so that QoS 2 exchanges can be
 /// finished.
-const KEPT: u32 = 300;
+const SESSION_EXPIRY: u32 = 300;
 
 /// The client id with which a writer connects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,18 +45,18 @@ pub enum WriterIdentity {
 /// A writer connects and reconnects by itself. When it is dropped, it stops without a DISCONNECT.
 #[derive(Debug)]
 pub struct Writer {
-    shared: Arc<Shared>,
+    shared: Arc<WriterShared>,
     task: SessionTask,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct WriterShared {
     config: Arc<SessionConfig>,
     counters: Arc<Counters>,
     line: Arc<Line>,
-    link: LinkState,
+    link: LinkWatch,
     /// Publishes on the current connection; `None` without a connection.
-    door: Mutex<Option<Arc<Door>>>,
+    publish_handle: Mutex<Option<Arc<PublishHandle>>>,
 }
 
 impl Writer {
@@ -89,28 +89,28 @@ impl Writer {
             WriterIdentity::PublisherClientId => config.publisher_client_id.clone(),
         };
         let line = Arc::new(Line::writing(&config, Arc::clone(&clock)));
-        let lifecycle = Lifecycle::new(
+        let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
             client_id,
             "writer",
             Arc::clone(&clock),
             Arc::clone(&counters),
         );
-        let session = Session::new(
+        let session = MqttSession::new(
             Arc::clone(&line),
             lifecycle,
             Arc::clone(&clock),
             Arc::clone(&counters),
             permit,
         );
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(WriterShared {
             config,
             counters,
             line,
-            link: LinkState::new(Link::Down),
-            door: Mutex::default(),
+            link: LinkWatch::new(Link::Down),
+            publish_handle: Mutex::default(),
         });
-        let side = Writing(Arc::clone(&shared));
+        let side = WriterRole(Arc::clone(&shared));
         let task = SessionTask::spawn(shared.config.name.clone(), "writer", clock, |cancel| {
             session.run(side, cancel)
         });
@@ -134,8 +134,8 @@ impl Writer {
 impl Sink for Writer {
     fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
         Box::pin(async move {
-            let door = self.shared.door().ok_or(NotAdmitted::LinkDown)?;
-            door.publish(&self.shared, outgoing.message).await
+            let publish_handle = self.shared.publish_handle().ok_or(NotAdmitted::LinkDown)?;
+            publish_handle.publish(&self.shared, outgoing.message).await
         })
     }
 
@@ -148,7 +148,7 @@ impl Sink for Writer {
     }
 
     fn hurry(&self) {
-        self.shared.line.hurry.notify_waiters();
+        self.shared.line.reconnect_now.notify_waiters();
     }
 
     fn changed(&self, seen: Link) -> BoxFuture<'_, Link> {
@@ -160,46 +160,50 @@ impl Sink for Writer {
     }
 }
 
-impl Shared {
-    fn door(&self) -> Option<Arc<Door>> {
-        let door = self.door.lock();
-        door.unwrap_or_else(PoisonError::into_inner).clone()
+impl WriterShared {
+    fn publish_handle(&self) -> Option<Arc<PublishHandle>> {
+        let publish_handle = self.publish_handle.lock();
+        publish_handle
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
-    fn set(&self, door: Option<Arc<Door>>) {
-        let current = self.door.lock();
-        *current.unwrap_or_else(PoisonError::into_inner) = door;
+    fn set(&self, publish_handle: Option<Arc<PublishHandle>>) {
+        let current = self.publish_handle.lock();
+        *current.unwrap_or_else(PoisonError::into_inner) = publish_handle;
     }
 }
 
 // === the session's side ===
 
 #[derive(Debug)]
-struct Writing(Arc<Shared>);
+struct WriterRole(Arc<WriterShared>);
 
-impl Side for Writing {
-    type Receive = Publishing;
+impl SessionRole for WriterRole {
+    type Receive = WriterHandler;
 
-    fn keeps(&self, follows: bool) -> (u32, bool) {
+    fn session_expiry(&self, follows: bool) -> (u32, bool) {
         let Self(shared) = self;
         match shared.config.protocol {
             Protocol::V5 => {
-                let unfinished = shared.line.with_client(|client, _| client.is_unfinished());
-                (KEPT, follows && unfinished)
+                let unfinished = shared
+                    .line
+                    .with_client(|client, _| client.has_session_state());
+                (SESSION_EXPIRY, follows && unfinished)
             }
             // MQTT 3.1.1 has no session expiry, so the broker could keep the session for ever.
             Protocol::V311 => (0, false),
         }
     }
 
-    fn receive(&self) -> Publishing {
-        Publishing(Arc::clone(&self.0))
+    fn receive(&self) -> WriterHandler {
+        WriterHandler(Arc::clone(&self.0))
     }
 
-    async fn work(&self, broker: Broker<'_>) -> Parting {
+    async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let Self(shared) = self;
-        let door = Door::new(broker.limits, Arc::clone(broker.places));
-        shared.set(Some(Arc::new(door)));
+        let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
+        shared.set(Some(Arc::new(publish_handle)));
         shared.link.set(Link::Up {
             epoch: broker.epoch,
             after_refusal: broker.after_refusal,
@@ -210,23 +214,23 @@ impl Side for Writing {
 
     fn retire(&self) {
         let Self(shared) = self;
-        if let Some(door) = shared.door() {
-            door.close();
+        if let Some(publish_handle) = shared.publish_handle() {
+            publish_handle.close();
         }
         shared.link.set(Link::Down);
     }
 
     async fn settled(&self) {
-        if let Some(door) = self.0.door() {
-            door.answered(&self.0.line).await;
+        if let Some(publish_handle) = self.0.publish_handle() {
+            publish_handle.answered(&self.0.line).await;
         }
     }
 }
 
 /// The receiver of a connection that publishes. It is dropped when the connection has ended.
-struct Publishing(Arc<Shared>);
+struct WriterHandler(Arc<WriterShared>);
 
-impl Receive for Publishing {
+impl Receive for WriterHandler {
     const READS: bool = false;
 
     fn connected(&mut self, _: &Welcome) {}
@@ -241,7 +245,7 @@ impl Receive for Publishing {
     }
 }
 
-impl Drop for Publishing {
+impl Drop for WriterHandler {
     /// The link must be down before a publisher learns that its answer will not arrive.
     fn drop(&mut self) {
         let Self(shared) = self;

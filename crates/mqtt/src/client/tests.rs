@@ -8,8 +8,8 @@ use bridge_testkit::codec::{self, Frame, Property};
 use bytes::BytesMut;
 
 use super::*;
-use crate::any::testkit_protocol;
-use crate::{Decoder, SetAside, Violation};
+use crate::arbitrary::testkit_protocol;
+use crate::{Decoder, ProtocolViolation, UnusableMessage};
 
 mod answers;
 mod connecting;
@@ -23,7 +23,7 @@ mod strange_answers;
 const SECOND: Duration = Duration::from_secs(1);
 
 /// A client that publishes numbers, and the state of its broker.
-struct Talk {
+struct ClientHarness {
     client: Client<u32>,
     decoder: Decoder,
     protocol: Protocol,
@@ -32,7 +32,7 @@ struct Talk {
     now: Duration,
 }
 
-impl Talk {
+impl ClientHarness {
     /// A client with a window of four that has not connected yet.
     fn before(protocol: Protocol) -> Self {
         Self {
@@ -57,13 +57,13 @@ impl Talk {
         self.client.connect(connect, true, self.now);
         assert!(matches!(self.said()[..], [codec::Packet::Connect(_)]));
         match self.hears(&codec::Packet::ConnAck(connack.clone())) {
-            Event::Connected(welcome) => *welcome,
+            ClientEvent::Connected(params) => *params,
             other => panic!("{other:?}"),
         }
     }
 
     /// Loses the connection and reconnects. The broker still has the session.
-    fn resume(&mut self) -> Vec<Unanswered<u32>> {
+    fn resume(&mut self) -> Vec<UnansweredClaim<u32>> {
         let unanswered = self.client.disconnected(self.written);
         let again = Connect {
             clean_start: false,
@@ -74,14 +74,14 @@ impl Talk {
     }
 
     /// Passes a packet of the broker to the client.
-    fn hears(&mut self, packet: &codec::Packet) -> Event<u32> {
+    fn hears(&mut self, packet: &codec::Packet) -> ClientEvent<u32> {
         let bytes = packet.encode_as(testkit_protocol(self.protocol));
         let mut events = self.hears_bytes(&bytes);
         assert_eq!(events.len(), 1);
         events.remove(0)
     }
 
-    fn hears_bytes(&mut self, bytes: &[u8]) -> Vec<Event<u32>> {
+    fn hears_bytes(&mut self, bytes: &[u8]) -> Vec<ClientEvent<u32>> {
         let mut input = BytesMut::from(bytes);
         let packets = std::iter::from_fn(|| self.decoder.decode(&mut input).unwrap());
         packets
@@ -89,13 +89,13 @@ impl Talk {
             .collect()
     }
 
-    fn hears_ack(&mut self, kind: codec::AckKind, packet_id: u16, code: u8) -> Event<u32> {
+    fn hears_ack(&mut self, kind: codec::AckKind, packet_id: u16, code: u8) -> ClientEvent<u32> {
         self.hears(&codec::Packet::Ack(codec::Ack::new(kind, packet_id, code)))
     }
 
     /// The packets that the client has sent since the last call. The call also writes them.
     fn said(&mut self) -> Vec<codec::Packet> {
-        let mut output = Output::default();
+        let mut output = OutputBuffer::default();
         self.client.output(&mut output);
         let mut bytes = BytesMut::new();
         while !output.is_empty() {
@@ -117,7 +117,7 @@ impl Talk {
     }
 
     /// Publishes `number` to the topic `t`.
-    fn publish(&mut self, qos: QoS, number: u32) -> Published<u32> {
+    fn publish(&mut self, qos: QoS, number: u32) -> PublishResult<u32> {
         self.client.publish(&message(qos, number), number, self.now)
     }
 
@@ -129,7 +129,7 @@ impl Talk {
     ) -> Vec<codec::Publish> {
         for number in numbers {
             assert!(
-                matches!(self.publish(qos, number), Published::Sent),
+                matches!(self.publish(qos, number), PublishResult::Sent),
                 "{number}"
             );
         }
@@ -150,15 +150,15 @@ fn message(qos: QoS, number: u32) -> Message {
 }
 
 /// The claim and the reason code of an answer.
-fn answered(event: Event<u32>) -> (u32, u8) {
+fn answered(event: ClientEvent<u32>) -> (u32, u8) {
     match event {
-        Event::Answered(claim, ack) => (claim, ack.code.get()),
+        ClientEvent::Answered(claim, ack) => (claim, ack.code.get()),
         other => panic!("{other:?}"),
     }
 }
 
-fn is_unasked(event: &Event<u32>) -> bool {
-    matches!(event, Event::Unasked(_))
+fn is_unasked(event: &ClientEvent<u32>) -> bool {
+    matches!(event, ClientEvent::Unsolicited(_))
 }
 
 fn ack(kind: codec::AckKind, packet_id: u16) -> codec::Packet {

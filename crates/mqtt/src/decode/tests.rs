@@ -4,7 +4,7 @@
 use bridge_testkit::codec::{self, Property};
 
 use super::*;
-use crate::any::testkit_protocol;
+use crate::arbitrary::testkit_protocol;
 
 mod any_packet;
 mod flaws;
@@ -31,7 +31,11 @@ fn bytes(protocol: Protocol, packets: &[codec::Packet]) -> Vec<u8> {
 }
 
 /// Decodes the bytes in pieces of `piece` bytes, up to a violation.
-fn read(decoder: &mut Decoder, bytes: &[u8], piece: usize) -> Vec<Result<Packet, Violation>> {
+fn read(
+    decoder: &mut Decoder,
+    bytes: &[u8],
+    piece: usize,
+) -> Vec<Result<Packet, ProtocolViolation>> {
     let mut input = BytesMut::new();
     let mut read = Vec::new();
     for piece in bytes.chunks(piece) {
@@ -49,7 +53,7 @@ fn read(decoder: &mut Decoder, bytes: &[u8], piece: usize) -> Vec<Result<Packet,
 
 /// Decodes the bytes after a CONNACK, and checks that the result is the same in one piece and in
 /// many.
-fn packets(protocol: Protocol, bytes: &[u8]) -> Vec<Result<Packet, Violation>> {
+fn packets(protocol: Protocol, bytes: &[u8]) -> Vec<Result<Packet, ProtocolViolation>> {
     let whole = read(&mut welcomed(protocol), bytes, bytes.len());
     let in_pieces = read(&mut welcomed(protocol), bytes, 1 + bytes.len() / 50);
     assert_eq!(whole, in_pieces);
@@ -162,7 +166,7 @@ fn a_topic_alias_refers_to_its_latest_topic() {
         })
         .collect();
     let topic = |text: &str| Ok(text.to_owned());
-    let none = || Err(SetAside::InvalidTopic);
+    let none = || Err(UnusableMessage::InvalidTopic);
     assert_eq!(
         topics,
         [
@@ -181,13 +185,13 @@ fn an_unknown_alias_ends_the_connection_and_one_above_the_maximum_is_not_kept() 
     let packet = |topic, alias| {
         codec::Packet::Publish(codec::Publish::new(topic, "x").with(Property::TopicAlias(alias)))
     };
-    for (first, alias) in [(None, 3), (Some("t"), MOST_ALIASES + 1)] {
+    for (first, alias) in [(None, 3), (Some("t"), MAX_TOPIC_ALIASES + 1)] {
         let mut sent: Vec<_> = first
             .map(|topic| packet(topic, alias))
             .into_iter()
             .collect();
         sent.push(packet("", alias));
-        let violation = Violation::UnknownAlias { alias };
+        let violation = ProtocolViolation::UnknownAlias { alias };
         let mut received = packets(Protocol::V5, &bytes(Protocol::V5, &sent));
         assert_eq!(received.pop(), Some(Err(violation)));
         assert_eq!(

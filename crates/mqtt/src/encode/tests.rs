@@ -8,11 +8,11 @@ use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::any::{data, filter, message, protocol, supported_part, testkit_protocol, text};
+use crate::arbitrary::{data, filter, message, protocol, supported_part, testkit_protocol, text};
 
 /// All bytes in the output.
-fn bytes(put: impl FnOnce(&mut Output)) -> BytesMut {
-    let mut output = Output::default();
+fn bytes(put: impl FnOnce(&mut OutputBuffer)) -> BytesMut {
+    let mut output = OutputBuffer::default();
     put(&mut output);
     let mut bytes = BytesMut::new();
     while !output.is_empty() {
@@ -26,7 +26,7 @@ fn bytes(put: impl FnOnce(&mut Output)) -> BytesMut {
 }
 
 /// The only packet in the output, as the testkit decodes it.
-fn read(protocol: Protocol, put: impl FnOnce(&mut Output)) -> Packet {
+fn read(protocol: Protocol, put: impl FnOnce(&mut OutputBuffer)) -> Packet {
     let mut bytes = bytes(put);
     let frame = Frame::take(&mut bytes).unwrap().expect("a whole packet");
     assert!(bytes.is_empty(), "more than one packet");
@@ -50,7 +50,7 @@ prop_compose! {
         session_expiry in any::<u32>(),
         receive_maximum in 1..u16::MAX,
         maximum_packet_size in option::of(1..u32::MAX),
-        topic_alias_maximum in 0..MOST_ALIASES,
+        topic_alias_maximum in 0..MAX_TOPIC_ALIASES,
     ) -> Connect {
         Connect {
             client_id,
@@ -111,9 +111,9 @@ proptest! {
         dup in any::<bool>(),
     ) {
         prop_assert!(fits(&message.properties));
-        let put = |output: &mut Output| publish(output, protocol, &message, packet_id, dup);
+        let put = |output: &mut OutputBuffer| publish(output, protocol, &message, packet_id, dup);
         prop_assert_eq!(bytes(put).len(), publish_size(protocol, &message));
-        let mut expected = crate::any::publish(&supported_part(protocol, &message), packet_id);
+        let mut expected = crate::arbitrary::publish(&supported_part(protocol, &message), packet_id);
         expected.dup = dup;
         prop_assert_eq!(read(protocol, put), Packet::Publish(expected));
     }
@@ -132,7 +132,7 @@ proptest! {
         protocol in protocol(),
         packet_id in 1..u16::MAX,
         again in any::<bool>(),
-        filters in vec((filter(), crate::any::qos(), any::<bool>()), 1..5),
+        filters in vec((filter(), crate::arbitrary::qos(), any::<bool>()), 1..5),
     ) {
         let subscriptions: Vec<_> = filters
             .into_iter()
@@ -216,7 +216,7 @@ fn limits_that_the_standard_forbids_are_not_sent() {
     let expected = [
         Property::ReceiveMaximum(1),
         Property::MaximumPacketSize(1),
-        Property::TopicAliasMaximum(MOST_ALIASES),
+        Property::TopicAliasMaximum(MAX_TOPIC_ALIASES),
     ];
     assert_eq!(read.properties, expected);
 }
@@ -256,7 +256,10 @@ fn i05_a_text_that_is_too_long_or_none_fits_into_no_packet() {
         let read = read(Protocol::V5, |output| {
             publish(output, Protocol::V5, &message, 1, false);
         });
-        assert_eq!(read, Packet::Publish(crate::any::publish(&message, 1)));
+        assert_eq!(
+            read,
+            Packet::Publish(crate::arbitrary::publish(&message, 1))
+        );
         assert!(!fits(&with(change, &too_long)), "{number}");
         assert!(!fits(&with(change, "a\0b")), "{number}");
     }

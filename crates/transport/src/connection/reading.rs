@@ -6,19 +6,19 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bridge_core::Limits;
-use bridge_mqtt::{Event, Violation, Welcome};
+use bridge_mqtt::{ClientEvent, ProtocolViolation, Welcome};
 use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
 use tracing::warn;
 
-use super::line::{Claim, Granted, answer_of};
-use super::{BATCH, Connection, Ending, Greeting, READ, Receive};
+use super::shared_client::{ResponseSlot, SubscribeResponse, answer_of};
+use super::{ConnAckInfo, Connection, DECODE_BATCH, DisconnectReason, READ_BUFFER_BYTES, Receive};
 
 impl<R: Receive> Connection<R> {
     /// Reads the available bytes, unless there is no room for more messages. Returns whether
     /// anything arrived.
-    pub(super) fn read(&mut self, cx: &mut Context<'_>) -> Result<bool, Ending> {
+    pub(super) fn read(&mut self, cx: &mut Context<'_>) -> Result<bool, DisconnectReason> {
         if self.violation.is_some() {
             return Ok(false);
         }
@@ -26,76 +26,83 @@ impl<R: Receive> Connection<R> {
             .receive
             .as_mut()
             .is_some_and(|receive| receive.has_room(cx));
-        self.listening = has_room || self.leaving || self.broken.is_some();
+        self.listening = has_room || self.disconnecting || self.write_error.is_some();
         self.line.listening.store(self.listening, Ordering::Relaxed);
         if !self.listening {
             return Ok(false);
         }
-        self.make_room();
+        self.reserve_input();
         let read = poll_read_buf(Pin::new(&mut self.stream), cx, &mut self.input);
         let received = self.stream.take_received();
         match read {
             // A part of a TLS record or of a WebSocket frame is a sign of life too.
             Poll::Pending if received => {}
             Poll::Pending => return Ok(false),
-            Poll::Ready(Ok(0)) => return Err(self.closed(Ending::ClosedByPeer)),
-            Poll::Ready(Ok(bytes)) => self.room = (bytes * 2).clamp(*READ.start(), *READ.end()),
+            Poll::Ready(Ok(0)) => return Err(self.closed(DisconnectReason::ClosedByPeer)),
+            Poll::Ready(Ok(bytes)) => {
+                self.read_capacity =
+                    (bytes * 2).clamp(*READ_BUFFER_BYTES.start(), *READ_BUFFER_BYTES.end());
+            }
             Poll::Ready(Err(error)) => return Err(self.closed(error.into())),
         }
-        if !self.take_in()? {
+        if !self.process_input()? {
             self.line.fragments.fetch_add(1, Ordering::Relaxed);
         }
-        self.line.heard.notify_waiters();
+        self.line.activity.notify_waiters();
         Ok(true)
     }
 
     /// Allocates exactly the missing bytes for a large message, which keeps this memory for as long
     /// as it exists.
-    fn make_room(&mut self) {
+    fn reserve_input(&mut self) {
         match self.decoder.missing(&self.input) {
-            Some(missing) if missing > self.room => {
+            Some(missing) if missing > self.read_capacity => {
                 if self.input.capacity() - self.input.len() < missing {
                     let mut exact = BytesMut::with_capacity(self.input.len() + missing);
                     exact.extend_from_slice(&self.input);
                     self.input = exact;
                 }
             }
-            _ => self.input.reserve(self.room),
+            _ => self.input.reserve(self.read_capacity),
         }
     }
 
     /// The ending after reading has failed. An earlier write error explains more, unless the read
     /// error comes from TLS.
-    pub(super) fn closed(&mut self, ending: Ending) -> Ending {
-        match (self.broken.take(), ending) {
-            (Some(_), Ending::Failed(error)) if error.kind() == io::ErrorKind::InvalidData => {
+    pub(super) fn closed(&mut self, disconnect_reason: DisconnectReason) -> DisconnectReason {
+        match (self.write_error.take(), disconnect_reason) {
+            (Some(_), DisconnectReason::Failed(error))
+                if error.kind() == io::ErrorKind::InvalidData =>
+            {
                 error.into()
             }
             (Some((error, _)), _) => error.into(),
-            (None, ending) => ending,
+            (None, disconnect_reason) => disconnect_reason,
         }
     }
 
     /// Processes the bytes that were read. Returns whether they completed a packet.
-    fn take_in(&mut self) -> Result<bool, Ending> {
+    fn process_input(&mut self) -> Result<bool, DisconnectReason> {
         let mut completed = false;
         loop {
             let mut violation = None;
             let now = self.line.now();
             let mut client = self.line.lock();
-            client.heard(now);
-            while self.events.len() < BATCH {
+            client.bytes_received(now);
+            while self.events.len() < DECODE_BATCH {
                 let decoded = self.decoder.decode(&mut self.input);
                 completed |= matches!(decoded, Ok(Some(_)));
                 match decoded {
                     Ok(Some(packet)) => match client.received(packet, now) {
-                        Event::Nothing => {}
+                        ClientEvent::Nothing => {}
                         event => {
                             // Handle this event first: it changes the state in which the next
                             // packets are handled.
                             let turns = matches!(
                                 event,
-                                Event::Connected(_) | Event::Refused(_) | Event::Disconnected(_)
+                                ClientEvent::Connected(_)
+                                    | ClientEvent::Refused(_)
+                                    | ClientEvent::Disconnected(_)
                             );
                             self.events.push(event);
                             if turns {
@@ -114,15 +121,15 @@ impl<R: Receive> Connection<R> {
             let mut events = std::mem::take(&mut self.events);
             let count = events.len();
             for event in events.drain(..) {
-                self.happened(event)?;
+                self.on_event(event)?;
             }
             self.events = events;
-            if self.decoder.flawed() > self.flawed {
-                self.flawed = self.decoder.flawed();
-                self.odd("a packet with an invalid text or property");
+            if self.decoder.ignored_errors() > self.ignored_errors {
+                self.ignored_errors = self.decoder.ignored_errors();
+                self.on_unexpected_packet("a packet with an invalid text or property");
             }
             if let Some(violation) = violation {
-                self.violated(violation);
+                self.on_violation(violation);
                 return Ok(completed);
             }
             if count == 0 {
@@ -131,68 +138,75 @@ impl<R: Receive> Connection<R> {
         }
     }
 
-    fn happened(&mut self, event: Event<Claim>) -> Result<(), Ending> {
+    fn on_event(&mut self, event: ClientEvent<ResponseSlot>) -> Result<(), DisconnectReason> {
         let counters = &self.counters;
         match event {
-            Event::Connected(welcome) => self.connected(*welcome),
-            Event::Refused(connack) => return Err(Ending::refused(*connack)),
-            Event::Disconnected(disconnect) => return Err(Ending::disconnected(disconnect)),
-            Event::Message(publish, ticket) => {
-                self.course.useful = true;
-                self.line.came.fetch_add(1, Ordering::AcqRel);
+            ClientEvent::Connected(params) => self.connected(*params),
+            ClientEvent::Refused(connack) => return Err(DisconnectReason::refused(*connack)),
+            ClientEvent::Disconnected(disconnect) => {
+                return Err(DisconnectReason::disconnected(disconnect));
+            }
+            ClientEvent::Message(publish, ticket) => {
+                self.history.made_progress = true;
+                self.line.received_count.fetch_add(1, Ordering::AcqRel);
                 if let Some(receive) = &mut self.receive {
                     receive.message(publish, ticket);
                 }
             }
-            Event::Recognised => {
-                self.line.came.fetch_add(1, Ordering::AcqRel);
+            ClientEvent::Duplicate => {
+                self.line.received_count.fetch_add(1, Ordering::AcqRel);
                 counters.recognised();
             }
-            Event::Answered(claim, ack) => {
+            ClientEvent::Answered(claim, ack) => {
                 if ack.code.is_refusal() {
-                    self.course.refused = Some(Instant::now());
+                    self.history.refused = Some(Instant::now());
                 } else {
-                    (self.course.useful, self.course.refused) = (true, None);
-                    self.course.accepted = Some(Instant::now());
+                    (self.history.made_progress, self.history.refused) = (true, None);
+                    self.history.accepted = Some(Instant::now());
                 }
-                claim.told(answer_of(ack), counters);
+                claim.complete(answer_of(ack), counters);
             }
-            Event::Granted(Claim::Request(waiting), answer) => {
-                let came = self.line.came.load(Ordering::Acquire);
+            ClientEvent::Granted(ResponseSlot::Request(waiting), answer) => {
+                let received_count = self.line.received_count.load(Ordering::Acquire);
                 // The receiver may have stopped waiting.
-                let _ = waiting.send(Granted { answer, came });
+                let _ = waiting.send(SubscribeResponse {
+                    answer,
+                    received_count,
+                });
             }
-            Event::Released => self.line.progress.notify_waiters(),
-            Event::Unasked(packet) => self.odd(packet),
-            Event::Granted(..) | Event::Nothing => {}
+            ClientEvent::Released => self.line.progress.notify_waiters(),
+            ClientEvent::Unsolicited(packet) => self.on_unexpected_packet(packet),
+            ClientEvent::Granted(..) | ClientEvent::Nothing => {}
         }
         Ok(())
     }
 
-    pub(super) fn connected(&mut self, welcome: Welcome) {
-        let (limits, mut birth) = (limits(&welcome), None);
-        self.places.add_permits(usize::from(limits.window));
+    pub(super) fn connected(&mut self, params: Welcome) {
+        let (limits, mut birth) = (limits(&params), None);
+        self.window_permits.add_permits(usize::from(limits.window));
         // Count the connection before anything is sent that others can see.
-        self.standing.begins();
+        self.connected_guard.begins();
         if let Some(status) = self.status.take() {
-            birth = self.line.announce(&status.online(&limits), &self.places);
+            birth = self
+                .line
+                .publish_status(&status.online(&limits), &self.window_permits);
         }
         if let Some(receive) = &mut self.receive {
-            receive.connected(&welcome);
+            receive.connected(&params);
         }
         // The broker may have set a shorter keep-alive, so check the time again now.
-        self.beat.as_mut().reset(Instant::now());
-        self.greeting = Some(Greeting {
-            connack: welcome.connack,
+        self.timer.as_mut().reset(Instant::now());
+        self.connack_info = Some(ConnAckInfo {
+            connack: params.connack,
             limits,
             birth,
         });
     }
 
     /// Counts a packet that the client ignores, and logs the first one of each connection.
-    fn odd(&mut self, packet: &'static str) {
+    fn on_unexpected_packet(&mut self, packet: &'static str) {
         self.counters.odd_packets.add(1);
-        if !std::mem::replace(&mut self.told_odd, true) {
+        if !std::mem::replace(&mut self.logged_unexpected, true) {
             warn!(
                 event = "odd_packet_received",
                 session = %self.config.name,
@@ -205,7 +219,7 @@ impl<R: Receive> Connection<R> {
     }
 
     /// Stops reading after a violation, and disconnects with its reason code where MQTT has one.
-    fn violated(&mut self, violation: Violation) {
+    fn on_violation(&mut self, violation: ProtocolViolation) {
         self.line
             .with_client(|client, now| client.disconnect(violation.code(), now));
         self.violation = Some(violation);
@@ -213,10 +227,10 @@ impl<R: Receive> Connection<R> {
 }
 
 /// The limits from the CONNACK.
-fn limits(welcome: &Welcome) -> Limits {
-    let connack = &welcome.connack;
+fn limits(params: &Welcome) -> Limits {
+    let connack = &params.connack;
     Limits {
-        window: welcome.window,
+        window: params.window,
         maximum_packet_size: connack.maximum_packet_size,
         maximum_qos: connack.maximum_qos,
         retain_available: connack.retain_available,

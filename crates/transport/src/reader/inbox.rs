@@ -23,19 +23,19 @@ const PAIR_OVERHEAD: u64 = 80;
 /// is limited too; they delay the other messages only for a limited time.
 #[derive(Debug)]
 pub(super) struct Inbox {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<InboxQueue>,
     /// Notified when a delivery was added.
     filled: Notify,
     /// Notified when a delivery was taken.
     taken: Notify,
     /// Wakes the connection, which stops reading while there is no room.
     reader: AtomicWaker,
-    qos0_room: usize,
-    bytes_room: u64,
+    max_qos0: usize,
+    max_bytes: u64,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct InboxQueue {
     deliveries: VecDeque<Delivery>,
     qos0: usize,
     bytes: u64,
@@ -45,30 +45,30 @@ struct Waiting {
 }
 
 impl Inbox {
-    pub(super) fn new(qos0_room: usize, bytes_room: u64) -> Self {
+    pub(super) fn new(max_qos0: usize, max_bytes: u64) -> Self {
         Self {
             waiting: Mutex::default(),
             filled: Notify::new(),
             taken: Notify::new(),
             reader: AtomicWaker::new(),
-            qos0_room,
-            bytes_room,
+            max_qos0,
+            max_bytes,
         }
     }
 
     /// Whether more may be read from the broker. If not, `cx` is woken when there is room. Too many
-    /// QoS 0 messages stop the reading for `patience` at most.
-    pub(super) fn has_room(&self, cx: &mut Context<'_>, now: Duration, patience: Duration) -> bool {
+    /// QoS 0 messages stop the reading for `timeout` at most.
+    pub(super) fn has_room(&self, cx: &mut Context<'_>, now: Duration, timeout: Duration) -> bool {
         let has_room = || {
             self.with(|waiting| {
-                let in_number = waiting.qos0 < self.qos0_room;
-                let in_bytes = waiting.bytes < self.bytes_room;
+                let in_number = waiting.qos0 < self.max_qos0;
+                let in_bytes = waiting.bytes < self.max_bytes;
                 if in_number && in_bytes {
                     waiting.full = None;
                     return true;
                 }
                 let since = *waiting.full.get_or_insert(now);
-                in_bytes && now.saturating_sub(since) >= patience
+                in_bytes && now.saturating_sub(since) >= timeout
             })
         };
         has_room() || {
@@ -82,7 +82,7 @@ impl Inbox {
     /// have waited for too long.
     pub(super) fn push(&self, delivery: Delivery) -> bool {
         let added = self.with(|waiting| {
-            let too_many = waiting.full.is_some() && waiting.qos0 >= self.qos0_room;
+            let too_many = waiting.full.is_some() && waiting.qos0 >= self.max_qos0;
             let added = delivery.message.qos != QoS::AtMostOnce || !too_many;
             if added {
                 waiting.add(delivery);
@@ -135,7 +135,7 @@ impl Inbox {
     }
 
     /// Waits until the inbox has at most `count` deliveries of QoS 1 and 2.
-    pub(super) async fn at_most(&self, count: usize) {
+    pub(super) async fn wait_until_at_most(&self, count: usize) {
         loop {
             let taken = self.taken.notified();
             let waiting = self.with(|waiting| waiting.deliveries.len() - waiting.qos0);
@@ -152,12 +152,12 @@ impl Inbox {
         self.filled.notify_one();
     }
 
-    fn with<R>(&self, f: impl FnOnce(&mut Waiting) -> R) -> R {
+    fn with<R>(&self, f: impl FnOnce(&mut InboxQueue) -> R) -> R {
         f(&mut self.waiting.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-impl Waiting {
+impl InboxQueue {
     fn add(&mut self, delivery: Delivery) {
         self.qos0 += usize::from(delivery.message.qos == QoS::AtMostOnce);
         self.bytes += cost(&delivery);
@@ -185,9 +185,9 @@ mod tests {
     use bridge_core::{Message, Timestamp, Topic};
 
     use super::*;
-    use crate::reader::receipt::Receipt;
+    use crate::reader::ack::AckHandle;
 
-    const PATIENCE: Duration = Duration::from_secs(5);
+    const TIMEOUT: Duration = Duration::from_secs(5);
 
     fn delivery(qos: QoS, payload: usize) -> Delivery {
         let mut message = Message::new(Topic::parse("t").unwrap(), vec![0; payload]);
@@ -196,13 +196,13 @@ mod tests {
             message,
             received: Timestamp::from_millis(0),
             redelivered: false,
-            acknowledge: Box::new(Receipt::for_qos_0()),
+            acknowledge: Box::new(AckHandle::for_qos_0()),
         }
     }
 
     fn has_room(inbox: &Inbox, second: u64) -> bool {
         let mut cx = Context::from_waker(Waker::noop());
-        inbox.has_room(&mut cx, Duration::from_secs(second), PATIENCE)
+        inbox.has_room(&mut cx, Duration::from_secs(second), TIMEOUT)
     }
 
     #[tokio::test]

@@ -5,40 +5,40 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 
 use bridge_core::{Acknowledge as _, Delivery, SourceState};
-use bridge_mqtt::{Publish, SetAside, Ticket, Welcome};
+use bridge_mqtt::{Publish, Ticket, UnusableMessage, Welcome};
 use futures_util::future::FutureExt;
 use tracing::{error, warn};
 
-use super::Shared;
-use super::receipt::Receipt;
+use super::ReaderShared;
+use super::ack::AckHandle;
 use crate::connection::Receive;
 
 /// The receiver of one connection. It is dropped when the connection has ended.
-pub(super) struct Receiver {
-    shared: Arc<Shared>,
-    announced_invalid: bool,
-    announced_unsound: bool,
-    announced_too_large: bool,
+pub(super) struct DeliveryHandler {
+    shared: Arc<ReaderShared>,
+    logged_invalid_topic: bool,
+    logged_invalid_properties: bool,
+    logged_too_large: bool,
 }
 
-impl Receiver {
-    pub(super) const fn new(shared: Arc<Shared>) -> Self {
+impl DeliveryHandler {
+    pub(super) const fn new(shared: Arc<ReaderShared>) -> Self {
         Self {
             shared,
-            announced_invalid: false,
-            announced_unsound: false,
-            announced_too_large: false,
+            logged_invalid_topic: false,
+            logged_invalid_properties: false,
+            logged_too_large: false,
         }
     }
 
     /// Counts a message that was acknowledged but cannot be used, and logs the first one of each
     /// kind.
-    fn set_aside(&mut self, why: &SetAside) {
+    fn discard(&mut self, why: &UnusableMessage) {
         let (config, counters) = (&self.shared.config, &self.shared.counters);
         match why {
-            SetAside::InvalidTopic => {
+            UnusableMessage::InvalidTopic => {
                 counters.invalid_topics.add(1);
-                if !std::mem::replace(&mut self.announced_invalid, true) {
+                if !std::mem::replace(&mut self.logged_invalid_topic, true) {
                     warn!(
                         event = "invalid_topic_received",
                         session = %config.name,
@@ -48,9 +48,9 @@ impl Receiver {
                     );
                 }
             }
-            SetAside::InvalidProperties => {
+            UnusableMessage::InvalidProperties => {
                 counters.invalid_properties.add(1);
-                if !std::mem::replace(&mut self.announced_unsound, true) {
+                if !std::mem::replace(&mut self.logged_invalid_properties, true) {
                     warn!(
                         event = "invalid_properties_received",
                         session = %config.name,
@@ -60,9 +60,9 @@ impl Receiver {
                     );
                 }
             }
-            SetAside::TooLarge { topic, size } => {
+            UnusableMessage::TooLarge { topic, size } => {
                 counters.too_large.add(1);
-                if !std::mem::replace(&mut self.announced_too_large, true) {
+                if !std::mem::replace(&mut self.logged_too_large, true) {
                     error!(
                         event = "too_large_message_received",
                         session = %config.name,
@@ -80,14 +80,14 @@ impl Receiver {
     }
 }
 
-impl Receive for Receiver {
+impl Receive for DeliveryHandler {
     const READS: bool = true;
 
-    fn connected(&mut self, welcome: &Welcome) {
+    fn connected(&mut self, params: &Welcome) {
         // A message that was left on an earlier connection is no reason to end this one.
         let _ = self.shared.acks.left.notified().now_or_never();
         self.shared.leaving.store(false, Ordering::Relaxed);
-        if welcome.repeats_all {
+        if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
             self.shared.inbox.forget_acknowledgeable();
@@ -97,15 +97,13 @@ impl Receive for Receiver {
 
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool {
         let shared = &self.shared;
-        let patience = shared.config.keep_alive / 2;
-        shared
-            .inbox
-            .has_room(cx, shared.clock.monotonic(), patience)
+        let timeout = shared.config.keep_alive / 2;
+        shared.inbox.has_room(cx, shared.clock.monotonic(), timeout)
     }
 
     fn message(&mut self, publish: Publish, ticket: Option<Ticket>) {
         let owed = ticket.is_some();
-        let receipt = Box::new(Receipt::new(&self.shared.acks, ticket));
+        let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
         if owed && self.shared.leaving.load(Ordering::Relaxed) {
             // This message would overtake the one that was left. The broker sends both again, in
             // order.
@@ -115,7 +113,7 @@ impl Receive for Receiver {
             Ok(message) => message,
             Err(why) => {
                 receipt.settled();
-                return self.set_aside(&why);
+                return self.discard(&why);
             }
         };
         let counters = &self.shared.counters;
@@ -131,7 +129,7 @@ impl Receive for Receiver {
     }
 }
 
-impl Drop for Receiver {
+impl Drop for DeliveryHandler {
     fn drop(&mut self) {
         self.shared.state.set(SourceState::Down);
     }

@@ -8,11 +8,11 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
-use super::Shared;
+use super::ReaderShared;
 use super::Wanted;
-use super::asking::Asking;
-use super::leftovers::Leftovers;
-use crate::connection::{Ending, NotGranted};
+use super::planner::SubscribePlanner;
+use super::stale::StaleSubscriptions;
+use crate::connection::{DisconnectReason, SubscribeError};
 
 /// A subscription that the broker does not grant at the moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,26 +44,19 @@ pub(super) struct SubscriptionStatus {
 /// Subscribes, retries refused subscriptions with growing delays, and ends subscriptions that are
 /// no longer wanted. Returns only when the connection can no longer be used.
 pub(super) async fn keep_subscribed(
-    shared: &Shared,
+    shared: &ReaderShared,
     connack: &ConnAck,
-    leftovers: &mut Leftovers<'_>,
-) -> Ending {
+    stale: &mut StaleSubscriptions<'_>,
+) -> DisconnectReason {
     let mut changes = shared.wanted.subscribe();
     // The subscriptions that the broker has granted on this connection.
     let mut granted = Vec::new();
     loop {
         let wanted = changes.borrow_and_update().clone();
-        leftovers.find(shared, Arc::clone(&wanted)).await;
-        let asking = serve(
-            shared,
-            connack,
-            leftovers,
-            &wanted,
-            &mut granted,
-            &mut changes,
-        );
-        if let Some(ending) = asking.await {
-            return ending;
+        stale.find(shared, Arc::clone(&wanted)).await;
+        let planner = serve(shared, connack, stale, &wanted, &mut granted, &mut changes);
+        if let Some(disconnect_reason) = planner.await {
+            return disconnect_reason;
         }
     }
 }
@@ -71,47 +64,45 @@ pub(super) async fn keep_subscribed(
 /// Subscribes to the subscriptions that are wanted now, and keeps them. Returns `None` as soon as
 /// other subscriptions are wanted.
 async fn serve(
-    shared: &Shared,
+    shared: &ReaderShared,
     connack: &ConnAck,
-    leftovers: &mut Leftovers<'_>,
+    stale: &mut StaleSubscriptions<'_>,
     wanted: &Arc<Wanted>,
     granted: &mut Vec<Subscription>,
     changes: &mut watch::Receiver<Arc<Wanted>>,
-) -> Option<Ending> {
+) -> Option<DisconnectReason> {
     // A subscription type that the broker does not support stays unsupported for the whole
     // connection.
     let mut never = Vec::new();
     let mut open = Vec::new();
     granted.retain(|known| wanted.subscriptions.contains(known));
     for subscription in wanted.subscriptions.clone() {
-        match not_served(connack, &subscription.filter) {
+        match unsupported_code(connack, &subscription.filter) {
             Some(code) => never.push(RefusedSubscription {
                 subscription,
                 code,
                 by_closing: false,
             }),
             None if granted.contains(&subscription)
-                && !leftovers.wants_retained(&subscription.filter) => {}
+                && !stale.wants_retained(&subscription.filter) => {}
             None => open.push(subscription),
         }
     }
     // Keep the known refusals until the broker gives another answer.
-    let mut standing = shared.standing().clone();
+    let mut status = shared.subscription_status().clone();
     let is_open = |subscription: &Subscription| open.contains(subscription);
-    standing
-        .refused
-        .retain(|known| is_open(&known.subscription));
-    standing
+    status.refused.retain(|known| is_open(&known.subscription));
+    status
         .downgraded
         .retain(|known| is_open(&known.subscription) || granted.contains(&known.subscription));
-    standing.refused.extend(never);
+    status.refused.extend(never);
     let mut attempts = 0;
     loop {
         // Subscribe first, then unsubscribe: a new filter may replace an old one, and no message
         // may be missed.
-        let asked = match ask_all(shared, leftovers, &mut open, &mut standing).await {
-            Ok(()) => leftovers
-                .end(shared)
+        let asked = match subscribe_all(shared, stale, &mut open, &mut status).await {
+            Ok(()) => stale
+                .unsubscribe(shared)
                 .await
                 .map_err(|why| ("UNSUBSCRIBE", why)),
             refused => refused,
@@ -119,14 +110,14 @@ async fn serve(
         match asked {
             Ok(()) => {}
             // The connection itself reports why it has ended.
-            Err((_, NotGranted::Ended)) => std::future::pending().await,
-            Err((what, NotGranted::Unanswered)) => {
+            Err((_, SubscribeError::Ended)) => std::future::pending().await,
+            Err((what, SubscribeError::Unanswered)) => {
                 let after = shared.config.answer_timeout;
-                return Some(Ending::Unanswered { what, after });
+                return Some(DisconnectReason::Unanswered { what, after });
             }
         }
-        note(shared, &standing);
-        let refused = standing.refused.iter().map(|known| &known.subscription);
+        update_status(shared, &status);
+        let refused = status.refused.iter().map(|known| &known.subscription);
         let refused: Vec<_> = refused.collect();
         let served = wanted.subscriptions.iter();
         *granted = served
@@ -140,12 +131,12 @@ async fn serve(
             SourceState::Connected
         });
         let again = async {
-            if open.is_empty() && leftovers.is_empty() {
+            if open.is_empty() && stale.is_empty() {
                 std::future::pending::<()>().await;
             }
             attempts += 1;
             let mut delay = shared.tuning.resubscribe.delay(attempts, rand::random());
-            if let Some(next) = shared.asking(|asking| asking.next(&open)) {
+            if let Some(next) = shared.planner(|planner| planner.next(&open)) {
                 delay = delay.min(next.saturating_sub(shared.clock.monotonic()));
             }
             sleep(delay).await;
@@ -160,22 +151,22 @@ async fn serve(
 }
 
 /// Requests all subscriptions in `open`. Afterwards `open` contains only the refused ones.
-async fn ask_all(
-    shared: &Shared,
-    leftovers: &mut Leftovers<'_>,
+async fn subscribe_all(
+    shared: &ReaderShared,
+    stale: &mut StaleSubscriptions<'_>,
     open: &mut Vec<Subscription>,
-    standing: &mut SubscriptionStatus,
-) -> Result<(), (&'static str, NotGranted)> {
+    status: &mut SubscriptionStatus,
+) -> Result<(), (&'static str, SubscribeError)> {
     let now = shared.clock.monotonic();
-    let requests = shared.asking(|asking| asking.requests(open, now));
+    let requests = shared.planner(|planner| planner.requests(open, now));
     let mut again = Vec::new();
     for subscription in open.drain(..) {
-        if shared.asking(|asking| asking.refuses(&subscription.filter)) {
+        if shared.planner(|planner| planner.refuses(&subscription.filter)) {
             let filter = &subscription.filter;
-            standing
+            status
                 .refused
                 .retain(|known| known.subscription.filter != *filter);
-            standing.refused.push(RefusedSubscription {
+            status.refused.push(RefusedSubscription {
                 subscription: subscription.clone(),
                 code: ReasonCode::new(0x80),
                 by_closing: true,
@@ -184,36 +175,36 @@ async fn ask_all(
         }
     }
     // Publish the known refusals now: the remaining requests may take a while.
-    note(shared, standing);
+    update_status(shared, status);
     let requests = requests.into_iter().flat_map(|request| {
         let (again, new): (Vec<_>, Vec<_>) = request
             .into_iter()
-            .partition(|asked| leftovers.wants_retained(&asked.filter));
+            .partition(|asked| stale.wants_retained(&asked.filter));
         [(again, true), (new, false)]
     });
     let requests: Vec<_> = requests.filter(|(asked, _)| !asked.is_empty()).collect();
     for (request, retained) in requests {
-        shared.asking(|asking| asking.asks(&request));
-        let codes = ask(shared, &request, retained).await;
+        shared.planner(|planner| planner.sent(&request));
+        let codes = subscribe(shared, &request, retained).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
-        shared.asking(Asking::answered);
+        shared.planner(SubscribePlanner::answered);
         let answers = request.iter().zip(&codes);
         let granted = answers.filter(|(_, code)| !code.is_refusal());
-        leftovers
+        stale
             .granted(shared, granted.map(|(asked, _)| &asked.filter))
             .await;
         for (subscription, code) in request.into_iter().zip(codes) {
             let filter = &subscription.filter;
             again.retain(|known| known.filter != *filter);
-            standing
+            status
                 .refused
                 .retain(|known| known.subscription.filter != *filter);
-            standing
+            status
                 .downgraded
                 .retain(|known| known.subscription.filter != *filter);
             if code.is_refusal() {
                 again.push(subscription.clone());
-                standing.refused.push(RefusedSubscription {
+                status.refused.push(RefusedSubscription {
                     subscription,
                     code,
                     by_closing: false,
@@ -221,7 +212,7 @@ async fn ask_all(
             } else if let Some(granted) = QoS::from_u8(code.get())
                 && granted < subscription.qos
             {
-                standing.downgraded.push(DowngradedSubscription {
+                status.downgraded.push(DowngradedSubscription {
                     subscription,
                     granted,
                 });
@@ -234,13 +225,15 @@ async fn ask_all(
 
 /// Sends one SUBSCRIBE and returns the codes of its SUBACK. The broker sends retained messages for
 /// new subscriptions, and with `again` also for existing ones.
-async fn ask(
-    shared: &Shared,
+async fn subscribe(
+    shared: &ReaderShared,
     request: &[Subscription],
     again: bool,
-) -> Result<Vec<ReasonCode>, NotGranted> {
+) -> Result<Vec<ReasonCode>, SubscribeError> {
     let line = &shared.acks.line;
-    let answer = line.subscribe(request, again).ok_or(NotGranted::Ended)?;
+    let answer = line
+        .subscribe(request, again)
+        .ok_or(SubscribeError::Ended)?;
     let answer = line
         .granted(answer, shared.config.answer_timeout)
         .await?
@@ -261,7 +254,7 @@ async fn ask(
 
 /// The reason code for a filter type that the broker does not support according to its CONNACK. The
 /// filter is not requested, because some brokers would close the connection.
-pub(super) fn not_served(connack: &ConnAck, filter: &TopicFilter) -> Option<ReasonCode> {
+pub(super) fn unsupported_code(connack: &ConnAck, filter: &TopicFilter) -> Option<ReasonCode> {
     let wildcard = |level: &str| matches!(level, "+" | "#");
     if !connack.shared_available && filter.share_group().is_some() {
         return Some(ReasonCode::SHARED_SUBSCRIPTIONS_NOT_SUPPORTED);
@@ -270,25 +263,25 @@ pub(super) fn not_served(connack: &ConnAck, filter: &TopicFilter) -> Option<Reas
         .then_some(ReasonCode::WILDCARD_SUBSCRIPTIONS_NOT_SUPPORTED)
 }
 
-impl Shared {
-    pub(super) fn asking<T>(&self, f: impl FnOnce(&mut Asking) -> T) -> T {
-        f(&mut self.asking.lock().unwrap_or_else(PoisonError::into_inner))
+impl ReaderShared {
+    pub(super) fn planner<T>(&self, f: impl FnOnce(&mut SubscribePlanner) -> T) -> T {
+        f(&mut self.planner.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 /// Publishes the state of the subscriptions, and logs each one whose answer has changed.
-fn note(shared: &Shared, standing: &SubscriptionStatus) {
+fn update_status(shared: &ReaderShared, status: &SubscriptionStatus) {
     let counters = &shared.counters;
     let count = |filters: usize| u64::try_from(filters).unwrap_or(u64::MAX);
     counters
         .refused_subscriptions
-        .set(count(standing.refused.len()));
+        .set(count(status.refused.len()));
     counters
         .downgraded_subscriptions
-        .set(count(standing.downgraded.len()));
-    let before = std::mem::replace(&mut *shared.standing(), standing.clone());
+        .set(count(status.downgraded.len()));
+    let before = std::mem::replace(&mut *shared.subscription_status(), status.clone());
     let session = &shared.config.name;
-    for refused in standing
+    for refused in status
         .refused
         .iter()
         .filter(|r| !before.refused.contains(r))
@@ -303,7 +296,7 @@ fn note(shared: &Shared, standing: &SubscriptionStatus) {
             if refused.by_closing { " by closing the connection" } else { "" }
         );
     }
-    let downgraded = standing.downgraded.iter();
+    let downgraded = status.downgraded.iter();
     for downgraded in downgraded.filter(|d| !before.downgraded.contains(d)) {
         warn!(
             event = "subscription_downgraded",
@@ -316,7 +309,7 @@ fn note(shared: &Shared, standing: &SubscriptionStatus) {
         );
     }
     for old in &before.refused {
-        let mut refused = standing.refused.iter();
+        let mut refused = status.refused.iter();
         if !refused.any(|new| new.subscription == old.subscription) {
             info!(
                 event = "subscription_granted",

@@ -10,8 +10,8 @@ use tracing::{debug, info, warn};
 
 use super::failover::Failover;
 use super::gate::Pass;
-use super::reconnect::{Clue, LASTING_AFTER};
-use crate::connection::Ending;
+use super::reconnect::{LASTING_AFTER, LossHint};
+use crate::connection::DisconnectReason;
 use crate::dial::{self, DialOptions, Resolver, Steps, Stream};
 use crate::keys::{KeyError, KeyRing, Keys, Origin, Unconfirmed};
 use crate::stats::{ConnectedGuard, Counters};
@@ -19,21 +19,21 @@ use crate::{Endpoint, SessionConfig, Trust};
 
 /// How often the key files are checked. They are read and compared, because Kubernetes changes a
 /// mounted folder through a symlink, and a file watch would not notice this.
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const KEY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 /// The delay before changed files are read a second time.
-const LOOK_AGAIN: Duration = Duration::from_millis(200);
+const KEY_RECHECK_DELAY: Duration = Duration::from_millis(200);
 
 /// The brokers of a session, and how to connect to them.
 #[derive(Debug)]
 pub(crate) struct Approach {
-    context: Context,
+    context: ConnectContext,
     /// The state for each broker, in the order of the configuration.
     states: Vec<BrokerState>,
     failover: Failover,
 }
 
 #[derive(Debug)]
-struct Context {
+struct ConnectContext {
     config: Arc<SessionConfig>,
     role: &'static str,
     clock: Arc<dyn Clock>,
@@ -61,7 +61,7 @@ pub(crate) struct OpenedStream {
 
 /// Why a session should reconnect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Renewal {
+pub(crate) enum ReconnectCause {
     /// The keys have changed.
     Keys,
     /// The preferred broker is available again.
@@ -96,7 +96,7 @@ impl Approach {
         Self {
             failover: Failover::new(states.len(), config.brokers.fail_back),
             states,
-            context: Context {
+            context: ConnectContext {
                 config,
                 role,
                 clock,
@@ -126,7 +126,7 @@ impl Approach {
     }
 
     /// A guard that counts the new connection while it is open.
-    pub(crate) fn standing(&self) -> ConnectedGuard {
+    pub(crate) fn connected_guard(&self) -> ConnectedGuard {
         ConnectedGuard::new(Arc::clone(&self.context.counters))
     }
 
@@ -141,7 +141,7 @@ impl Approach {
     }
 
     /// Opens a stream to the current broker.
-    pub(crate) async fn open(&mut self) -> Result<OpenedStream, Ending> {
+    pub(crate) async fn open(&mut self) -> Result<OpenedStream, DisconnectReason> {
         let at = self.failover.at();
         let Some(state) = self.states.get_mut(at) else {
             return Err(KeyError::Defect(format!("there is no broker {at}")).into());
@@ -164,19 +164,26 @@ impl Approach {
         self.failover.next()
     }
 
-    /// Records that a connection has ended after the time `lived`, and chooses the next broker.
-    pub(crate) fn ended(&mut self, ending: &Ending, clue: Clue, lived: Duration) {
-        let stays = match ending {
-            Ending::Closed | Ending::SteppedDown => true,
+    /// Records that a connection has ended after the time `uptime`, and chooses the next broker.
+    pub(crate) fn ended(
+        &mut self,
+        disconnect_reason: &DisconnectReason,
+        hint: LossHint,
+        uptime: Duration,
+    ) {
+        let stays = match disconnect_reason {
+            DisconnectReason::Closed | DisconnectReason::SteppedDown => true,
             // Another client would also take over the session at another broker, and a refused
             // request does not mean that the broker is bad.
-            ending if ending.is_takeover() || clue == Clue::Refusal => true,
+            disconnect_reason if disconnect_reason.is_takeover() || hint == LossHint::Refusal => {
+                true
+            }
             // The broker said that it ends the connection, or it no longer works correctly.
-            Ending::Disconnected(_)
-            | Ending::Redirected { .. }
-            | Ending::Unanswered { .. }
-            | Ending::Silent(_) => false,
-            _ => lived >= LASTING_AFTER,
+            DisconnectReason::Disconnected(_)
+            | DisconnectReason::Redirected { .. }
+            | DisconnectReason::Unanswered { .. }
+            | DisconnectReason::KeepAliveTimeout(_) => false,
+            _ => uptime >= LASTING_AFTER,
         };
         if !stays {
             self.failover.next();
@@ -184,33 +191,33 @@ impl Approach {
     }
 
     /// Completes when the session should reconnect, and logs the reason.
-    pub(crate) async fn due(&mut self) -> Renewal {
+    pub(crate) async fn reconnect_due(&mut self) -> ReconnectCause {
         let at = self.failover.at();
         let broker = self.context.endpoint(at).to_string();
-        let look_back = self.failover.look_back_at().is_some();
+        let look_back = self.failover.next_failback_check().is_some();
         let renewal = if look_back && let Some((first, rest)) = self.states.split_first_mut() {
             let state = rest.get_mut(at.saturating_sub(1));
             tokio::select! {
-                () = self.context.other_keys(at, state) => Renewal::Keys,
-                () = self.context.preferred(&mut self.failover, first) => Renewal::FailBack,
+                () = self.context.keys_changed(at, state) => ReconnectCause::Keys,
+                () = self.context.preferred_reachable(&mut self.failover, first) => ReconnectCause::FailBack,
             }
         } else {
-            self.context.other_keys(at, self.states.get_mut(at)).await;
-            Renewal::Keys
+            self.context.keys_changed(at, self.states.get_mut(at)).await;
+            ReconnectCause::Keys
         };
-        if renewal == Renewal::FailBack {
-            self.failover.back();
+        if renewal == ReconnectCause::FailBack {
+            self.failover.fail_back_now();
         }
         let config = &self.context.config;
         match renewal {
-            Renewal::Keys => info!(
+            ReconnectCause::Keys => info!(
                 event = "session_keys_renewed",
                 session = %config.name,
                 role = self.context.role,
                 broker,
                 "the password or the TLS files have changed: reconnecting with the new ones"
             ),
-            Renewal::FailBack => info!(
+            ReconnectCause::FailBack => info!(
                 event = "session_fails_back",
                 session = %config.name,
                 role = self.context.role,
@@ -223,29 +230,35 @@ impl Approach {
     }
 }
 
-impl Context {
+impl ConnectContext {
     fn endpoint(&self, at: usize) -> &Endpoint {
         let brokers = &self.config.brokers;
         brokers.iter().nth(at).unwrap_or(&brokers.first)
     }
 
-    async fn open(&self, at: usize, state: &mut BrokerState) -> Result<OpenedStream, Ending> {
+    async fn open(
+        &self,
+        at: usize,
+        state: &mut BrokerState,
+    ) -> Result<OpenedStream, DisconnectReason> {
         let endpoint = self.endpoint(at);
         let BrokerState { ring, resolver } = state;
-        let keys = ring.take(|error| self.complain(endpoint, error)).await?;
-        let terms = DialOptions {
+        let keys = ring
+            .take(|error| self.log_key_error(endpoint, error))
+            .await?;
+        let overrides = DialOptions {
             within: self.config.connect_timeout,
             max_packet_size: self.config.largest_frame(),
             pass: self.pass.clone(),
             network: self.config.network.clone(),
             steps: self.steps.clone(),
         };
-        let stream = dial::connect(endpoint, &keys, resolver, terms).await?;
+        let stream = dial::connect(endpoint, &keys, resolver, overrides).await?;
         Ok(OpenedStream { stream, keys })
     }
 
     /// Completes when the files contain other keys than those in use.
-    async fn other_keys(&self, at: usize, state: Option<&mut BrokerState>) {
+    async fn keys_changed(&self, at: usize, state: Option<&mut BrokerState>) {
         let endpoint = self.endpoint(at);
         let ring = state.map(|state| &mut state.ring);
         let Some(ring) = ring.filter(|ring| ring.has_files()) else {
@@ -254,13 +267,13 @@ impl Context {
         let mut seen = Unconfirmed::default();
         loop {
             sleep(if seen.is_some() {
-                LOOK_AGAIN
+                KEY_RECHECK_DELAY
             } else {
-                LOOK_EVERY
+                KEY_CHECK_INTERVAL
             })
             .await;
-            let complain = |error: &KeyError| self.complain(endpoint, error);
-            if ring.renewed(&mut seen, complain).await {
+            let log_key_error = |error: &KeyError| self.log_key_error(endpoint, error);
+            if ring.renewed(&mut seen, log_key_error).await {
                 return;
             }
         }
@@ -268,25 +281,25 @@ impl Context {
 
     /// Completes when the preferred broker can be reached again. The first check is after the time
     /// `fail_back`.
-    async fn preferred(&self, failover: &mut Failover, state: &mut BrokerState) {
-        while let Some(when) = failover.look_back_at() {
+    async fn preferred_reachable(&self, failover: &mut Failover, state: &mut BrokerState) {
+        while let Some(when) = failover.next_failback_check() {
             sleep(when.saturating_sub(self.clock.monotonic())).await;
             match self.open(0, state).await {
                 Ok(way) => return drop(way),
-                Err(ending) => debug!(
+                Err(disconnect_reason) => debug!(
                     session = %self.config.name,
                     role = self.role,
                     broker = %self.config.brokers.first,
-                    reason = %ending,
+                    reason = %disconnect_reason,
                     "the preferred broker is still not available"
                 ),
             }
-            failover.still_away(self.clock.monotonic());
+            failover.preferred_unavailable(self.clock.monotonic());
         }
         std::future::pending::<()>().await;
     }
 
-    fn complain(&self, broker: &Endpoint, error: &KeyError) {
+    fn log_key_error(&self, broker: &Endpoint, error: &KeyError) {
         warn!(
             event = "session_keys_not_renewed",
             session = %self.config.name,

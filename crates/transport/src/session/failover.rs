@@ -1,4 +1,4 @@
-//! Decides which broker of the list is next: the pure part of `approach`.
+//! Decides which broker of the list is next: the pure part of `connector`.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ pub(crate) struct Failover {
     tried: usize,
     /// When the session connected to the current broker, or when the preferred broker was last
     /// found to be unavailable.
-    settled: Option<Duration>,
+    connected_at: Option<Duration>,
 }
 
 impl Failover {
@@ -24,7 +24,7 @@ impl Failover {
             fail_back,
             at: 0,
             tried: 0,
-            settled: None,
+            connected_at: None,
         }
     }
 
@@ -36,12 +36,12 @@ impl Failover {
     /// Records that the session is connected.
     pub(crate) const fn connected(&mut self, now: Duration) {
         self.tried = 0;
-        self.settled = Some(now);
+        self.connected_at = Some(now);
     }
 
     /// Changes to the next broker. Returns whether all brokers have been tried.
     pub(crate) const fn next(&mut self) -> bool {
-        self.settled = None;
+        self.connected_at = None;
         self.at = if self.at + 1 < self.count {
             self.at + 1
         } else {
@@ -57,23 +57,23 @@ impl Failover {
 
     /// When to try the preferred broker again; `None` if it is in use, or if no `fail_back` is
     /// configured.
-    pub(crate) fn look_back_at(&self) -> Option<Duration> {
+    pub(crate) fn next_failback_check(&self) -> Option<Duration> {
         if self.at == 0 {
             return None;
         }
-        Some(self.settled?.saturating_add(self.fail_back?))
+        Some(self.connected_at?.saturating_add(self.fail_back?))
     }
 
     /// Records that the preferred broker is still not available.
-    pub(crate) const fn still_away(&mut self, now: Duration) {
-        self.settled = Some(now);
+    pub(crate) const fn preferred_unavailable(&mut self, now: Duration) {
+        self.connected_at = Some(now);
     }
 
     /// The preferred broker is available again: it is used next.
-    pub(crate) const fn back(&mut self) {
+    pub(crate) const fn fail_back_now(&mut self) {
         self.at = 0;
         self.tried = 0;
-        self.settled = None;
+        self.connected_at = None;
     }
 }
 
@@ -110,7 +110,7 @@ mod tests {
     fn one_broker_alone_is_a_whole_round() {
         let mut failover = Failover::new(1, Some(MINUTE));
         failover.connected(MINUTE);
-        assert_eq!(failover.look_back_at(), None);
+        assert_eq!(failover.next_failback_check(), None);
         assert!(failover.next());
         assert_eq!(failover.at(), 0);
     }
@@ -119,15 +119,19 @@ mod tests {
     fn case_12_the_first_is_looked_for_again_when_asked_to() {
         let mut failover = Failover::new(2, Some(MINUTE));
         failover.connected(MINUTE);
-        assert_eq!(failover.look_back_at(), None, "it is the first");
+        assert_eq!(failover.next_failback_check(), None, "it is the first");
         failover.next();
-        assert_eq!(failover.look_back_at(), None, "there is no connection");
+        assert_eq!(
+            failover.next_failback_check(),
+            None,
+            "there is no connection"
+        );
         failover.connected(MINUTE * 5);
-        assert_eq!(failover.look_back_at(), Some(MINUTE * 6));
-        failover.still_away(MINUTE * 6);
-        assert_eq!(failover.look_back_at(), Some(MINUTE * 7));
-        failover.back();
-        assert_eq!((failover.at(), failover.look_back_at()), (0, None));
+        assert_eq!(failover.next_failback_check(), Some(MINUTE * 6));
+        failover.preferred_unavailable(MINUTE * 6);
+        assert_eq!(failover.next_failback_check(), Some(MINUTE * 7));
+        failover.fail_back_now();
+        assert_eq!((failover.at(), failover.next_failback_check()), (0, None));
     }
 
     #[test]
@@ -135,6 +139,6 @@ mod tests {
         let mut failover = Failover::new(2, None);
         failover.next();
         failover.connected(MINUTE);
-        assert_eq!(failover.look_back_at(), None);
+        assert_eq!(failover.next_failback_check(), None);
     }
 }

@@ -2,9 +2,9 @@
 //! time, and blocks late writes at the socket (I18).
 //!
 //! ```text
-//!   Gate::admitted ─► Pass ─┬─ Approach ─► Socket   is this write permitted?
-//!                           ├─ Session::keep        disconnects when it is over
-//!                           └─ Connection           why an answer is missing
+//!   PermitGate::admitted ─► ConnectionPermit ─┬─ the socket       is this write permitted?
+//!                                             ├─ MqttSession      disconnects when it is revoked
+//!                                             └─ MqttConnection   why an answer is missing
 //! ```
 //!
 //! A session without a permit uses the same code, and everything is permitted.
@@ -19,7 +19,7 @@ use tokio::time::sleep;
 use tracing::info;
 
 /// The delay before the next check if a permit reports a change, but is still the same.
-const LOOK_AGAIN: Duration = Duration::from_secs(1);
+const RECHECK_DELAY: Duration = Duration::from_secs(1);
 
 /// Admits a session before it connects.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) struct Gate {
     permit: Option<Arc<dyn Permit>>,
     clock: Arc<dyn Clock>,
     /// A permission that may be outdated. It is not valid for another connection.
-    doubted: Option<Permission>,
+    suspect_permission: Option<Permission>,
 }
 
 impl Gate {
@@ -44,17 +44,17 @@ impl Gate {
             role,
             permit,
             clock,
-            doubted: None,
+            suspect_permission: None,
         }
     }
 
     /// Another client has taken over the session. If the session is exclusive, perhaps this replica
     /// has lost the lease without noticing. So the current permission must be renewed or granted
     /// again before the session reconnects.
-    pub(crate) fn doubt(&mut self) {
+    pub(crate) fn on_takeover(&mut self) {
         let permit = self.permit.as_ref();
         let exclusive = permit.filter(|permit| permit.is_exclusive());
-        self.doubted = exclusive.map(|permit| permit.now());
+        self.suspect_permission = exclusive.map(|permit| permit.now());
     }
 
     /// Waits until the session may connect. If it has to wait, this is logged, and `told` is
@@ -66,7 +66,7 @@ impl Gate {
         let mut waits = false;
         loop {
             let permission = permit.now();
-            if self.doubted != Some(permission)
+            if self.suspect_permission != Some(permission)
                 && let Some(token) = permission.to_connect(self.clock.monotonic())
             {
                 if waits {
@@ -78,7 +78,7 @@ impl Gate {
                         "this replica holds the lease: connecting"
                     );
                 }
-                return Pass(Some(Arc::new(Grant {
+                return Pass(Some(Arc::new(PermitGrant {
                     permit: Arc::clone(permit),
                     clock: Arc::clone(&self.clock),
                     token,
@@ -98,7 +98,7 @@ impl Gate {
             if permit.now() == permission {
                 // Nobody renews the permit any more, so it reports the same expired permission
                 // again and again.
-                sleep(LOOK_AGAIN).await;
+                sleep(RECHECK_DELAY).await;
             }
         }
     }
@@ -106,9 +106,9 @@ impl Gate {
 
 /// The permission of one connection.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Pass(Option<Arc<Grant>>);
+pub(crate) struct Pass(Option<Arc<PermitGrant>>);
 
-struct Grant {
+struct PermitGrant {
     permit: Arc<dyn Permit>,
     clock: Arc<dyn Clock>,
     token: u64,
@@ -139,17 +139,17 @@ impl Pass {
     }
 
     /// Whether the connection has to end because it is no longer permitted.
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn is_revoked(&self) -> bool {
         let Self(held) = self;
-        held.as_ref().is_some_and(|held| held.is_over())
+        held.as_ref().is_some_and(|held| held.is_revoked())
     }
 
     /// Completes when the connection has to end. Never completes if the session needs no permit.
-    pub(crate) async fn over(&self) {
+    pub(crate) async fn revoked(&self) {
         let Self(Some(held)) = self else {
             return std::future::pending().await;
         };
-        while !held.is_over() {
+        while !held.is_revoked() {
             let seen = held.permit.now();
             let lasts = match seen {
                 Permission::Granted { until, .. } => until.saturating_sub(held.clock.monotonic()),
@@ -166,14 +166,14 @@ impl Pass {
     }
 
     /// How long the connection may still write.
-    pub(crate) fn left(&self) -> Duration {
+    pub(crate) fn time_left(&self) -> Duration {
         let Self(held) = self;
-        held.as_ref().map_or(Duration::MAX, |held| held.left())
+        held.as_ref().map_or(Duration::MAX, |held| held.time_left())
     }
 }
 
-impl Grant {
-    fn is_over(&self) -> bool {
+impl PermitGrant {
+    fn is_revoked(&self) -> bool {
         let now = self.clock.monotonic();
         let over = self.stepping_down.load(Ordering::Acquire)
             || self.permit.now().to_connect(now) != Some(self.token);
@@ -183,7 +183,7 @@ impl Grant {
         over
     }
 
-    fn left(&self) -> Duration {
+    fn time_left(&self) -> Duration {
         match self.permit.now() {
             Permission::Granted { token, fence, .. } if token == self.token => {
                 fence.saturating_sub(self.clock.monotonic())
@@ -193,7 +193,7 @@ impl Grant {
     }
 }
 
-impl fmt::Debug for Grant {
+impl fmt::Debug for PermitGrant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Grant")
             .field("token", &self.token)
@@ -234,14 +234,14 @@ mod tests {
         clock.advance(SECOND * 9);
         permit.set(granted(1, 19));
         clock.advance(SECOND * 9);
-        assert!(!pass.is_over() && pass.may_write());
-        assert_eq!(pass.left(), SECOND * 3);
+        assert!(!pass.is_revoked() && pass.may_write());
+        assert_eq!(pass.time_left(), SECOND * 3);
         clock.advance(SECOND);
-        pass.over().await;
+        pass.revoked().await;
         assert!(pass.may_write(), "there is time to disconnect");
         clock.advance(SECOND * 2);
         assert!(!pass.may_write());
-        assert_eq!(pass.left(), Duration::ZERO);
+        assert_eq!(pass.time_left(), Duration::ZERO);
     }
 
     #[tokio::test]
@@ -249,13 +249,13 @@ mod tests {
         let (gate, permit, clock) = gate();
         let pass = gate.admitted(|| {}).await;
         clock.advance(SECOND * 10);
-        assert!(pass.is_over());
+        assert!(pass.is_revoked());
         permit.set(granted(1, 20));
-        pass.over().await;
-        assert!(pass.is_over());
+        pass.revoked().await;
+        assert!(pass.is_revoked());
         let next = gate.admitted(|| {}).await;
-        assert!(!next.is_over(), "a new one is good");
-        assert!(next.follows(&pass), "of the same tenure");
+        assert!(!next.is_revoked(), "a new one is good");
+        assert!(next.follows(&pass), "of the same term");
     }
 
     #[tokio::test]
@@ -263,9 +263,9 @@ mod tests {
         let (gate, permit, _) = gate();
         let pass = gate.admitted(|| {}).await;
         permit.set(granted(2, 10));
-        pass.over().await;
+        pass.revoked().await;
         assert!(!pass.may_write());
-        assert_eq!(pass.left(), Duration::ZERO);
+        assert_eq!(pass.time_left(), Duration::ZERO);
         assert!(!gate.admitted(|| {}).await.follows(&pass));
         permit.set(Permission::Withheld);
         let next = gate.admitted(|| {});
@@ -281,7 +281,7 @@ mod tests {
         for renewed in [granted(1, 20), granted(2, 10)] {
             let (mut gate, permit, _) = gate();
             drop(gate.admitted(|| {}).await);
-            gate.doubt();
+            gate.on_takeover();
             {
                 let next = gate.admitted(|| {});
                 tokio::pin!(next);
@@ -320,7 +320,7 @@ mod tests {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         let session = Name::parse("s").unwrap();
         let mut gate = Gate::new(session, "writer", Some(Arc::new(Ordinary)), clock);
-        gate.doubt();
+        gate.on_takeover();
         let next = tokio::time::timeout(SECOND, gate.admitted(|| {})).await;
         assert!(next.unwrap().may_write());
     }
@@ -348,7 +348,7 @@ mod tests {
         clock.advance(SECOND * 10);
         let session = Name::parse("s").unwrap();
         let gate = Gate::new(session, "reader", Some(permit.clone()), clock);
-        let never = tokio::time::timeout(LOOK_AGAIN / 4, gate.admitted(|| {})).await;
+        let never = tokio::time::timeout(RECHECK_DELAY / 4, gate.admitted(|| {})).await;
         assert!(never.is_err(), "an expired permission stays expired");
         let asked = permit.0.load(Ordering::Relaxed);
         assert_eq!(asked, 1);
@@ -357,7 +357,7 @@ mod tests {
     #[tokio::test]
     async fn a_session_without_a_permit_is_let_through() {
         let pass = Pass::default();
-        assert!(pass.may_write() && !pass.is_over());
-        assert_eq!(pass.left(), Duration::MAX);
+        assert!(pass.may_write() && !pass.is_revoked());
+        assert_eq!(pass.time_left(), Duration::MAX);
     }
 }

@@ -12,21 +12,23 @@ use bridge_core::{Clock, Outage};
 use bridge_mqtt::ConnAck;
 use tracing::{debug, error, info, warn};
 
-use super::reconnect::{Clue, End, Finding, Lost, Reconnect, STABLE_AFTER};
-use super::status::Status;
-use crate::connection::{Course, Ending, Greeting};
+use super::reconnect::{
+    LossHint, LossKind, LostConnection, ReconnectPolicy, STABLE_AFTER, TakeoverFinding,
+};
+use super::status::StatusPublisher;
+use crate::connection::{ConnAckInfo, ConnectionHistory, DisconnectReason};
 use crate::stats::Counters;
 use crate::{Endpoint, PORTABLE_CLIENT_ID, SessionConfig};
 
 /// The history of one session's connections.
 #[derive(Debug)]
-pub(crate) struct Lifecycle {
+pub(crate) struct SessionLifecycle {
     config: Arc<SessionConfig>,
     client_id: String,
     role: &'static str,
     clock: Arc<dyn Clock>,
     counters: Arc<Counters>,
-    reconnect: Reconnect,
+    reconnect: ReconnectPolicy,
     /// When the latest connection began.
     connected_at: Duration,
     /// Another client has taken over the latest connection, or may have done so.
@@ -40,15 +42,15 @@ pub(crate) struct Lifecycle {
     refusals: u32,
     logged: LoggedReasons,
     /// The values of the broker that were logged last.
-    terms: BrokerTerms,
-    status: Option<Status>,
+    overrides: BrokerOverrides,
+    status: Option<StatusPublisher>,
 }
 
 /// How many different reasons for failed attempts are logged for each broker. Some reasons never
 /// repeat, for example if the broker adds the time of day to its text.
-const MOST_REASONS: usize = 8;
+const MAX_LOGGED_REASONS: usize = 8;
 /// How many closes in a row, by which a broker refuses something, are logged.
-const REFUSALS_TOLD: u32 = 3;
+const MAX_LOGGED_REFUSALS: u32 = 3;
 
 /// The reasons for failed attempts that were logged since the last connection. Each reason is
 /// logged once, even if reasons alternate, as they do if a host name has several addresses.
@@ -60,19 +62,19 @@ impl LoggedReasons {
     fn is_new(&mut self, broker: &Endpoint, reason: &str) -> bool {
         let Self(brokers) = self;
         let reasons = brokers.entry(broker.to_string()).or_default();
-        reasons.len() < MOST_REASONS && reasons.insert(reason.to_owned())
+        reasons.len() < MAX_LOGGED_REASONS && reasons.insert(reason.to_owned())
     }
 }
 
 /// The values that a broker has set differently from the request.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct BrokerTerms {
+struct BrokerOverrides {
     keep_alive: Option<u16>,
     session_expiry: Option<u32>,
     client_id: Option<String>,
 }
 
-impl Lifecycle {
+impl SessionLifecycle {
     /// Also logs the features that the session's protocol does not support.
     pub(crate) fn new(
         config: Arc<SessionConfig>,
@@ -81,7 +83,7 @@ impl Lifecycle {
         clock: Arc<dyn Clock>,
         counters: Arc<Counters>,
     ) -> Self {
-        announce_protocol(&config, &client_id, role);
+        log_protocol(&config, &client_id, role);
         counters.connected_as(&client_id);
         counters.change_outage(|outage| {
             *outage = Some(Outage {
@@ -91,9 +93,9 @@ impl Lifecycle {
                 next_attempt: None,
             });
         });
-        let status = Status::new(&config);
+        let status = StatusPublisher::new(&config);
         Self {
-            reconnect: Reconnect::new(config.backoff),
+            reconnect: ReconnectPolicy::new(config.backoff),
             connected_at: Duration::ZERO,
             replaced: false,
             shares: Arc::default(),
@@ -106,7 +108,7 @@ impl Lifecycle {
             epoch: 0,
             refusals: 0,
             logged: LoggedReasons::default(),
-            terms: BrokerTerms::default(),
+            overrides: BrokerOverrides::default(),
             status,
         }
     }
@@ -124,7 +126,7 @@ impl Lifecycle {
     }
 
     /// The status messages of the session, if any.
-    pub(crate) const fn status(&self) -> Option<&Status> {
+    pub(crate) const fn status(&self) -> Option<&StatusPublisher> {
         self.status.as_ref()
     }
 
@@ -137,7 +139,7 @@ impl Lifecycle {
     }
 
     /// How long the latest connection has been open.
-    pub(crate) fn lived(&self) -> Duration {
+    pub(crate) fn uptime(&self) -> Duration {
         let now = self.clock.monotonic();
         now.saturating_sub(self.connected_at)
     }
@@ -152,8 +154,8 @@ impl Lifecycle {
     }
 
     /// Records and logs a new connection.
-    pub(crate) fn connected(&mut self, broker: &Endpoint, greeting: &Greeting) {
-        let (connack, limits) = (&greeting.connack, &greeting.limits);
+    pub(crate) fn connected(&mut self, broker: &Endpoint, connack_info: &ConnAckInfo) {
+        let (connack, limits) = (&connack_info.connack, &connack_info.limits);
         self.counters.change_outage(|outage| *outage = None);
         self.epoch += 1;
         self.connected_at = self.clock.monotonic();
@@ -161,7 +163,7 @@ impl Lifecycle {
             status.connected(&self.config, self.connected_at);
         }
         self.logged = LoggedReasons::default();
-        if self.refusals >= REFUSALS_TOLD {
+        if self.refusals >= MAX_LOGGED_REFUSALS {
             debug!(
                 event = "session_connected",
                 session = %self.config.name,
@@ -184,23 +186,23 @@ impl Lifecycle {
                 "connected to the broker"
             );
         }
-        self.announce_terms(broker, connack);
+        self.log_overrides(broker, connack);
     }
 
     /// Logs the values that the broker has set differently from the request, once for each change.
-    fn announce_terms(&mut self, broker: &Endpoint, connack: &ConnAck) {
+    fn log_overrides(&mut self, broker: &Endpoint, connack: &ConnAck) {
         let ours = self.config.keep_alive.as_secs();
-        let terms = BrokerTerms {
+        let overrides = BrokerOverrides {
             keep_alive: connack.keep_alive.filter(|other| u64::from(*other) != ours),
             session_expiry: connack.session_expiry,
             // Some brokers assign another client id each time, even to clients that have one. Only
             // log the first.
-            client_id: (self.terms.client_id.clone()).or_else(|| connack.client_id.clone()),
+            client_id: (self.overrides.client_id.clone()).or_else(|| connack.client_id.clone()),
         };
-        if self.terms == terms {
+        if self.overrides == overrides {
             return;
         }
-        if let Some(client_id) = &terms.client_id
+        if let Some(client_id) = &overrides.client_id
             && self.client_id.is_empty()
         {
             // Request this client id from now on, so that the broker does not assign another one
@@ -208,15 +210,15 @@ impl Lifecycle {
             self.client_id.clone_from(client_id);
             self.counters.connected_as(client_id);
         }
-        self.terms = terms;
+        self.overrides = overrides;
         info!(
             event = "session_terms",
             session = %self.config.name,
             role = self.role,
             %broker,
-            keep_alive_s = self.terms.keep_alive,
-            session_expiry_s = self.terms.session_expiry,
-            assigned_client_id = self.terms.client_id,
+            keep_alive_s = self.overrides.keep_alive,
+            session_expiry_s = self.overrides.session_expiry,
+            assigned_client_id = self.overrides.client_id,
             "the broker has set its own values: the session uses the keep-alive and the session \
              expiry, and also the client id if none is configured"
         );
@@ -224,9 +226,15 @@ impl Lifecycle {
 
     /// Records and logs a failed attempt. Returns the delay before the next one. `all` says whether
     /// every broker was tried.
-    pub(crate) fn failed(&mut self, broker: &Endpoint, ending: &Ending, all: bool) -> Duration {
+    pub(crate) fn failed(
+        &mut self,
+        broker: &Endpoint,
+        disconnect_reason: &DisconnectReason,
+        all: bool,
+    ) -> Duration {
         self.counters.connect_failures.add(1);
-        if let (Some(status), Ending::Refused((code, _))) = (&mut self.status, ending)
+        if let (Some(status), DisconnectReason::Refused((code, _))) =
+            (&mut self.status, disconnect_reason)
             && status.refused(*code)
         {
             warn!(
@@ -239,10 +247,10 @@ impl Lifecycle {
             );
         }
         let delay = self.reconnect.failed(all, rand::random());
-        let reason = ending.to_string();
-        self.is_away(broker, &reason, delay);
+        let reason = disconnect_reason.to_string();
+        self.record_outage(broker, &reason, delay);
         if self.logged.is_new(broker, &reason) {
-            self.announce_redirect(broker, ending);
+            self.log_redirect(broker, disconnect_reason);
             warn!(
                 event = "session_connect_failed",
                 session = %self.config.name,
@@ -257,18 +265,31 @@ impl Lifecycle {
     }
 
     /// Records and logs the end of a connection. Returns the delay before the next attempt.
-    pub(crate) fn ended(&mut self, broker: &Endpoint, ending: &Ending, course: Course) -> Duration {
-        let delay = self.lost(broker, ending, course);
-        self.is_away(broker, &ending.to_string(), delay);
+    pub(crate) fn ended(
+        &mut self,
+        broker: &Endpoint,
+        disconnect_reason: &DisconnectReason,
+        history: ConnectionHistory,
+    ) -> Duration {
+        let delay = self.lost(broker, disconnect_reason, history);
+        self.record_outage(broker, &disconnect_reason.to_string(), delay);
         delay
     }
 
-    fn lost(&mut self, broker: &Endpoint, ending: &Ending, course: Course) -> Duration {
+    fn lost(
+        &mut self,
+        broker: &Endpoint,
+        disconnect_reason: &DisconnectReason,
+        history: ConnectionHistory,
+    ) -> Duration {
         self.replaced = false;
-        let lived = self.lived();
-        if matches!(ending, Ending::Closed | Ending::SteppedDown) {
-            self.reconnect.left(lived);
-            if matches!(ending, Ending::Closed) {
+        let uptime = self.uptime();
+        if matches!(
+            disconnect_reason,
+            DisconnectReason::Closed | DisconnectReason::SteppedDown
+        ) {
+            self.reconnect.closed(uptime);
+            if matches!(disconnect_reason, DisconnectReason::Closed) {
                 info!(
                     event = "session_closed",
                     session = %self.config.name,
@@ -291,23 +312,26 @@ impl Lifecycle {
             return Duration::ZERO;
         }
         self.counters.connection_losses.add(1);
-        self.announce_redirect(broker, ending);
+        self.log_redirect(broker, disconnect_reason);
         if let Some(status) = &mut self.status {
-            let refused = course.amid_birth
-                && !ending.is_takeover()
-                && (ending.is_wordless() || matches!(ending, Ending::Disconnected(_)));
+            let refused = history.birth_in_flight
+                && !disconnect_reason.is_takeover()
+                && (disconnect_reason.is_unexplained()
+                    || matches!(disconnect_reason, DisconnectReason::Disconnected(_)));
             status.connection_ended(&self.config, refused, self.clock.monotonic());
         }
-        let lost = Lost {
-            end: match ending {
-                ending if ending.is_takeover() => End::TakenOver,
-                ending if ending.is_wordless() => End::Wordless(course.clue),
-                _ => End::Otherwise,
+        let lost = LostConnection {
+            end: match disconnect_reason {
+                disconnect_reason if disconnect_reason.is_takeover() => LossKind::TakenOver,
+                disconnect_reason if disconnect_reason.is_unexplained() => {
+                    LossKind::Unexplained(history.hint)
+                }
+                _ => LossKind::Otherwise,
             },
-            lived,
-            useful: course.useful,
+            uptime,
+            made_progress: history.made_progress,
         };
-        let refused = course.clue == Clue::Refusal && lived < STABLE_AFTER;
+        let refused = history.hint == LossHint::Refusal && uptime < STABLE_AFTER;
         self.refusals = if refused {
             self.refusals.saturating_add(1)
         } else {
@@ -316,45 +340,45 @@ impl Lifecycle {
         let refusals = self.refusals;
         let now = self.clock.monotonic();
         let (finding, delay) = self.reconnect.lost(lost, now, rand::random());
-        self.replaced = finding != Finding::Nothing;
+        self.replaced = finding != TakeoverFinding::Nothing;
         match finding {
-            Finding::Nothing if refusals > REFUSALS_TOLD => debug!(
+            TakeoverFinding::Nothing if refusals > MAX_LOGGED_REFUSALS => debug!(
                 event = "session_connection_lost",
                 session = %self.config.name,
                 role = self.role,
                 epoch = self.epoch,
-                reason = ending.to_string(),
+                reason = disconnect_reason.to_string(),
                 "lost the connection to the broker"
             ),
-            Finding::Nothing if refusals == REFUSALS_TOLD => warn!(
+            TakeoverFinding::Nothing if refusals == MAX_LOGGED_REFUSALS => warn!(
                 event = "session_refuses_by_closing",
                 session = %self.config.name,
                 role = self.role,
                 client_id = self.client_id,
                 %broker,
                 epoch = self.epoch,
-                reason = ending.to_string(),
+                reason = disconnect_reason.to_string(),
                 "the broker closes the connection after requests, again and again: most likely it \
                  denies this client some topics; check its access rules. Further closes like this \
                  are only counted"
             ),
-            Finding::Nothing => warn!(
+            TakeoverFinding::Nothing => warn!(
                 event = "session_connection_lost",
                 session = %self.config.name,
                 role = self.role,
                 client_id = self.client_id,
                 %broker,
                 epoch = self.epoch,
-                reason = ending.to_string(),
+                reason = disconnect_reason.to_string(),
                 "lost the connection to the broker"
             ),
-            Finding::Takeover { row } => {
+            TakeoverFinding::Takeover { row } => {
                 self.counters.takeovers.add(1);
-                self.announce_takeover(broker, row, delay);
+                self.log_takeover(broker, row, delay);
             }
-            Finding::Suspected { row } => {
+            TakeoverFinding::Suspected { row } => {
                 self.counters.suspected_collisions.add(1);
-                self.announce_suspicion(broker, ending, row, delay);
+                self.log_suspected_takeover(broker, disconnect_reason, row, delay);
             }
         }
         delay
@@ -369,7 +393,7 @@ impl Lifecycle {
     /// The first takeover in a row is only a warning: a new replica may have started before the old
     /// one had stopped. It is an error for a shared subscription, whose replicas are meant to run
     /// at the same time, and for an exclusive session, which only one replica at a time connects.
-    fn announce_takeover(&self, broker: &Endpoint, row: u32, delay: Duration) {
+    fn log_takeover(&self, broker: &Endpoint, row: u32, delay: Duration) {
         let (session, role) = (&self.config.name, self.role);
         let (client_id, epoch) = (&self.client_id, self.epoch);
         let reconnect_in_ms = millis(delay);
@@ -384,7 +408,7 @@ impl Lifecycle {
                 in_a_row = row,
                 reconnect_in_ms,
                 "another client connected with this client id: {}",
-                self.likely()
+                self.likely_cause()
             );
         } else {
             warn!(
@@ -402,7 +426,13 @@ impl Lifecycle {
         }
     }
 
-    fn announce_suspicion(&self, broker: &Endpoint, ending: &Ending, row: u32, delay: Duration) {
+    fn log_suspected_takeover(
+        &self,
+        broker: &Endpoint,
+        disconnect_reason: &DisconnectReason,
+        row: u32,
+        delay: Duration,
+    ) {
         error!(
             event = "session_collision_suspected",
             session = %self.config.name,
@@ -410,19 +440,19 @@ impl Lifecycle {
             client_id = self.client_id,
             %broker,
             epoch = self.epoch,
-            reason = ending.to_string(),
+            reason = disconnect_reason.to_string(),
             in_a_row = row,
             reconnect_in_ms = millis(delay),
             "the broker accepts the connection and soon closes it without a reason, again and \
              again; most likely another client uses this client id: {}. If there is none, the \
              broker's log may have the reason, or something on the network path closes the \
              connection",
-            self.likely()
+            self.likely_cause()
         );
     }
 
     /// The most likely reason why another client has the same client id, and what to do.
-    fn likely(&self) -> &'static str {
+    fn likely_cause(&self) -> &'static str {
         if self.exclusive {
             "the session is exclusive, so the other client does not ask for its lease: it is a \
              bridge with another `lease`, or another program; give it its own client_id"
@@ -438,15 +468,15 @@ impl Lifecycle {
 
     /// MQTT 5 §4.11. The bridge does not follow the redirect: its credentials are only for the
     /// brokers in its configuration.
-    fn announce_redirect(&self, broker: &Endpoint, ending: &Ending) {
-        if let Ending::Redirected { to, .. } = ending {
+    fn log_redirect(&self, broker: &Endpoint, disconnect_reason: &DisconnectReason) {
+        if let DisconnectReason::Redirected { to, .. } = disconnect_reason {
             error!(
                 event = "session_redirected",
                 session = %self.config.name,
                 role = self.role,
                 %broker,
                 server_reference = to,
-                reason = ending.to_string(),
+                reason = disconnect_reason.to_string(),
                 "the broker redirects the session to another server, but the bridge only connects \
                  to configured servers: set the session's url to the server that the broker names"
             );
@@ -458,7 +488,7 @@ fn millis(delay: Duration) -> u64 {
     u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn announce_protocol(config: &SessionConfig, client_id: &str, role: &'static str) {
+fn log_protocol(config: &SessionConfig, client_id: &str, role: &'static str) {
     let unsaid = config.protocol.unsaid().iter();
     let unsaid: Vec<_> = unsaid
         .filter(|unsaid| match role {
@@ -507,7 +537,7 @@ mod tests {
             (0..100).filter(|n| logged.is_new(&broker(1), ["refused", "silent"][n % 2]));
         assert_eq!(alternating.count(), 2);
         let ever_new = (0..100).filter(|n| logged.is_new(&broker(1), &n.to_string()));
-        assert_eq!(ever_new.count(), MOST_REASONS - 2);
+        assert_eq!(ever_new.count(), MAX_LOGGED_REASONS - 2);
         assert!(logged.is_new(&broker(2), "refused"), "of another broker");
     }
 }

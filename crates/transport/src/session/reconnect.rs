@@ -10,9 +10,9 @@
 //! Mosquitto before 2.0.13, and if its last packet is lost with the connection. So the delay also
 //! grows if connections are repeatedly closed without a reason soon after they began. This is
 //! reported as a suspected takeover, unless something else explains the end: an attempt that failed
-//! in between, because then the broker itself comes and goes; a [refusal][Clue::Refusal]; or
-//! [work][Clue::Work] that was in progress when the connection was cut. The first attempt follows
-//! after a moment, when a broker that restarts is usually still unavailable.
+//! in between, because then the broker itself comes and goes; a [refusal][LossHint::Refusal]; or
+//! [work][LossHint::Work] that was in progress when the connection was cut. The first attempt
+//! follows after a moment, when a broker that restarts is usually still unavailable.
 //!
 //! ```text
 //!                                 0x8E        closed without reason    a refusal, or during work
@@ -32,55 +32,55 @@ pub(crate) const STABLE_AFTER: Duration = Duration::from_secs(30);
 /// that accepts connections and closes them soon does not get requests too often.
 pub(crate) const LASTING_AFTER: Duration = Duration::from_secs(10);
 /// The shortest delay before reconnecting to a broker that was available until now.
-const MOMENT: Duration = Duration::from_millis(5);
+const MIN_RECONNECT_DELAY: Duration = Duration::from_millis(5);
 /// How many connections in a row may end because of refusals, without any accepted message, before
 /// the back-off begins.
 const REFUSALS: u32 = 3;
-/// How many connections in a row may end within this time before the delay grows to [`PACE`]. A
-/// broker that denies a hundred topics closes some hundreds of connections until all of them are
-/// found.
+/// How many connections in a row may end within this time before the delay grows to
+/// [`SHORT_LIVED_DELAY`]. A broker that denies a hundred topics closes some hundreds of connections
+/// until all of them are found.
 const SHORT_LIVED: (u32, Duration) = (1_000, Duration::from_millis(30));
 /// The delay before each further connection.
-const PACE: Duration = Duration::from_millis(250);
+const SHORT_LIVED_DELAY: Duration = Duration::from_millis(250);
 /// The delay after the second takeover in a row.
-const SHORTEST: Duration = Duration::from_secs(1);
-const LONGEST: Duration = Duration::from_secs(64);
+const MIN_TAKEOVER_DELAY: Duration = Duration::from_secs(1);
+const MAX_TAKEOVER_DELAY: Duration = Duration::from_secs(64);
 /// A random part of up to one fifth is subtracted from the delay, so that two clients do not
 /// reconnect at the same moments.
-const SPREAD: u32 = 5;
+const JITTER_DIVISOR: u32 = 5;
 /// How many closes in a row without a reason are suspicious.
-const SUSPICIOUS: u32 = 3;
-/// Like [`SUSPICIOUS`], if the broker has reported a takeover in the same row.
+const SUSPICIOUS_CLOSES: u32 = 3;
+/// Like [`SUSPICIOUS_CLOSES`], if the broker has reported a takeover in the same row.
 const SUSPICIOUS_AFTER_TAKEOVER: u32 = 2;
 /// After this time, a takeover counts as a new event. Before, it belongs to the same collision,
-/// which repeats each time that the other client's delay is over.
+/// which repeats each time the other client reconnects.
 const FORGOTTEN_AFTER: Duration = Duration::from_secs(300);
 
 /// A connection that ended although the session wanted to keep it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Lost {
+pub(crate) struct LostConnection {
     /// How the connection ended.
-    pub(crate) end: End,
+    pub(crate) end: LossKind,
     /// How long the connection was open.
-    pub(crate) lived: Duration,
+    pub(crate) uptime: Duration,
     /// The broker accepted a message or sent one.
-    pub(crate) useful: bool,
+    pub(crate) made_progress: bool,
 }
 
 /// How a connection ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum LossKind {
     /// The broker said 0x8E.
     TakenOver,
     /// The connection was closed or cut without a reason.
-    Wordless(Clue),
+    Unexplained(LossHint),
     /// The connection ended in another way.
     Otherwise,
 }
 
-/// What may explain an end without a reason.
+/// A hint at why the connection ended, if the broker gave no reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) enum Clue {
+pub(crate) enum LossHint {
     /// Nothing.
     #[default]
     Nothing,
@@ -94,7 +94,7 @@ pub(crate) enum Clue {
 
 /// Whether the end of a connection means that another client has the same client id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Finding {
+pub(crate) enum TakeoverFinding {
     /// Nothing.
     Nothing,
     /// The broker has reported another client.
@@ -112,7 +112,7 @@ pub(crate) enum Finding {
 /// The history of a session's connections that matters for the next attempt. All instants are times
 /// of [`bridge_core::Clock::monotonic`].
 #[derive(Debug, Clone)]
-pub(crate) struct Reconnect {
+pub(crate) struct ReconnectPolicy {
     backoff: Backoff,
     /// Failed attempts and lost connections since the last useful connection.
     failures: u32,
@@ -124,11 +124,11 @@ pub(crate) struct Reconnect {
     /// How many of the latest lost connections in a row were short.
     short_lived: u32,
     taken_over: u32,
-    wordless: u32,
+    unexplained: u32,
     latest_takeover: Option<Duration>,
 }
 
-impl Reconnect {
+impl ReconnectPolicy {
     pub(crate) const fn new(backoff: Backoff) -> Self {
         Self {
             backoff,
@@ -137,7 +137,7 @@ impl Reconnect {
             losses: 0,
             short_lived: 0,
             taken_over: 0,
-            wordless: 0,
+            unexplained: 0,
             latest_takeover: None,
         }
     }
@@ -145,7 +145,7 @@ impl Reconnect {
     /// Records a failed attempt and returns the delay before the next one. Only a complete round of
     /// `all` brokers counts as a failure.
     pub(crate) fn failed(&mut self, all: bool, random: u32) -> Duration {
-        if std::mem::take(&mut self.wordless) > 0 {
+        if std::mem::take(&mut self.unexplained) > 0 {
             // The broker is not available, which explains why it closed the connections: these were
             // no failures.
             self.failures = 0;
@@ -154,121 +154,139 @@ impl Reconnect {
         self.backoff.delay(self.failures, random)
     }
 
-    /// Records that the session itself closed a connection after the time `lived`. This is no
+    /// Records that the session itself closed a connection after the time `uptime`. This is no
     /// failure.
-    pub(crate) const fn left(&mut self, lived: Duration) {
-        self.stood(lived);
+    pub(crate) const fn closed(&mut self, uptime: Duration) {
+        self.record_uptime(uptime);
     }
 
-    const fn stood(&mut self, lived: Duration) {
-        if lived.as_millis() >= LASTING_AFTER.as_millis() {
+    const fn record_uptime(&mut self, uptime: Duration) {
+        if uptime.as_millis() >= LASTING_AFTER.as_millis() {
             (self.failures, self.refused) = (0, 0);
         }
-        if lived.as_millis() >= STABLE_AFTER.as_millis() {
-            (self.losses, self.taken_over, self.wordless) = (0, 0, 0);
+        if uptime.as_millis() >= STABLE_AFTER.as_millis() {
+            (self.losses, self.taken_over, self.unexplained) = (0, 0, 0);
         }
     }
 
     /// Records a lost connection. Returns what it means and the delay before the next attempt.
-    pub(crate) fn lost(&mut self, lost: Lost, now: Duration, random: u32) -> (Finding, Duration) {
-        self.stood(lost.lived);
-        if lost.useful {
+    pub(crate) fn lost(
+        &mut self,
+        lost: LostConnection,
+        now: Duration,
+        random: u32,
+    ) -> (TakeoverFinding, Duration) {
+        self.record_uptime(lost.uptime);
+        if lost.made_progress {
             (self.failures, self.refused) = (0, 0);
         }
         self.failures = self.failures.saturating_add(1);
         self.losses = self.losses.saturating_add(1);
         let (many, short) = SHORT_LIVED;
-        self.short_lived = if lost.lived < short {
+        self.short_lived = if lost.uptime < short {
             self.short_lived.saturating_add(1)
         } else {
             0
         };
-        let was_there = lost.useful || lost.lived >= LASTING_AFTER;
+        let was_there = lost.made_progress || lost.uptime >= LASTING_AFTER;
         let backoff = if was_there && self.losses == 1 {
-            moment(random)
+            short_delay(random)
         } else {
             self.backoff.delay(self.failures, random)
         };
         match lost.end {
-            End::TakenOver => self.taken_over(backoff, now, random),
-            End::Wordless(Clue::Refusal) => {
+            LossKind::TakenOver => self.taken_over(backoff, now, random),
+            LossKind::Unexplained(LossHint::Refusal) => {
                 self.refused = self.refused.saturating_add(1);
                 let delay = match self.refused.saturating_sub(REFUSALS) {
-                    0 if self.short_lived > many => PACE,
-                    0 => moment(random),
+                    0 if self.short_lived > many => SHORT_LIVED_DELAY,
+                    0 => short_delay(random),
                     more => self.backoff.delay(more, random),
                 };
                 let finding = if self.short_lived == many {
-                    Finding::Suspected { row: many }
+                    TakeoverFinding::Suspected { row: many }
                 } else {
-                    Finding::Nothing
+                    TakeoverFinding::Nothing
                 };
                 (finding, delay)
             }
-            End::Wordless(Clue::Nothing) if lost.lived < STABLE_AFTER => {
-                self.wordless = self.wordless.saturating_add(1);
+            LossKind::Unexplained(LossHint::Nothing) if lost.uptime < STABLE_AFTER => {
+                self.unexplained = self.unexplained.saturating_add(1);
                 self.suspect(backoff, random)
             }
-            End::Wordless(Clue::Nothing | Clue::Work) => (Finding::Nothing, backoff),
-            End::Otherwise => {
-                self.wordless = 0;
-                (Finding::Nothing, backoff)
+            LossKind::Unexplained(LossHint::Nothing | LossHint::Work) => {
+                (TakeoverFinding::Nothing, backoff)
+            }
+            LossKind::Otherwise => {
+                self.unexplained = 0;
+                (TakeoverFinding::Nothing, backoff)
             }
         }
     }
 
-    fn taken_over(&mut self, backoff: Duration, now: Duration, random: u32) -> (Finding, Duration) {
-        if self.taken_over == 0 && self.wordless < SUSPICIOUS {
-            self.wordless = 0;
+    fn taken_over(
+        &mut self,
+        backoff: Duration,
+        now: Duration,
+        random: u32,
+    ) -> (TakeoverFinding, Duration) {
+        if self.taken_over == 0 && self.unexplained < SUSPICIOUS_CLOSES {
+            self.unexplained = 0;
         }
         self.taken_over = self.taken_over.saturating_add(1);
         let before = self.latest_takeover.replace(now);
         let goes_on = before.is_some_and(|before| now.saturating_sub(before) < FORGOTTEN_AFTER);
-        let row = self.row();
+        let row = self.takeovers_in_a_row();
         let delay = match row {
             // The other client has reconnected after its delay. Leave the session to it for a
             // while.
             1 if goes_on => self.backoff.delay(1, random),
             1 => Duration::ZERO,
-            _ => penalty(row, random).max(backoff),
+            _ => takeover_delay(row, random).max(backoff),
         };
-        (Finding::Takeover { row }, delay)
+        (TakeoverFinding::Takeover { row }, delay)
     }
 
-    fn suspect(&self, backoff: Duration, random: u32) -> (Finding, Duration) {
+    fn suspect(&self, backoff: Duration, random: u32) -> (TakeoverFinding, Duration) {
         let (enough, before, longest) = if self.taken_over > 0 {
-            (SUSPICIOUS_AFTER_TAKEOVER, backoff, LONGEST)
+            (SUSPICIOUS_AFTER_TAKEOVER, backoff, MAX_TAKEOVER_DELAY)
         } else {
             // For a mere suspicion, the delay never exceeds the longest back-off of the session.
-            (SUSPICIOUS, moment(random), self.backoff.longest())
+            (
+                SUSPICIOUS_CLOSES,
+                short_delay(random),
+                self.backoff.longest(),
+            )
         };
-        if self.wordless < enough {
-            return (Finding::Nothing, before);
+        if self.unexplained < enough {
+            return (TakeoverFinding::Nothing, before);
         }
-        let row = self.row();
-        let delay = penalty(row, random).min(longest).max(backoff);
-        (Finding::Suspected { row }, delay)
+        let row = self.takeovers_in_a_row();
+        let delay = takeover_delay(row, random).min(longest).max(backoff);
+        (TakeoverFinding::Suspected { row }, delay)
     }
 
-    const fn row(&self) -> u32 {
-        self.taken_over.saturating_add(self.wordless)
+    const fn takeovers_in_a_row(&self) -> u32 {
+        self.taken_over.saturating_add(self.unexplained)
     }
 }
 
 /// A short random delay, so that not all sessions reconnect at the same moment to a broker that
 /// restarts.
-fn moment(random: u32) -> Duration {
-    MOMENT + (MOMENT * 3).mul_f64(f64::from(random) / f64::from(u32::MAX))
+fn short_delay(random: u32) -> Duration {
+    MIN_RECONNECT_DELAY + (MIN_RECONNECT_DELAY * 3).mul_f64(f64::from(random) / f64::from(u32::MAX))
 }
 
 /// The delay after the takeover with the number `row` in a row.
-fn penalty(row: u32, random: u32) -> Duration {
+fn takeover_delay(row: u32, random: u32) -> Duration {
     let Some(doublings) = row.checked_sub(2) else {
         return Duration::ZERO;
     };
-    let step = SHORTEST.saturating_mul(1 << doublings.min(16)).min(LONGEST);
-    let off = (step / SPREAD).mul_f64(f64::from(random) / f64::from(u32::MAX));
-    step.saturating_sub(off).max(SHORTEST)
+    let step = MIN_TAKEOVER_DELAY
+        .saturating_mul(1 << doublings.min(16))
+        .min(MAX_TAKEOVER_DELAY);
+    let off = (step / JITTER_DIVISOR).mul_f64(f64::from(random) / f64::from(u32::MAX));
+    step.saturating_sub(off).max(MIN_TAKEOVER_DELAY)
 }
 
 #[cfg(test)]

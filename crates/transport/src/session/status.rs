@@ -1,13 +1,13 @@
 //! The messages that a session publishes on its status topic: the birth message, the will, and the
-//! farewell.
+//! offline message.
 //!
 //! Exactly one connection of a session publishes the status: the one that publishes, if there is
 //! one. The same connection has the will, and publishes the birth message before anything else. So
 //! a broker can never publish an old will after a new birth message, as it could with two clients.
-//! The farewell is published before the DISCONNECT, which cancels the will.
+//! The offline message is published before the DISCONNECT, which cancels the will.
 //!
 //! ```text
-//!   CONNECT(will: offline) ─► birth: online ─► … ─► farewell: offline ─► DISCONNECT
+//!   CONNECT(will: offline) ─► birth: online ─► … ─► status: offline ─► DISCONNECT
 //!                                  └─ again after a while, because a broker may have published
 //!                                     the will of the last connection late
 //! ```
@@ -21,7 +21,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::sleep;
 use tracing::warn;
 
-use crate::connection::{AT_ONCE, Line};
+use crate::connection::{IMMEDIATE_CLOSE, Line};
 use crate::{Protocol, SessionConfig, StatusTopic};
 
 /// How long a broker waits before it publishes the will. If the session reconnects within this
@@ -29,16 +29,16 @@ use crate::{Protocol, SessionConfig, StatusTopic};
 pub(crate) const WILL_DELAY: Duration = Duration::from_secs(5);
 /// When the birth message is published again. By then the will of the last connection has been
 /// published, if it ever is.
-const ONCE_MORE: Duration = Duration::from_secs(10);
+const BIRTH_REPEAT_DELAY: Duration = Duration::from_secs(10);
 /// After this many connections in a row that ended on the birth message, the status counts as
 /// refused.
 const REFUSED_BY_CLOSING: u32 = 3;
 /// How long the session then publishes no status.
-const SILENCE: Duration = Duration::from_secs(600);
+const SUPPRESS_FOR: Duration = Duration::from_secs(600);
 
 /// The status of one session, in a form that its broker accepts.
 #[derive(Debug, Clone)]
-pub(crate) struct Status {
+pub(crate) struct StatusPublisher {
     topic: StatusTopic,
     delay: bool,
     retain: bool,
@@ -48,10 +48,10 @@ pub(crate) struct Status {
     /// How many connections in a row have ended on the birth message.
     closes: u32,
     /// No status is published before this instant of the monotonic clock.
-    silent_until: Duration,
+    suppressed_until: Duration,
 }
 
-impl Status {
+impl StatusPublisher {
     /// The status of a session; `None` if it has no status topic.
     pub(crate) fn new(config: &SessionConfig) -> Option<Self> {
         Some(Self {
@@ -61,13 +61,13 @@ impl Status {
             qos: QoS::AtLeastOnce,
             without_will: false,
             closes: 0,
-            silent_until: Duration::ZERO,
+            suppressed_until: Duration::ZERO,
         })
     }
 
     /// How many seconds the session must outlive its connection, so that the broker can delay the
     /// will. `None` on MQTT 3.1.1, which has no delay.
-    pub(crate) fn outlives(&self) -> Option<u32> {
+    pub(crate) fn min_session_expiry(&self) -> Option<u32> {
         self.delay
             .then(|| u32::try_from(WILL_DELAY.as_secs()).unwrap_or(u32::MAX))
     }
@@ -76,27 +76,27 @@ impl Status {
     pub(crate) fn will(&self) -> Option<Will> {
         (!self.without_will).then(|| Will {
             message: self.message(&self.topic.offline),
-            delay: self.outlives().unwrap_or_default(),
+            delay: self.min_session_expiry().unwrap_or_default(),
         })
     }
 
     /// Records a new connection. If the broker only accepts the session without the will, the
     /// client may not publish to the status topic: then no status is published for a while.
     pub(crate) fn connected(&mut self, config: &SessionConfig, now: Duration) {
-        if self.without_will && now >= self.silent_until {
-            self.falls_silent(config, "refuses a last will on the status topic", now);
+        if self.without_will && now >= self.suppressed_until {
+            self.suppress(config, "refuses a last will on the status topic", now);
         }
     }
 
-    fn falls_silent(&mut self, config: &SessionConfig, what: &str, now: Duration) {
-        self.silent_until = now.saturating_add(SILENCE);
+    fn suppress(&mut self, config: &SessionConfig, what: &str, now: Duration) {
+        self.suppressed_until = now.saturating_add(SUPPRESS_FOR);
         warn!(
             event = "status_refused",
             session = %config.name,
             broker = %config.brokers,
             topic = %self.topic.topic,
             by_closing = true,
-            "the broker {what}: the session publishes no status for {SILENCE:?}; allow this client \
+            "the broker {what}: the session publishes no status for {SUPPRESS_FOR:?}; allow this client \
              to publish to its status topic"
         );
     }
@@ -106,7 +106,7 @@ impl Status {
         self.adapted(&self.topic.online, limits)
     }
 
-    /// The farewell, adapted to the limits of the broker.
+    /// The offline message, adapted to the limits of the broker.
     pub(crate) fn offline(&self, limits: &Limits) -> Message {
         self.adapted(&self.topic.offline, limits)
     }
@@ -128,8 +128,8 @@ impl Status {
     }
 
     /// Whether a connection should begin with the birth message.
-    pub(crate) fn is_said(&self, now: Duration) -> bool {
-        now >= self.silent_until && !self.without_will
+    pub(crate) fn is_enabled(&self, now: Duration) -> bool {
+        now >= self.suppressed_until && !self.without_will
     }
 
     /// Records the end of a connection. `refused` says that it ended before the broker had answered
@@ -143,14 +143,14 @@ impl Status {
     ) {
         if !refused {
             // A connection without a birth message does not show whether the broker accepts it.
-            if now >= self.silent_until {
+            if now >= self.suppressed_until {
                 (self.closes, self.without_will) = (0, false);
             }
             return;
         }
         self.closes = self.closes.saturating_add(1);
         if self.closes >= REFUSED_BY_CLOSING {
-            self.falls_silent(
+            self.suppress(
                 config,
                 "closes the connection when the status is published",
                 now,
@@ -159,23 +159,27 @@ impl Status {
     }
 
     /// Publishes the birth message again after a while.
-    pub(crate) async fn say_again(
+    pub(crate) async fn repeat_birth(
         &self,
         config: &SessionConfig,
         line: &Line,
-        places: &Arc<Semaphore>,
+        window_permits: &Arc<Semaphore>,
         limits: &Limits,
     ) {
-        sleep(ONCE_MORE).await;
-        if self.is_said(line.now())
-            && let Some(answer) = line.announce(&self.online(limits), places)
+        sleep(BIRTH_REPEAT_DELAY).await;
+        if self.is_enabled(line.now())
+            && let Some(answer) = line.publish_status(&self.online(limits), window_permits)
         {
-            self.heard(config, answer).await;
+            self.await_birth_ack(config, answer).await;
         }
     }
 
     /// Waits for the broker's answer to the birth message.
-    pub(crate) async fn heard(&self, config: &SessionConfig, answer: oneshot::Receiver<Answer>) {
+    pub(crate) async fn await_birth_ack(
+        &self,
+        config: &SessionConfig,
+        answer: oneshot::Receiver<Answer>,
+    ) {
         // On MQTT 3.1.1 a broker can only refuse by closing the connection.
         let mut may_close = !self.delay;
         if let Ok(Answer::Answered {
@@ -200,7 +204,7 @@ impl Status {
         }
         if may_close {
             // Mosquitto with `max_queued_messages 0` answers, and then closes the connection.
-            sleep(AT_ONCE).await;
+            sleep(IMMEDIATE_CLOSE).await;
         }
     }
 
@@ -229,7 +233,7 @@ mod tests {
     use super::*;
     use crate::{Address, Brokers, Endpoint};
 
-    fn status(protocol: Protocol) -> Status {
+    fn status(protocol: Protocol) -> StatusPublisher {
         let brokers = Brokers::one(Endpoint::tcp(Address {
             host: "localhost".to_owned(),
             port: 1883,
@@ -241,7 +245,7 @@ mod tests {
             online: "1".to_owned(),
             offline: "0".to_owned(),
         });
-        Status::new(&config).unwrap()
+        StatusPublisher::new(&config).unwrap()
     }
 
     const EVERYTHING: Limits = Limits {
@@ -252,7 +256,7 @@ mod tests {
     };
 
     #[test]
-    fn birth_will_and_farewell_are_retained_on_one_topic() {
+    fn birth_will_and_offline_message_are_retained_on_one_topic() {
         let status = status(Protocol::V5);
         let will = status.will().unwrap();
         let (online, offline) = (status.online(&EVERYTHING), status.offline(&EVERYTHING));
@@ -270,7 +274,10 @@ mod tests {
     #[test]
     fn mqtt_3_1_1_has_no_delay() {
         let status = status(Protocol::V311);
-        assert_eq!((status.will().unwrap().delay, status.outlives()), (0, None));
+        assert_eq!(
+            (status.will().unwrap().delay, status.min_session_expiry()),
+            (0, None)
+        );
     }
 
     #[test]

@@ -11,14 +11,14 @@ const MAX_PACKET: u64 = 1 + 4 + 268_435_455;
 
 /// What happens to messages with a QoS or retain flag that the broker does not support.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Policies {
+pub(crate) struct DowngradePolicies {
     pub(crate) qos: QosUnavailable,
     pub(crate) retain: RetainUnavailable,
 }
 
 /// How a message was adapted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Adapted {
+pub(crate) struct Downgrades {
     /// The QoS was lowered.
     pub(crate) qos: bool,
     /// The retain flag was removed.
@@ -27,8 +27,12 @@ pub(crate) struct Adapted {
 
 /// Lowers the QoS and removes the retain flag of `message` if the broker does not support them and
 /// the policies allow it.
-pub(crate) fn adapt(message: &mut Message, limits: &Limits, policies: Policies) -> Adapted {
-    let given_up = Adapted {
+pub(crate) fn adapt(
+    message: &mut Message,
+    limits: &Limits,
+    policies: DowngradePolicies,
+) -> Downgrades {
+    let given_up = Downgrades {
         qos: message.qos > limits.maximum_qos && policies.qos == QosUnavailable::Downgrade,
         retain: message.retain
             && !limits.retain_available
@@ -86,10 +90,10 @@ mod tests {
         (asked.qos, asked.retain) = (QoS::ExactlyOnce, true);
         let adapted = |qos, retain| {
             let mut message = asked.clone();
-            let given_up = adapt(&mut message, &limits, Policies { qos, retain });
+            let given_up = adapt(&mut message, &limits, DowngradePolicies { qos, retain });
             (given_up, check(Protocol::V5, &message, &limits))
         };
-        let give_up = |qos, retain| Adapted { qos, retain };
+        let give_up = |qos, retain| Downgrades { qos, retain };
         assert_eq!(
             adapted(QosUnavailable::Downgrade, RetainUnavailable::Strip),
             (give_up(true, true), Ok(()))
@@ -118,11 +122,14 @@ mod tests {
         };
         let mut message = Message::new(Topic::parse("t").unwrap(), "x");
         let before = message.clone();
-        let policies = Policies {
+        let policies = DowngradePolicies {
             qos: QosUnavailable::Downgrade,
             retain: RetainUnavailable::Strip,
         };
-        assert_eq!(adapt(&mut message, &limits, policies), Adapted::default());
+        assert_eq!(
+            adapt(&mut message, &limits, policies),
+            Downgrades::default()
+        );
         assert_eq!(message, before);
     }
 }

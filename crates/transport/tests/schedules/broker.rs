@@ -11,7 +11,7 @@ use bridge_testkit::{
     ScriptedBroker,
 };
 
-use crate::chance::Chance;
+use crate::rng::ScheduleRng;
 
 /// The number of an attempt to publish a message. It is in the first four bytes of the payload.
 pub(crate) type Attempt = u32;
@@ -19,7 +19,7 @@ pub(crate) type Attempt = u32;
 /// The state that all connections of the broker share.
 #[derive(Debug)]
 pub(crate) struct Mood {
-    chance: Chance,
+    chance: ScheduleRng,
     /// Whether the broker reads every connection to its end, so that no written bytes are lost.
     thorough: bool,
     /// How many more faults the broker may cause.
@@ -51,7 +51,7 @@ enum Leave {
 }
 
 impl Mood {
-    pub(crate) fn new(chance: Chance, thorough: bool, mischief: u64) -> Arc<Self> {
+    pub(crate) fn new(chance: ScheduleRng, thorough: bool, mischief: u64) -> Arc<Self> {
         Arc::new(Self {
             chance,
             thorough,
@@ -97,7 +97,7 @@ impl Mood {
     }
 
     /// Whether to cause a fault now, with a probability of `percent`.
-    fn mischief(&self, chance: &mut Chance, percent: u64) -> bool {
+    fn mischief(&self, chance: &mut ScheduleRng, percent: u64) -> bool {
         let spend = |left: u64| left.checked_sub(1);
         chance.percent(percent)
             && self
@@ -106,7 +106,7 @@ impl Mood {
                 .is_ok()
     }
 
-    fn fate(&self, chance: &mut Chance) -> Fate {
+    fn fate(&self, chance: &mut ScheduleRng) -> Fate {
         if !self.mischief(chance, 25) {
             return Fate::Accept;
         }
@@ -197,7 +197,7 @@ async fn serve(mut connection: BrokerConnection, mood: Arc<Mood>) {
 async fn converse(
     connection: &mut BrokerConnection,
     mood: &Mood,
-    chance: &mut Chance,
+    chance: &mut ScheduleRng,
 ) -> Option<Leave> {
     // Delayed answers, so that messages arrive in between and the order of the answers changes.
     let mut waiting: Vec<(Ack, Option<Attempt>)> = Vec::new();

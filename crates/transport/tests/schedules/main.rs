@@ -13,9 +13,9 @@
 )]
 
 mod broker;
-mod chance;
 mod play;
 mod reading;
+mod rng;
 
 use std::ops::Range;
 use std::panic::catch_unwind;

@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use crate::broker::{self, Attempt, Mood};
-use crate::chance::Chance;
+use crate::rng::ScheduleRng;
 
 /// The time limit for each step. After it, a schedule fails.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
@@ -63,7 +63,7 @@ struct Plan {
 }
 
 impl Plan {
-    fn draw(chance: &mut Chance) -> Self {
+    fn draw(chance: &mut ScheduleRng) -> Self {
         let exact = chance.percent(50);
         // The messages are larger than all buffers between client and broker.
         let bulky = chance.percent(4);
@@ -134,7 +134,7 @@ pub(crate) fn session(port: u16, client_id: &str) -> SessionConfig {
 
 /// Runs the schedule with this seed.
 pub(crate) async fn play(seed: u64) -> Tally {
-    let mut chance = Chance::new(seed);
+    let mut chance = ScheduleRng::new(seed);
     let plan = Plan::draw(&mut chance);
     let mood = Mood::new(chance.branch(1), plan.exact, plan.mischief);
     let broker = broker::start(&mood).await;
@@ -183,7 +183,7 @@ pub(crate) async fn play(seed: u64) -> Tally {
 }
 
 /// Disturbs the connection a few times, and finally leaves it intact.
-async fn disturb(proxy: &mut Proxy, mut chance: Chance) {
+async fn disturb(proxy: &mut Proxy, mut chance: ScheduleRng) {
     let ms = Duration::from_millis;
     for _ in 0..chance.between(0, 5) {
         sleep(ms(chance.between(1, 25))).await;

@@ -13,13 +13,13 @@ use bridge_testkit::{
 use bridge_transport::{Reader, ReaderTuning, SessionConfig};
 use tokio::time::timeout;
 
-use crate::chance::Chance;
 use crate::play::{DEADLINE, session};
+use crate::rng::ScheduleRng;
 
 /// The records of the broker, and the messages that the test has settled.
 #[derive(Debug)]
 struct Session {
-    chance: Chance,
+    chance: ScheduleRng,
     mischief: u64,
     /// The number of messages. The packet id of each message is its number plus one.
     count: u16,
@@ -62,7 +62,7 @@ impl Session {
 
 /// Runs the schedule with this seed.
 pub(crate) async fn play(seed: u64) {
-    let mut chance = Chance::new(seed);
+    let mut chance = ScheduleRng::new(seed);
     let session = Arc::new(Mutex::new(Session {
         chance: chance.branch(1),
         mischief: chance.between(0, 6),
@@ -110,7 +110,7 @@ pub(crate) async fn play(seed: u64) {
 }
 
 /// Takes messages and settles them in any order, until the broker has every acknowledgement.
-async fn take_all(reader: &Reader, session: &Mutex<Session>, chance: &mut Chance) {
+async fn take_all(reader: &Reader, session: &Mutex<Session>, chance: &mut ScheduleRng) {
     let mut held = BTreeMap::new();
     let mut key = 0_u64;
     let mut leaves = chance.below(4);

@@ -160,9 +160,9 @@ async fn i18_it_steps_down_with_last_answers_and_a_goodbye_and_comes_back_in_the
     let (reader, writer) = (stage.reader(), stage.writer());
     let epoch = up(&writer, 0).await;
     state(&reader, SourceState::Subscribed).await;
-    let under_way = admit(&writer, message("t", "last", QoS::AtLeastOnce)).await;
+    let in_flight = admit(&writer, message("t", "last", QoS::AtLeastOnce)).await;
     stage.let_lapse(1);
-    assert!(code(&within("its answer comes", under_way).await).get() < 0x80);
+    assert!(code(&within("its answer comes", in_flight).await).get() < 0x80);
     down(&writer).await;
     state(&reader, SourceState::Down).await;
     stage.no_connection_is_open().await;
@@ -202,11 +202,11 @@ async fn i18_what_is_not_answered_when_it_steps_down_is_no_fault_of_the_message(
     stage.grant(1);
     let writer = stage.writer();
     up(&writer, 0).await;
-    let under_way = admit(&writer, message("t", "1", QoS::AtLeastOnce)).await;
+    let in_flight = admit(&writer, message("t", "1", QoS::AtLeastOnce)).await;
     wait_until("it is sent", DEADLINE, || stage.broker.publish_count() == 1).await;
     let now = stage.clock.monotonic();
     stage.permit.grant(1, now, Duration::from_secs(1));
-    let answer = within("it is told", under_way).await;
+    let answer = within("it is told", in_flight).await;
     assert_eq!(answer, Answer::Unanswered(Unanswered::SteppedDown));
     writer.close().await;
 }

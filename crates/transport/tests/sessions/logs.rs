@@ -30,7 +30,7 @@ impl Lines {
     /// thread without a subscriber whether an event is of interest, and remember the answer.
     pub(crate) fn listen() -> Self {
         static EARS: Once = Once::new();
-        EARS.call_once(|| subscriber::set_global_default(Ears).unwrap());
+        EARS.call_once(|| subscriber::set_global_default(LogCapture).unwrap());
         let lines = Self::default();
         LISTENING.set(Some(lines.clone()));
         lines
@@ -54,9 +54,9 @@ impl Lines {
     }
 }
 
-struct Ears;
+struct LogCapture;
 
-impl Subscriber for Ears {
+impl Subscriber for LogCapture {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         metadata.target().starts_with("bridge_transport")
     }

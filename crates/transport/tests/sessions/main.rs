@@ -9,12 +9,13 @@
     reason = "the code of tests, their helpers and scripts too: failing loudly is what it is for"
 )]
 
+mod broker_overrides;
 mod common;
 mod crossing;
+mod drain;
 mod exclusive;
 mod half_open;
 mod hostile;
-mod leftovers;
 mod logs;
 mod progress;
 mod recovery;
@@ -31,10 +32,9 @@ mod row_08_silent_peers;
 mod row_09_order;
 mod row_10_shutdown;
 mod row_11_through_the_guard;
+mod stale_subscriptions;
 mod status;
 mod subscriptions;
 mod takeovers;
-mod terms;
 mod version_311;
 mod ways;
-mod winding_down;

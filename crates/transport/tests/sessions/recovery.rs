@@ -16,7 +16,7 @@ use crate::common::{
 use crate::logs::Lines;
 
 /// A session with the default delays of the configuration.
-fn patient(mut config: SessionConfig) -> SessionConfig {
+fn with_long_backoff(mut config: SessionConfig) -> SessionConfig {
     let second = Duration::from_secs(1);
     config.backoff = Backoff::try_new(second, second * 60).unwrap();
     config
@@ -136,8 +136,8 @@ async fn case_21_a_broker_that_throws_out_at_once_is_not_hammered_and_other_sess
     let rude = Behaviour::new().leave_after(Duration::from_millis(50), taken_over);
     let rude = ScriptedBroker::behaving(rude).await;
     let kind = ScriptedBroker::accepting().await;
-    let thrown_out = writer(patient(config(rude.port(), "w")));
-    let other = writer(patient(config(kind.port(), "o")));
+    let thrown_out = writer(with_long_backoff(config(rude.port(), "w")));
+    let other = writer(with_long_backoff(config(kind.port(), "o")));
     up(&other, 0).await;
     let began = Instant::now();
     while began.elapsed() < Duration::from_secs(6) {

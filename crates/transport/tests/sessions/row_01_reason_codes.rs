@@ -249,11 +249,11 @@ async fn case_41_half_a_character_in_a_connack_or_suback_costs_nothing() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let reason = || vec![Property::ReasonString(BROKEN.to_owned())];
         connection.expect_connect().await;
-        let welcome = Packet::ConnAck(ConnAck {
+        let params = Packet::ConnAck(ConnAck {
             properties: reason(),
             ..ConnAck::default()
         });
-        connection.send(&encoded(&welcome)).await;
+        connection.send(&encoded(&params)).await;
         let asked = connection.expect_subscribe().await;
         let codes = asked.filters.iter().map(|(filter, qos)| match &**filter {
             "closed" => 0x87,

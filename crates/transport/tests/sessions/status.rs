@@ -77,7 +77,7 @@ async fn becomes(broker: &Mosquitto, expected: &str) {
 }
 
 #[tokio::test]
-async fn the_birth_goes_before_everything_and_the_farewell_before_the_goodbye() {
+async fn the_birth_goes_before_everything_and_the_offline_message_before_the_disconnect() {
     for window in [1, 100] {
         let broker = ScriptedBroker::accepting().await;
         let mut settings = with_status(config(broker.port(), "w"));
@@ -369,7 +369,7 @@ async fn a_session_whose_will_is_refused_connects_without() {
 }
 
 #[tokio::test]
-async fn a_farewell_of_qos_0_is_confirmed_before_a_clean_stop() {
+async fn an_offline_message_of_qos_0_is_confirmed_before_a_clean_stop() {
     let broker =
         ScriptedBroker::behaving(Behaviour::new().connack([Property::MaximumQos(0)])).await;
     let settings = with_status(config(broker.port(), "w"));

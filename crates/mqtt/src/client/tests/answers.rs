@@ -10,7 +10,7 @@ const ORDERS: [[u16; 4]; 4] = [[1, 2, 3, 4], [4, 3, 2, 1], [2, 4, 1, 3], [3, 1, 
 fn i01_a_puback_with_any_code_answers_its_own_message_amid_successes_in_any_order() {
     for code in 0..=u8::MAX {
         for order in ORDERS {
-            let mut talk = Talk::new(Protocol::V5);
+            let mut talk = ClientHarness::new(Protocol::V5);
             talk.publish_all(QoS::AtLeastOnce, 1..=4);
             for id in order {
                 let said = if id == 2 { code } else { 0 };
@@ -27,7 +27,7 @@ fn i01_a_puback_with_any_code_answers_its_own_message_amid_successes_in_any_orde
 fn i01_a_pubrec_refuses_from_0x80_on_and_every_other_one_goes_on() {
     for code in 0..=u8::MAX {
         for order in ORDERS {
-            let mut talk = Talk::new(Protocol::V5);
+            let mut talk = ClientHarness::new(Protocol::V5);
             talk.publish_all(QoS::ExactlyOnce, 1..=4);
             for id in order {
                 let said = if id == 2 { code } else { 0 };
@@ -36,7 +36,7 @@ fn i01_a_pubrec_refuses_from_0x80_on_and_every_other_one_goes_on() {
                     assert_eq!(answered(event), (id.into(), said));
                     assert_eq!(talk.said(), []);
                 } else {
-                    assert!(matches!(event, Event::Nothing), "{event:?}");
+                    assert!(matches!(event, ClientEvent::Nothing), "{event:?}");
                     assert_eq!(talk.said(), [ack(PubRel, id)]);
                 }
             }
@@ -51,7 +51,7 @@ fn i01_a_pubrec_refuses_from_0x80_on_and_every_other_one_goes_on() {
 #[test]
 fn a_pubcomp_ends_its_exchange_whatever_it_says() {
     for code in 0..=u8::MAX {
-        let mut talk = Talk::new(Protocol::V5);
+        let mut talk = ClientHarness::new(Protocol::V5);
         talk.publish_all(QoS::ExactlyOnce, 1..=3);
         for id in 1..=3 {
             talk.hears_ack(PubRec, id, 0);
@@ -67,7 +67,7 @@ fn a_pubcomp_ends_its_exchange_whatever_it_says() {
 
 #[test]
 fn i28_an_answer_that_nothing_asked_for_is_passed_over() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish_all(QoS::AtLeastOnce, [1]);
     talk.publish_all(QoS::ExactlyOnce, [2, 3]);
     talk.hears_ack(PubRec, 3, 0);
@@ -92,7 +92,7 @@ fn i28_an_answer_that_nothing_asked_for_is_passed_over() {
 
 #[test]
 fn on_3_1_1_a_message_of_qos_2_may_be_taken_as_one_of_qos_1() {
-    let mut talk = Talk::new(Protocol::V311);
+    let mut talk = ClientHarness::new(Protocol::V311);
     talk.publish_all(QoS::ExactlyOnce, [1, 2]);
     assert_eq!(answered(talk.hears_ack(PubAck, 1, 0)), (1, 0));
     talk.hears_ack(PubRec, 2, 0);
@@ -102,10 +102,10 @@ fn on_3_1_1_a_message_of_qos_2_may_be_taken_as_one_of_qos_1() {
 #[test]
 fn i02_any_number_of_refusals_leaves_the_window_as_wide_as_it_was() {
     for (qos, kind) in [(QoS::AtLeastOnce, PubAck), (QoS::ExactlyOnce, PubRec)] {
-        let mut talk = Talk::new(Protocol::V5);
+        let mut talk = ClientHarness::new(Protocol::V5);
         for first in (0..400).step_by(4) {
             let said = talk.publish_all(qos, first..first + 4);
-            assert!(matches!(talk.publish(qos, 9), Published::NotNow(9)));
+            assert!(matches!(talk.publish(qos, 9), PublishResult::NotNow(9)));
             for (number, publish) in (first..).zip(said) {
                 let refused = talk.hears_ack(kind, publish.id, 0x87);
                 assert_eq!(answered(refused), (number, 0x87));
@@ -116,7 +116,7 @@ fn i02_any_number_of_refusals_leaves_the_window_as_wide_as_it_was() {
 
 #[test]
 fn no_packet_id_is_used_twice_at_the_same_time() {
-    let mut talk = Talk::before(Protocol::V5);
+    let mut talk = ClientHarness::before(Protocol::V5);
     talk.client = Client::new(Protocol::V5, u16::MAX, 4);
     talk.connect(&Connect::new("c"), &codec::ConnAck::default());
     talk.subscribe(&[], 0).unwrap();
@@ -137,14 +137,14 @@ fn no_packet_id_is_used_twice_at_the_same_time() {
     assert!(!ids.contains(&0));
     assert!(matches!(
         talk.publish(QoS::AtLeastOnce, 7),
-        Published::NotNow(7)
+        PublishResult::NotNow(7)
     ));
     assert!(talk.subscribe(&[], 7).is_err());
 }
 
 #[test]
 fn the_time_for_an_answer_begins_when_the_older_requests_are_answered() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     assert_eq!(talk.client.progress.waiting_since(), None);
     for second in 1..=3 {
         talk.now = SECOND * second;
@@ -162,7 +162,7 @@ fn the_time_for_an_answer_begins_when_the_older_requests_are_answered() {
 
 #[test]
 fn a_message_of_qos_0_is_done_when_its_last_byte_is_written() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let begins = talk.written;
     let mut ends = Vec::new();
     for number in 0..5 {

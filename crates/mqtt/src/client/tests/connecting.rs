@@ -12,13 +12,13 @@ fn connack(properties: Vec<Property>) -> codec::ConnAck {
 #[test]
 fn the_window_is_the_smaller_one_of_ours_and_the_brokers() {
     for (said, window) in [(None, 4), (Some(2), 2), (Some(4), 4), (Some(1000), 4)] {
-        let mut talk = Talk::before(Protocol::V5);
+        let mut talk = ClientHarness::before(Protocol::V5);
         let properties = said.map(Property::ReceiveMaximum).into_iter().collect();
-        let welcome = talk.connect(&Connect::new("c"), &connack(properties));
-        assert_eq!(welcome.window, window);
+        let params = talk.connect(&Connect::new("c"), &connack(properties));
+        assert_eq!(params.window, window);
         talk.publish_all(QoS::AtLeastOnce, 0..window.into());
         for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
-            assert!(matches!(talk.publish(qos, 9), Published::NotNow(9)));
+            assert!(matches!(talk.publish(qos, 9), PublishResult::NotNow(9)));
         }
         talk.publish_all(QoS::AtMostOnce, [9]);
     }
@@ -26,7 +26,7 @@ fn the_window_is_the_smaller_one_of_ours_and_the_brokers() {
 
 #[test]
 fn a_window_that_shrinks_from_one_connection_to_the_next_is_kept_to() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish_all(QoS::AtLeastOnce, 0..4);
     talk.client.disconnected(talk.written);
     talk.connect(
@@ -36,23 +36,23 @@ fn a_window_that_shrinks_from_one_connection_to_the_next_is_kept_to() {
     talk.publish_all(QoS::AtLeastOnce, [0]);
     assert!(matches!(
         talk.publish(QoS::AtLeastOnce, 1),
-        Published::NotNow(1)
+        PublishResult::NotNow(1)
     ));
 }
 
 #[test]
 fn a_client_id_that_was_not_asked_for_is_told_and_changes_nothing() {
-    let mut talk = Talk::before(Protocol::V5);
+    let mut talk = ClientHarness::before(Protocol::V5);
     let given = connack(vec![Property::AssignedClientId("other".to_owned())]);
-    let welcome = talk.connect(&Connect::new("c"), &given);
-    assert_eq!(welcome.connack.client_id.as_deref(), Some("other"));
+    let params = talk.connect(&Connect::new("c"), &given);
+    assert_eq!(params.connack.client_id.as_deref(), Some("other"));
     talk.publish_all(QoS::AtLeastOnce, [1]);
 }
 
 #[test]
 fn a_refused_client_says_nothing_more() {
     for protocol in [Protocol::V5, Protocol::V311] {
-        let mut talk = Talk::before(protocol);
+        let mut talk = ClientHarness::before(protocol);
         talk.client.connect(&Connect::new("c"), false, talk.now);
         assert!(matches!(talk.said()[..], [codec::Packet::Connect(_)]));
         let refusal = codec::Packet::ConnAck(codec::ConnAck {
@@ -60,12 +60,12 @@ fn a_refused_client_says_nothing_more() {
             ..codec::ConnAck::default()
         });
         match talk.hears(&refusal) {
-            Event::Refused(connack) => assert_eq!(connack.code, ReasonCode::NOT_AUTHORIZED),
+            ClientEvent::Refused(connack) => assert_eq!(connack.code, ReasonCode::NOT_AUTHORIZED),
             other => panic!("{other:?}"),
         }
         assert!(matches!(
             talk.publish(QoS::AtMostOnce, 1),
-            Published::NotNow(1)
+            PublishResult::NotNow(1)
         ));
         assert_eq!(talk.subscribe(&[], 1), Err(1));
         assert_eq!(talk.said(), []);
@@ -74,29 +74,29 @@ fn a_refused_client_says_nothing_more() {
 
 #[test]
 fn nothing_is_asked_for_before_the_connack_or_after_the_end() {
-    let mut talk = Talk::before(Protocol::V5);
-    let asks_nothing = |talk: &mut Talk| {
+    let mut talk = ClientHarness::before(Protocol::V5);
+    let asks_nothing = |talk: &mut ClientHarness| {
         for qos in [QoS::AtMostOnce, QoS::AtLeastOnce, QoS::ExactlyOnce] {
-            assert!(matches!(talk.publish(qos, 1), Published::NotNow(1)));
+            assert!(matches!(talk.publish(qos, 1), PublishResult::NotNow(1)));
         }
         assert_eq!(talk.subscribe(&[], 1), Err(1));
         assert_eq!(talk.client.unsubscribe(&[], 1, talk.now), Err(1));
-        let pulse = talk.client.pulse(SECOND * 1000, true);
-        assert_eq!(pulse, Pulse::Quiet(Duration::MAX));
+        let pulse = talk.client.check_deadlines(SECOND * 1000, true);
+        assert_eq!(pulse, KeepAliveStatus::Alive(Duration::MAX));
         assert!(!talk.client.has_output());
     };
     asks_nothing(&mut talk);
     talk.client.connect(&Connect::new("c"), false, talk.now);
     talk.said();
     asks_nothing(&mut talk);
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.client.disconnected(talk.written);
     asks_nothing(&mut talk);
 }
 
 #[test]
 fn i27_each_filter_has_the_brokers_own_code_in_the_order_of_the_request() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let wanted = ["a/#", "$share/g/b", "c"].map(|filter| Subscription {
         filter: TopicFilter::parse(filter).unwrap(),
         qos: QoS::AtLeastOnce,
@@ -118,7 +118,7 @@ fn i27_each_filter_has_the_brokers_own_code_in_the_order_of_the_request() {
         codes: codes.to_vec(),
     };
     let granted = |event| match event {
-        Event::Granted(claim, Codes { codes, .. }) => (
+        ClientEvent::Granted(claim, SubAck { codes, .. }) => (
             claim,
             codes.into_iter().map(ReasonCode::get).collect::<Vec<_>>(),
         ),
@@ -140,38 +140,47 @@ fn i28_the_broker_is_asked_for_a_sign_of_life_as_often_as_it_wants_to_hear_from_
         (60, Some(0), 60),
         (0, Some(10), 10),
     ] {
-        let mut talk = Talk::before(Protocol::V5);
+        let mut talk = ClientHarness::before(Protocol::V5);
         let mut connect = Connect::new("c");
         connect.keep_alive = ours;
         let properties = theirs.map(Property::ServerKeepAlive).into_iter().collect();
         talk.connect(&connect, &connack(properties));
         let due = talk.now + SECOND * interval;
-        assert_eq!(talk.client.pulse(talk.now, true), Pulse::Quiet(due));
+        assert_eq!(
+            talk.client.check_deadlines(talk.now, true),
+            KeepAliveStatus::Alive(due)
+        );
         assert_eq!(talk.said(), []);
         assert_eq!(
-            talk.client.pulse(due, true),
-            Pulse::Quiet(due + SECOND * interval)
+            talk.client.check_deadlines(due, true),
+            KeepAliveStatus::Alive(due + SECOND * interval)
         );
         assert_eq!(talk.said(), [codec::Packet::PingReq]);
-        talk.client.heard(due);
+        talk.client.bytes_received(due);
         assert!(matches!(
             talk.hears(&codec::Packet::PingResp),
-            Event::Nothing
+            ClientEvent::Nothing
         ));
         // The next PINGREQ is not answered.
         let late = due + SECOND * interval;
-        talk.client.pulse(late, true);
+        talk.client.check_deadlines(late, true);
         let silence = SECOND * interval * 2;
-        assert_eq!(talk.client.pulse(due + silence, true), Pulse::Dead(silence));
+        assert_eq!(
+            talk.client.check_deadlines(due + silence, true),
+            KeepAliveStatus::Dead(silence)
+        );
     }
 }
 
 #[test]
 fn i28_while_we_do_not_listen_pings_leave_and_silence_means_nothing() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     for minute in 1..10 {
         let now = talk.now + SECOND * 60 * minute;
-        assert!(matches!(talk.client.pulse(now, false), Pulse::Quiet(_)));
+        assert!(matches!(
+            talk.client.check_deadlines(now, false),
+            KeepAliveStatus::Alive(_)
+        ));
         assert_eq!(talk.said(), [codec::Packet::PingReq], "minute {minute}");
     }
 }

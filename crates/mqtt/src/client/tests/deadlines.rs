@@ -7,8 +7,8 @@ use super::*;
 const TICK: Duration = Duration::from_millis(100);
 
 /// A line with an unlimited buffer, and a broker that answers what has crossed it.
-struct Line {
-    talk: Talk,
+struct SlowLink {
+    talk: ClientHarness,
     bytes_per_tick: usize,
     answers_messages: bool,
     /// Packets with the number of their bytes that have not crossed yet.
@@ -17,10 +17,10 @@ struct Line {
     arrived: usize,
 }
 
-impl Line {
+impl SlowLink {
     fn of_kbit(kbit: usize) -> Self {
         Self {
-            talk: Talk::new(Protocol::V5),
+            talk: ClientHarness::new(Protocol::V5),
             bytes_per_tick: kbit * 100 / 8,
             answers_messages: true,
             buffer: VecDeque::new(),
@@ -38,7 +38,7 @@ impl Line {
     }
 
     fn hears(&mut self, packet: &codec::Packet) {
-        self.talk.client.heard(self.talk.now);
+        self.talk.client.bytes_received(self.talk.now);
         self.talk.hears(packet);
     }
 
@@ -51,7 +51,7 @@ impl Line {
     }
 
     /// Calls `each` at every tick. Returns how the connection has ended, and in which second.
-    fn run(&mut self, seconds: u32, each: impl Fn(&mut Self)) -> Option<(Pulse, u32)> {
+    fn run(&mut self, seconds: u32, each: impl Fn(&mut Self)) -> Option<(KeepAliveStatus, u32)> {
         for tick in 1..=seconds * 10 {
             each(self);
             for packet in self.talk.said() {
@@ -63,8 +63,8 @@ impl Line {
             talk.client.written(talk.written, talk.now).for_each(drop);
             talk.now += TICK;
             self.carry();
-            match self.talk.client.pulse(self.talk.now, true) {
-                Pulse::Quiet(_) => {}
+            match self.talk.client.check_deadlines(self.talk.now, true) {
+                KeepAliveStatus::Alive(_) => {}
                 end => return Some((end, tick / 10)),
             }
         }
@@ -89,7 +89,7 @@ impl Line {
         }
     }
 
-    fn wait(&mut self, seconds: u32) -> Option<(Pulse, u32)> {
+    fn wait(&mut self, seconds: u32) -> Option<(KeepAliveStatus, u32)> {
         self.run(seconds, |_| {})
     }
 
@@ -104,7 +104,7 @@ impl Line {
 fn case_74_large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_once() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
         for (kbit, bytes) in [(256, 1_000_000), (128, 2_000_000), (16, 100_000)] {
-            let mut line = Line::of_kbit(kbit);
+            let mut line = SlowLink::of_kbit(kbit);
             line.receive(100);
             for bytes in [bytes, 1, bytes, 1] {
                 line.publish(qos, bytes);
@@ -117,8 +117,8 @@ fn case_74_large_messages_cross_a_busy_narrow_line_whose_buffer_takes_them_at_on
 #[test]
 fn case_74_qos_0_fills_the_line_and_not_its_buffers() {
     for (kbit, seconds) in [(128, 130), (8_000, 10)] {
-        let mut line = Line::of_kbit(kbit);
-        assert_eq!(line.run(seconds, Line::flood), None);
+        let mut line = SlowLink::of_kbit(kbit);
+        assert_eq!(line.run(seconds, SlowLink::flood), None);
         let per_second = kbit / 8;
         assert!(line.arrived > per_second * seconds as usize * 9 / 10);
         assert!(line.buffer.len() < per_second * 3, "{}", line.buffer.len());
@@ -127,7 +127,7 @@ fn case_74_qos_0_fills_the_line_and_not_its_buffers() {
 
 #[test]
 fn case_74_each_written_part_of_the_next_message_is_progress_until_the_writes_stall() {
-    let mut line = Line::of_kbit(0);
+    let mut line = SlowLink::of_kbit(0);
     line.publish(QoS::AtLeastOnce, 4 << 20);
     let client = &mut line.talk.client;
     for second in 1..1_000 {
@@ -135,16 +135,19 @@ fn case_74_each_written_part_of_the_next_message_is_progress_until_the_writes_st
             .written(u64::from(second) * 4_000, SECOND * second)
             .for_each(drop);
         assert!(matches!(
-            client.pulse(SECOND * second, true),
-            Pulse::Quiet(_)
+            client.check_deadlines(SECOND * second, true),
+            KeepAliveStatus::Alive(_)
         ));
     }
-    assert!(matches!(client.pulse(SECOND * 1_170, true), Pulse::Dead(_)));
+    assert!(matches!(
+        client.check_deadlines(SECOND * 1_170, true),
+        KeepAliveStatus::Dead(_)
+    ));
 }
 
 #[test]
 fn a_slow_broker_that_answers_older_messages_times_out_only_the_one_that_it_ignores() {
-    let mut line = Line::of_kbit(128);
+    let mut line = SlowLink::of_kbit(128);
     line.answers_messages = false;
     for _ in 0..4 {
         line.publish(QoS::AtLeastOnce, 1);
@@ -153,42 +156,45 @@ fn a_slow_broker_that_answers_older_messages_times_out_only_the_one_that_it_igno
         assert_eq!(line.wait(18), None);
         line.hears(&ack(codec::AckKind::PubAck, id));
     }
-    assert_eq!(line.wait(60), Some((Pulse::Overdue, 20)));
+    assert_eq!(line.wait(60), Some((KeepAliveStatus::Overdue, 20)));
 }
 
 #[test]
 fn a_broker_that_halts_before_or_after_reading_a_message_is_an_outage() {
     for alive in [0, 10] {
-        let mut line = Line::of_kbit(128);
+        let mut line = SlowLink::of_kbit(128);
         line.answers_messages = false;
         line.publish(QoS::AtLeastOnce, 1);
         line.wait(alive);
         line.bytes_per_tick = 0;
-        assert!(matches!(line.wait(40), Some((Pulse::Dead(_), _))));
+        assert!(matches!(line.wait(40), Some((KeepAliveStatus::Dead(_), _))));
     }
 }
 
 #[test]
 fn case_75_a_busy_source_that_falls_silent_is_dead_after_seven_seconds() {
-    let mut line = Line::of_kbit(0);
+    let mut line = SlowLink::of_kbit(0);
     assert_eq!(
         (line.run(5, |line| line.receive(10)), line.pings),
         (None, 0)
     );
-    assert!(matches!(line.wait(60), Some((Pulse::Dead(_), 6..=7))));
+    assert!(matches!(
+        line.wait(60),
+        Some((KeepAliveStatus::Dead(_), 6..=7))
+    ));
 }
 
 #[test]
 fn case_75_writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
-    let mut line = Line::of_kbit(128);
-    let publish = |line: &mut Line| line.publish(QoS::AtMostOnce, 10);
+    let mut line = SlowLink::of_kbit(128);
+    let publish = |line: &mut SlowLink| line.publish(QoS::AtMostOnce, 10);
     line.run(5, publish);
     line.wait(3);
     assert_eq!(line.talk.client.unconfirmed_qos0(), 0);
     line.bytes_per_tick = 0;
     assert!(matches!(
         line.run(60, publish),
-        Some((Pulse::Dead(_), ..=7))
+        Some((KeepAliveStatus::Dead(_), ..=7))
     ));
     let lost = line.buffer.iter().filter(|(_, packet)| *packet != PingReq);
     assert_eq!(line.talk.client.unconfirmed_qos0(), lost.count() as u64);
@@ -196,7 +202,7 @@ fn case_75_writes_into_a_dead_line_are_no_progress_and_stay_unconfirmed() {
 
 #[test]
 fn an_answer_confirms_only_the_messages_before_its_request() {
-    let mut line = Line::of_kbit(128);
+    let mut line = SlowLink::of_kbit(128);
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce, QoS::AtMostOnce] {
         line.publish(qos, 1);
     }
@@ -207,7 +213,7 @@ fn an_answer_confirms_only_the_messages_before_its_request() {
 
 #[test]
 fn rare_messages_cause_no_pings_also_after_a_burst() {
-    let mut line = Line::of_kbit(128);
+    let mut line = SlowLink::of_kbit(128);
     line.receive(1_000);
     assert_eq!(line.wait(20), None);
     line.pings = 0;
@@ -221,33 +227,36 @@ fn rare_messages_cause_no_pings_also_after_a_burst() {
 
 #[test]
 fn i28_a_far_broker_gets_more_time_for_its_answer() {
-    let mut line = Line::of_kbit(0);
-    line.talk = Talk::before(Protocol::V5);
+    let mut line = SlowLink::of_kbit(0);
+    line.talk = ClientHarness::before(Protocol::V5);
     line.talk
         .client
         .connect(&Connect::new("c"), true, line.talk.now);
     line.talk.now += SECOND * 6;
     line.hears(&codec::Packet::ConnAck(codec::ConnAck::default()));
     line.receive(100);
-    assert!(matches!(line.wait(60), Some((Pulse::Dead(_), 19))));
+    assert!(matches!(
+        line.wait(60),
+        Some((KeepAliveStatus::Dead(_), 19))
+    ));
 }
 
 #[test]
 fn i28_a_busy_source_that_is_not_read_only_seems_silent() {
-    let mut line = Line::of_kbit(0);
+    let mut line = SlowLink::of_kbit(0);
     line.receive(100);
     line.publish(QoS::AtLeastOnce, 1);
     for second in 1..300 {
         assert!(matches!(
-            line.talk.client.pulse(SECOND * second, false),
-            Pulse::Quiet(_)
+            line.talk.client.check_deadlines(SECOND * second, false),
+            KeepAliveStatus::Alive(_)
         ));
     }
 }
 
 #[test]
 fn case_74_a_ping_may_wait_behind_a_large_message_that_follows_an_unanswered_one() {
-    let mut line = Line::of_kbit(256);
+    let mut line = SlowLink::of_kbit(256);
     line.answers_messages = false;
     line.receive(100);
     line.publish(QoS::AtLeastOnce, 1);
@@ -257,7 +266,7 @@ fn case_74_a_ping_may_wait_behind_a_large_message_that_follows_an_unanswered_one
 
 #[test]
 fn an_ignored_message_is_overdue_also_while_messages_arrive() {
-    let mut line = Line::of_kbit(128);
+    let mut line = SlowLink::of_kbit(128);
     line.answers_messages = false;
     line.publish(QoS::AtLeastOnce, 1);
     assert_eq!(
@@ -266,6 +275,6 @@ fn an_ignored_message_is_overdue_also_while_messages_arrive() {
     );
     assert_eq!(
         line.run(20, |line| line.receive(1)),
-        Some((Pulse::Overdue, 2))
+        Some((KeepAliveStatus::Overdue, 2))
     );
 }

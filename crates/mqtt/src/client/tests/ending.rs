@@ -4,10 +4,13 @@ use codec::AckKind::{PubRec, PubRel};
 
 use super::*;
 
-fn unanswered<const N: usize>(claims: [(u32, bool); N]) -> Vec<Unanswered<u32>> {
+fn unanswered<const N: usize>(claims: [(u32, bool); N]) -> Vec<UnansweredClaim<u32>> {
     let claims = claims.into_iter();
     claims
-        .map(|(claim, begun)| Unanswered { claim, begun })
+        .map(|(claim, begun)| UnansweredClaim {
+            claim,
+            partly_written: begun,
+        })
         .collect()
 }
 
@@ -19,7 +22,7 @@ fn a_message_is_begun_when_its_first_byte_is_written_and_all_come_back_in_order(
         QoS::ExactlyOnce,
         QoS::AtMostOnce,
     ];
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let first = talk.written;
     let ends = qos.map(|qos| {
         talk.publish(qos, 1);
@@ -27,7 +30,7 @@ fn a_message_is_begun_when_its_first_byte_is_written_and_all_come_back_in_order(
         talk.written
     });
     for written in first..=ends[3] {
-        let mut talk = Talk::new(Protocol::V5);
+        let mut talk = ClientHarness::new(Protocol::V5);
         for (number, qos) in (0..).zip(qos) {
             talk.publish(qos, number);
         }
@@ -36,9 +39,9 @@ fn a_message_is_begun_when_its_first_byte_is_written_and_all_come_back_in_order(
         let expected: Vec<_> = (0..4)
             .zip(begins)
             .filter(|(number, _)| !done.contains(number))
-            .map(|(claim, begins)| Unanswered {
+            .map(|(claim, begins)| UnansweredClaim {
                 claim,
-                begun: written > begins,
+                partly_written: written > begins,
             })
             .collect();
         assert_eq!(talk.client.disconnected(written), expected, "{written}");
@@ -47,7 +50,7 @@ fn a_message_is_begun_when_its_first_byte_is_written_and_all_come_back_in_order(
 
 #[test]
 fn order_is_kept_where_packet_ids_begin_anew() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     // All ids except the last four have been used.
     for id in 1..=1_020 {
         talk.publish_all(QoS::AtLeastOnce, [0]);
@@ -67,29 +70,32 @@ fn order_is_kept_where_packet_ids_begin_anew() {
 #[test]
 fn nothing_is_sent_after_a_disconnect() {
     for protocol in [Protocol::V5, Protocol::V311] {
-        let mut talk = Talk::new(protocol);
+        let mut talk = ClientHarness::new(protocol);
         talk.publish_all(QoS::ExactlyOnce, [1]);
         let arrived = talk.hears(&codec::Packet::Publish(codec::Publish::new("t", "x").id(7)));
-        let Event::Message(_, Some(ticket)) = arrived else {
+        let ClientEvent::Message(_, Some(ticket)) = arrived else {
             panic!("{arrived:?}");
         };
         talk.client.disconnect(ReasonCode::SUCCESS, talk.now);
         let goodbye = codec::Packet::Disconnect(codec::Disconnect::default());
         assert_eq!(talk.said(), [goodbye]);
-        talk.client.give(ticket, Given::Settled, talk.now);
+        talk.client.settle(ticket, AckDecision::Settled, talk.now);
         talk.hears_ack(PubRec, 1, 0);
         talk.hears_ack(PubRel, 9, 0);
         talk.client.disconnect(ReasonCode::SUCCESS, talk.now);
         assert!(matches!(
             talk.publish(QoS::AtMostOnce, 2),
-            Published::NotNow(2)
+            PublishResult::NotNow(2)
         ));
         // If the broker does not close the connection, the client still treats it as dead.
         let late = talk.now + SECOND * 60;
-        assert!(matches!(talk.client.pulse(late, true), Pulse::Quiet(_)));
         assert!(matches!(
-            talk.client.pulse(late + SECOND * 60, true),
-            Pulse::Dead(_)
+            talk.client.check_deadlines(late, true),
+            KeepAliveStatus::Alive(_)
+        ));
+        assert!(matches!(
+            talk.client.check_deadlines(late + SECOND * 60, true),
+            KeepAliveStatus::Dead(_)
         ));
         assert_eq!(talk.said(), []);
     }
@@ -97,7 +103,7 @@ fn nothing_is_sent_after_a_disconnect() {
 
 #[test]
 fn why_a_connection_ends_is_said_on_mqtt_5_and_on_3_1_1_it_just_ends() {
-    let code = Violation::Overlong.code();
+    let code = ProtocolViolation::Overlong.code();
     let why = codec::Disconnect {
         code: 0x81,
         properties: Vec::new(),
@@ -106,7 +112,7 @@ fn why_a_connection_ends_is_said_on_mqtt_5_and_on_3_1_1_it_just_ends() {
         (Protocol::V5, vec![codec::Packet::Disconnect(why)]),
         (Protocol::V311, Vec::new()),
     ] {
-        let mut talk = Talk::new(protocol);
+        let mut talk = ClientHarness::new(protocol);
         talk.client.disconnect(code, talk.now);
         assert_eq!(talk.said(), said);
     }
@@ -114,20 +120,20 @@ fn why_a_connection_ends_is_said_on_mqtt_5_and_on_3_1_1_it_just_ends() {
 
 #[test]
 fn a_connack_that_comes_after_the_goodbye_does_not_open_the_connection_again() {
-    let mut talk = Talk::before(Protocol::V5);
+    let mut talk = ClientHarness::before(Protocol::V5);
     talk.client.connect(&Connect::new("c"), true, talk.now);
     talk.client.disconnect(ReasonCode::SUCCESS, talk.now);
     let connack = codec::Packet::ConnAck(codec::ConnAck::default());
-    assert!(matches!(talk.hears(&connack), Event::Nothing));
+    assert!(matches!(talk.hears(&connack), ClientEvent::Nothing));
     assert!(matches!(
         talk.publish(QoS::AtMostOnce, 1),
-        Published::NotNow(1)
+        PublishResult::NotNow(1)
     ));
 }
 
 #[test]
 fn what_was_not_written_when_a_connection_ended_is_not_said_on_the_next() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish(QoS::AtLeastOnce, 1);
     talk.subscribe(&[], 2).unwrap();
     let lost = talk.resume();
@@ -142,11 +148,11 @@ fn what_was_not_written_when_a_connection_ended_is_not_said_on_the_next() {
 
 #[test]
 fn the_broker_says_why_it_ends_the_connection() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish_all(QoS::AtLeastOnce, [1]);
     // The DISCONNECT arrives together with an answer, as it often does under load.
     let mut events = talk.hears_bytes(&[0x40, 2, 0, 1, 0xE0, 1, 0x8E]);
-    let Some(Event::Disconnected(disconnect)) = events.pop() else {
+    let Some(ClientEvent::Disconnected(disconnect)) = events.pop() else {
         panic!("{events:?}");
     };
     assert_eq!(disconnect.code, ReasonCode::SESSION_TAKEN_OVER);

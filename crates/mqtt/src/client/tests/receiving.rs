@@ -8,30 +8,30 @@ fn publish(qos: u8, id: u16) -> codec::Publish {
     codec::Publish::new("t", id.to_string()).qos(qos).id(id)
 }
 
-impl Talk {
-    fn receives(&mut self, publish: codec::Publish) -> Event<u32> {
+impl ClientHarness {
+    fn receives(&mut self, publish: codec::Publish) -> ClientEvent<u32> {
         self.hears(&codec::Packet::Publish(publish))
     }
 
     /// Receives a message that must be handed out, and returns its ticket.
     fn takes(&mut self, publish: codec::Publish) -> Ticket {
         match self.receives(publish) {
-            Event::Message(_, Some(ticket)) => ticket,
+            ClientEvent::Message(_, Some(ticket)) => ticket,
             other => panic!("{other:?}"),
         }
     }
 
-    fn settles(&mut self, ticket: Ticket) -> Concern {
-        self.client.give(ticket, Given::Settled, self.now)
+    fn settles(&mut self, ticket: Ticket) -> AckScope {
+        self.client.settle(ticket, AckDecision::Settled, self.now)
     }
 }
 
 #[test]
 fn acknowledgements_leave_in_order_of_arrival_however_messages_settle() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let tickets = [(1, 5), (2, 6), (1, 7), (2, 8)].map(|(qos, id)| talk.takes(publish(qos, id)));
     for number in [3, 1, 2] {
-        assert_eq!(talk.settles(tickets[number]), Concern::Here);
+        assert_eq!(talk.settles(tickets[number]), AckScope::CurrentConnection);
         assert_eq!(talk.said(), [], "the first message is not settled yet");
     }
     talk.settles(tickets[0]);
@@ -41,19 +41,19 @@ fn acknowledgements_leave_in_order_of_arrival_however_messages_settle() {
 
 #[test]
 fn a_message_that_was_left_is_passed_over_and_comes_again() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let [one, two] = [1, 2].map(|id| talk.takes(publish(1, id)));
     talk.settles(two);
-    talk.client.give(one, Given::Left, talk.now);
+    talk.client.settle(one, AckDecision::Left, talk.now);
     assert_eq!(talk.said(), [ack(PubAck, 2)]);
-    assert!(talk.client.owes_nothing());
+    assert!(talk.client.is_fully_acknowledged());
     talk.client.disconnected(talk.written);
     let again = Connect {
         clean_start: false,
         ..Connect::new("c")
     };
-    let welcome = talk.connect(&again, &codec::ConnAck::with_session(true));
-    assert!(welcome.repeats_all);
+    let params = talk.connect(&again, &codec::ConnAck::with_session(true));
+    assert!(params.repeats_all);
     let mut again = publish(1, 1);
     again.dup = true;
     talk.takes(again);
@@ -61,15 +61,15 @@ fn a_message_that_was_left_is_passed_over_and_comes_again() {
 
 #[test]
 fn a_message_of_qos_0_is_owed_nothing() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let event = talk.receives(publish(0, 0));
-    assert!(matches!(event, Event::Message(_, None)), "{event:?}");
-    assert!(talk.client.owes_nothing());
+    assert!(matches!(event, ClientEvent::Message(_, None)), "{event:?}");
+    assert!(talk.client.is_fully_acknowledged());
 }
 
 #[test]
 fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.decoder = Decoder::new(Protocol::V5, None, 100);
     talk.hears_bytes(&[0x20, 3, 0, 0, 0]);
     let no_topic = codec::Publish {
@@ -83,13 +83,13 @@ fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
     };
     let first = talk.takes(publish(1, 1));
     for unusable in [no_topic, no_text, large] {
-        let Event::Message(publish, Some(ticket)) = talk.receives(unusable) else {
+        let ClientEvent::Message(publish, Some(ticket)) = talk.receives(unusable) else {
             panic!("it needs an acknowledgement");
         };
         let why = publish.content.unwrap_err();
         assert_eq!(
             publish.packet_id == 4,
-            matches!(why, SetAside::TooLarge { .. })
+            matches!(why, UnusableMessage::TooLarge { .. })
         );
         talk.settles(ticket);
         assert_eq!(talk.said(), []);
@@ -102,22 +102,28 @@ fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
 #[test]
 fn a_message_of_qos_2_is_owed_for_until_it_is_released() {
     for protocol in [Protocol::V5, Protocol::V311] {
-        let mut talk = Talk::new(protocol);
+        let mut talk = ClientHarness::new(protocol);
         let ticket = talk.takes(publish(2, 7));
         talk.settles(ticket);
         assert_eq!(talk.said(), [ack(PubRec, 7)]);
-        assert!(!talk.client.owes_nothing());
-        assert!(matches!(talk.hears_ack(PubRel, 7, 0), Event::Released));
+        assert!(!talk.client.is_fully_acknowledged());
+        assert!(matches!(
+            talk.hears_ack(PubRel, 7, 0),
+            ClientEvent::Released
+        ));
         assert_eq!(talk.said(), [ack(PubComp, 7)]);
-        assert!(talk.client.owes_nothing());
+        assert!(talk.client.is_fully_acknowledged());
     }
 }
 
 #[test]
 fn a_release_of_something_unknown_gets_its_answer_too() {
     for (protocol, code) in [(Protocol::V5, 0x92), (Protocol::V311, 0)] {
-        let mut talk = Talk::new(protocol);
-        assert!(matches!(talk.hears_ack(PubRel, 7, 0), Event::Released));
+        let mut talk = ClientHarness::new(protocol);
+        assert!(matches!(
+            talk.hears_ack(PubRel, 7, 0),
+            ClientEvent::Released
+        ));
         let answer = codec::Ack::new(PubComp, 7, code);
         assert_eq!(talk.said(), [codec::Packet::Ack(answer)]);
     }
@@ -125,19 +131,25 @@ fn a_release_of_something_unknown_gets_its_answer_too() {
 
 #[test]
 fn a_message_of_qos_2_that_comes_again_is_handed_out_once_until_it_is_released() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let mut again = publish(2, 7);
     again.dup = true;
     let ticket = talk.takes(publish(2, 7));
     // The broker repeats it before it is settled, before the PUBREC was read, and before the
     // PUBREL.
     talk.resume();
-    assert!(matches!(talk.receives(again.clone()), Event::Recognised));
+    assert!(matches!(
+        talk.receives(again.clone()),
+        ClientEvent::Duplicate
+    ));
     assert_eq!(talk.said(), []);
-    assert_eq!(talk.settles(ticket), Concern::Here);
+    assert_eq!(talk.settles(ticket), AckScope::CurrentConnection);
     assert_eq!(talk.said(), [ack(PubRec, 7)]);
     talk.resume();
-    assert!(matches!(talk.receives(again.clone()), Event::Recognised));
+    assert!(matches!(
+        talk.receives(again.clone()),
+        ClientEvent::Duplicate
+    ));
     assert_eq!(talk.said(), [ack(PubRec, 7)]);
     talk.resume();
     talk.hears_ack(PubRel, 7, 0);
@@ -147,7 +159,7 @@ fn a_message_of_qos_2_that_comes_again_is_handed_out_once_until_it_is_released()
 
 #[test]
 fn i07_a_new_message_under_an_id_that_was_never_released_is_not_taken_for_the_old_one() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let old = talk.takes(publish(2, 7));
     talk.settles(old);
     let new = talk.takes(publish(2, 7));
@@ -157,7 +169,7 @@ fn i07_a_new_message_under_an_id_that_was_never_released_is_not_taken_for_the_ol
         dup: true,
         ..publish(2, 7)
     };
-    assert!(matches!(talk.receives(again), Event::Recognised));
+    assert!(matches!(talk.receives(again), ClientEvent::Duplicate));
     assert_eq!(talk.said(), [], "it is not settled yet");
     talk.settles(new);
     assert_eq!(talk.said(), [ack(PubRec, 7)]);
@@ -165,58 +177,61 @@ fn i07_a_new_message_under_an_id_that_was_never_released_is_not_taken_for_the_ol
 
 #[test]
 fn a_session_that_the_broker_has_lost_owes_nothing() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let one = talk.takes(publish(2, 7));
     talk.takes(publish(1, 8));
     talk.settles(one);
-    assert!(!talk.client.owes_nothing());
+    assert!(!talk.client.is_fully_acknowledged());
     talk.client.disconnected(talk.written);
     talk.connect(&Connect::new("c"), &codec::ConnAck::default());
-    assert!(talk.client.owes_nothing());
+    assert!(talk.client.is_fully_acknowledged());
 }
 
 #[test]
 fn a_message_that_is_sent_twice_on_one_connection_is_acknowledged_once() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let ticket = talk.takes(publish(1, 7));
-    assert!(matches!(talk.receives(publish(1, 7)), Event::Unasked(_)));
+    assert!(matches!(
+        talk.receives(publish(1, 7)),
+        ClientEvent::Unsolicited(_)
+    ));
     talk.settles(ticket);
     assert_eq!(talk.said(), [ack(PubAck, 7)]);
 }
 
 #[test]
 fn i07_a_message_that_settles_after_its_connection_is_acknowledged_only_where_it_comes_again() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let [one, two] = [1, 2].map(|id| talk.takes(publish(1, id)));
     talk.client.disconnected(talk.written);
-    assert_eq!(talk.settles(one), Concern::Nowhere);
+    assert_eq!(talk.settles(one), AckScope::NotNeeded);
     let again = Connect {
         clean_start: false,
         ..Connect::new("c")
     };
     talk.connect(&again, &codec::ConnAck::with_session(true));
-    assert_eq!(talk.settles(two), Concern::Nowhere);
+    assert_eq!(talk.settles(two), AckScope::NotNeeded);
     assert_eq!(talk.said(), []);
     for id in 1..=2 {
         let again = codec::Publish {
             dup: true,
             ..publish(1, id)
         };
-        assert!(matches!(talk.receives(again), Event::Recognised));
+        assert!(matches!(talk.receives(again), ClientEvent::Duplicate));
         assert_eq!(talk.said(), [ack(PubAck, id)]);
     }
 }
 
 #[test]
 fn everything_is_handed_out_again_if_another_client_may_have_used_the_session() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     let old = talk.takes(publish(1, 1));
     let released = talk.takes(publish(2, 2));
-    talk.client.give(old, Given::Left, talk.now);
+    talk.client.settle(old, AckDecision::Left, talk.now);
     talk.settles(released);
     talk.client.disconnected(talk.written);
-    talk.client.forget();
-    assert!(talk.client.owes_nothing());
+    talk.client.reset_session();
+    assert!(talk.client.is_fully_acknowledged());
     talk.client.connect(
         &Connect {
             clean_start: false,
@@ -228,7 +243,7 @@ fn everything_is_handed_out_again_if_another_client_may_have_used_the_session() 
     talk.decoder = Decoder::new(Protocol::V5, None, 100);
     let present = codec::ConnAck::with_session(true);
     match talk.hears(&codec::Packet::ConnAck(present)) {
-        Event::Connected(welcome) => assert!(welcome.repeats_all),
+        ClientEvent::Connected(params) => assert!(params.repeats_all),
         other => panic!("{other:?}"),
     }
     talk.takes(codec::Publish {
@@ -244,7 +259,7 @@ fn everything_is_handed_out_again_if_another_client_may_have_used_the_session() 
 #[test]
 fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_topic() {
     for newer in [1, 2] {
-        let mut talk = Talk::new(Protocol::V5);
+        let mut talk = ClientHarness::new(Protocol::V5);
         let older = talk.takes(publish(1, 1).retained());
         talk.settles(older);
         // A QoS 2 message has been acknowledged as well, and a QoS 1 message is not settled yet.
@@ -258,7 +273,7 @@ fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_top
             again.dup = true;
             let event = talk.receives(again);
             assert!(
-                matches!(event, Event::Message(..)),
+                matches!(event, ClientEvent::Message(..)),
                 "{id} with QoS {qos}: {event:?}"
             );
         }

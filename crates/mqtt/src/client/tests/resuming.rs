@@ -8,14 +8,14 @@ const QOS_2: QoS = QoS::ExactlyOnce;
 
 /// Four messages were published, and the broker has acknowledged the first two with PUBREC. Then
 /// the connection was lost.
-fn half_released(protocol: Protocol) -> Talk {
-    let mut talk = Talk::new(protocol);
+fn half_released(protocol: Protocol) -> ClientHarness {
+    let mut talk = ClientHarness::new(protocol);
     talk.publish_all(QOS_2, 1..=4);
     for id in 1..=2 {
         talk.hears_ack(PubRec, id, 0);
     }
     assert_eq!(talk.said(), [ack(PubRel, 1), ack(PubRel, 2)]);
-    assert!(talk.client.is_unfinished());
+    assert!(talk.client.has_session_state());
     let unanswered = talk.resume();
     assert_eq!(unanswered.len(), 4);
     assert_eq!(talk.said(), [ack(PubRel, 1), ack(PubRel, 2)], "once more");
@@ -28,16 +28,19 @@ fn a_message_that_was_released_is_not_sent_again_but_answered_by_the_old_exchang
         let mut talk = half_released(protocol);
         // The answer to the first message arrives before it is published again, the answer to the
         // second one after.
-        assert!(matches!(talk.hears_ack(PubComp, 1, 0), Event::Nothing));
+        assert!(matches!(
+            talk.hears_ack(PubComp, 1, 0),
+            ClientEvent::Nothing
+        ));
         match talk.publish(QOS_2, 1) {
-            Published::Finished(1, ack) => assert_eq!(ack.code, ReasonCode::SUCCESS),
+            PublishResult::Finished(1, ack) => assert_eq!(ack.code, ReasonCode::SUCCESS),
             other => panic!("{other:?}"),
         }
-        assert!(matches!(talk.publish(QOS_2, 2), Published::Sent));
+        assert!(matches!(talk.publish(QOS_2, 2), PublishResult::Sent));
         assert_eq!(talk.said(), []);
         assert_eq!(talk.client.unanswered(), 1);
         assert_eq!(answered(talk.hears_ack(PubComp, 2, 0)), (2, 0));
-        assert!(!talk.client.is_unfinished());
+        assert!(!talk.client.has_session_state());
     }
 }
 
@@ -70,7 +73,7 @@ fn an_answer_to_a_message_that_was_not_sent_on_this_connection_is_passed_over() 
 
 #[test]
 fn messages_are_released_in_the_order_in_which_they_were_published() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     for id in 1..=1_022 {
         talk.publish_all(QOS_2, [0]);
         talk.hears_ack(PubRec, id, 0x87);
@@ -86,7 +89,7 @@ fn messages_are_released_in_the_order_in_which_they_were_published() {
 }
 
 #[test]
-fn a_message_that_goes_on_has_its_place_its_patience_and_its_order_from_now() {
+fn a_message_that_goes_on_has_its_place_its_timeout_and_its_order_from_now() {
     let mut talk = half_released(Protocol::V5);
     talk.now = SECOND * 50;
     assert_eq!(talk.client.progress.waiting_since(), None, "nobody waits");
@@ -97,13 +100,16 @@ fn a_message_that_goes_on_has_its_place_its_patience_and_its_order_from_now() {
     assert_eq!(talk.client.progress.waiting_since(), Some(SECOND * 50));
     assert_eq!(talk.client.unanswered(), 3);
     let lost = talk.client.disconnected(talk.written);
-    let lost: Vec<_> = lost.iter().map(|lost| (lost.claim, lost.begun)).collect();
+    let lost: Vec<_> = lost
+        .iter()
+        .map(|lost| (lost.claim, lost.partly_written))
+        .collect();
     assert_eq!(lost, [(2, true), (7, true), (1, true)]);
 }
 
 #[test]
 fn two_equal_messages_are_two_messages() {
-    let mut talk = Talk::new(Protocol::V5);
+    let mut talk = ClientHarness::new(Protocol::V5);
     talk.publish_all(QOS_2, [7, 7]);
     for id in 1..=2 {
         talk.hears_ack(PubRec, id, 0);
@@ -134,7 +140,7 @@ fn a_message_that_differs_in_anything_but_its_expiry_is_another_one() {
         |_| {},
     ];
     for (number, change) in differences.into_iter().enumerate() {
-        let mut talk = Talk::new(Protocol::V5);
+        let mut talk = ClientHarness::new(Protocol::V5);
         talk.publish_all(QOS_2, [1]);
         talk.hears_ack(PubRec, 1, 0);
         talk.resume();
@@ -163,7 +169,7 @@ fn a_session_may_have_begun_anew_though_the_connack_was_lost() {
     let mut talk = half_released(Protocol::V5);
     talk.client.disconnected(talk.written);
     talk.client.connect(&Connect::new("c"), true, talk.now);
-    assert!(!talk.client.is_unfinished());
+    assert!(!talk.client.has_session_state());
     talk.said();
     // The present session is the one that began with the lost CONNACK.
     talk.resume();
@@ -174,7 +180,7 @@ fn a_session_may_have_begun_anew_though_the_connack_was_lost() {
 
 #[test]
 fn a_session_that_begins_anew_has_nothing_to_finish() {
-    type Begin = fn(&mut Talk);
+    type Begin = fn(&mut ClientHarness);
     let begins: [(&str, Begin); 3] = [
         ("the broker has lost it", |talk| {
             let again = Connect {
@@ -187,8 +193,8 @@ fn a_session_that_begins_anew_has_nothing_to_finish() {
             talk.connect(&Connect::new("c"), &codec::ConnAck::default());
         }),
         ("someone else may have used it", |talk| {
-            talk.client.forget();
-            assert!(!talk.client.is_unfinished());
+            talk.client.reset_session();
+            assert!(!talk.client.has_session_state());
             let again = Connect {
                 clean_start: false,
                 ..Connect::new("c")
@@ -201,7 +207,7 @@ fn a_session_that_begins_anew_has_nothing_to_finish() {
         talk.client.disconnected(talk.written);
         begin(&mut talk);
         assert_eq!(talk.said(), [], "{why}");
-        assert!(!talk.client.is_unfinished(), "{why}");
+        assert!(!talk.client.has_session_state(), "{why}");
         let said = talk.publish_all(QOS_2, 1..=4);
         let sent: Vec<_> = said
             .iter()

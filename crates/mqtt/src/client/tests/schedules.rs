@@ -13,7 +13,7 @@ const MESSAGES: u32 = 60;
 
 /// The behaviour of the broker and of its client.
 #[derive(Debug, Clone, Copy)]
-struct Ways {
+struct BrokerQuirks {
     /// Whether the broker forwards a QoS 2 message after its PUBREL. Otherwise it forwards the
     /// message at once, and remembers the packet id.
     on_release: bool,
@@ -22,8 +22,8 @@ struct Ways {
 }
 
 #[derive(Debug)]
-struct Broker {
-    ways: Ways,
+struct ModelBroker {
+    ways: BrokerQuirks,
     /// Received QoS 2 messages without a PUBREL, by packet id.
     session: BTreeMap<u16, u32>,
     /// The forwarded messages.
@@ -44,7 +44,7 @@ const fn is_refused(number: u32) -> bool {
     number.is_multiple_of(7)
 }
 
-impl Broker {
+impl ModelBroker {
     fn answer(&mut self, packet: codec::Packet) -> codec::Packet {
         match packet {
             codec::Packet::Connect(connect) => {
@@ -95,28 +95,28 @@ impl Broker {
     }
 }
 
-struct Play {
+struct ClientSchedule {
     chance: Chance,
     client: Client<u32>,
     decoder: Decoder,
-    broker: Broker,
+    broker: ModelBroker,
     /// The messages to publish, in order.
     waiting: VecDeque<u32>,
     answered: Vec<u32>,
     now: Duration,
-    output: Output,
+    output: OutputBuffer,
     written: u64,
     to_broker: BytesMut,
     to_client: BytesMut,
 }
 
-impl Play {
-    fn new(seed: u64, ways: Ways) -> Self {
+impl ClientSchedule {
+    fn new(seed: u64, ways: BrokerQuirks) -> Self {
         let mut play = Self {
             chance: Chance::new(seed),
             client: Client::new(Protocol::V5, WINDOW, 10),
             decoder: Decoder::new(Protocol::V5, None, 1000),
-            broker: Broker {
+            broker: ModelBroker {
                 ways,
                 session: BTreeMap::new(),
                 passed_on: Vec::new(),
@@ -125,7 +125,7 @@ impl Play {
             waiting: (1..=MESSAGES).collect(),
             answered: Vec::new(),
             now: Duration::ZERO,
-            output: Output::default(),
+            output: OutputBuffer::default(),
             written: 0,
             to_broker: BytesMut::new(),
             to_client: BytesMut::new(),
@@ -135,7 +135,7 @@ impl Play {
     }
 
     fn connect(&mut self) {
-        let resumes = self.broker.ways.always_resumed || self.client.is_unfinished();
+        let resumes = self.broker.ways.always_resumed || self.client.has_session_state();
         let mut connect = Connect::new("c");
         connect.clean_start = !resumes;
         self.decoder = Decoder::new(Protocol::V5, None, 1000);
@@ -164,9 +164,9 @@ impl Play {
             .client
             .publish(&message(qos_of(number), number), number, self.now)
         {
-            Published::Sent => {}
-            Published::Finished(number, _) => self.answered.push(number),
-            Published::NotNow(number) => self.waiting.push_front(number),
+            PublishResult::Sent => {}
+            PublishResult::Finished(number, _) => self.answered.push(number),
+            PublishResult::NotNow(number) => self.waiting.push_front(number),
         }
     }
 
@@ -194,18 +194,22 @@ impl Play {
             return;
         };
         match self.client.received(packet, self.now) {
-            Event::Answered(number, ack) => {
+            ClientEvent::Answered(number, ack) => {
                 assert_eq!(ack.code.is_refusal(), is_refused(number));
                 self.answered.push(number);
             }
-            Event::Connected(_) | Event::Nothing => {}
+            ClientEvent::Connected(_) | ClientEvent::Nothing => {}
             other => panic!("{other:?}"),
         }
     }
 
     fn cut(&mut self) {
         let unanswered = self.client.disconnected(self.written);
-        for Unanswered { claim, begun } in unanswered.into_iter().rev() {
+        for UnansweredClaim {
+            claim,
+            partly_written: begun,
+        } in unanswered.into_iter().rev()
+        {
             assert!(
                 begun || !self.broker.seen.contains(&claim),
                 "{claim} was sent"
@@ -243,12 +247,12 @@ impl Play {
 #[test]
 fn whatever_is_cut_each_message_is_answered_once_and_those_of_qos_2_arrive_once_in_order() {
     for (on_release, always_resumed) in [(true, false), (true, true), (false, true)] {
-        let ways = Ways {
+        let ways = BrokerQuirks {
             on_release,
             always_resumed,
         };
         for seed in 0..150 {
-            let mut play = Play::new(seed, ways);
+            let mut play = ClientSchedule::new(seed, ways);
             for _ in 0..10 {
                 for _ in 0..play.below(150) {
                     play.step();

@@ -48,12 +48,12 @@ fn i28_a_refusal_with_strange_words_refuses_its_message_and_leaves_its_neighbour
             Some("x"),
         ),
     ] {
-        let mut talk = Talk::new(Protocol::V5);
+        let mut talk = ClientHarness::new(Protocol::V5);
         talk.publish_all(QoS::AtLeastOnce, 1..=4);
         let yes = |id| [0x40, 2, 0, id];
         let bytes = [&yes(1)[..], &refusal, &yes(3), &yes(4)].concat();
         let events = talk.hears_bytes(&bytes);
-        let Event::Answered(2, ack) = &events[1] else {
+        let ClientEvent::Answered(2, ack) = &events[1] else {
             panic!("{what}: {events:?}");
         };
         let reason = ack.reason_string.as_deref();

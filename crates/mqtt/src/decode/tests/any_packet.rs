@@ -5,7 +5,7 @@ use proptest::option;
 use proptest::prelude::*;
 
 use super::*;
-use crate::any::{self, data, message, protocol, supported_part, text};
+use crate::arbitrary::{self, data, message, protocol, supported_part, text};
 
 /// A packet as the testkit writes it, and the expected result.
 type Pair = (codec::Packet, Packet);
@@ -13,7 +13,7 @@ type Pair = (codec::Packet, Packet);
 fn publish(protocol: Protocol) -> impl Strategy<Value = Pair> {
     let ids = prop_oneof![Just(Vec::new()), vec(1_u32..1 << 28, 1..3)];
     (message(), 1..u16::MAX, any::<bool>(), ids).prop_map(move |(message, packet_id, dup, ids)| {
-        let mut said = any::publish(&message, packet_id);
+        let mut said = arbitrary::publish(&message, packet_id);
         said.dup = dup;
         // These properties belong to the subscription and not to the message.
         said.properties
@@ -75,7 +75,7 @@ fn granted(protocol: Protocol) -> impl Strategy<Value = Pair> {
                 codes: codes.clone(),
             };
             let has_codes = subscribed || on_5;
-            let read = Codes {
+            let read = SubAck {
                 packet_id: id,
                 codes: codes
                     .into_iter()
@@ -193,7 +193,7 @@ proptest! {
         let packets = read(&mut decoder, &bytes(protocol, &said), piece);
         let expected: Vec<_> = expected.into_iter().map(Ok).collect();
         prop_assert_eq!(packets, expected);
-        prop_assert_eq!(decoder.flawed(), 0);
+        prop_assert_eq!(decoder.ignored_errors(), 0);
     }
 
     #[test]
@@ -213,7 +213,7 @@ proptest! {
             let at = at.index(bytes.len());
             bytes[at] ^= flip;
         }
-        let decoder = || Decoder { keep: 300, ..welcomed(protocol) };
+        let decoder = || Decoder { max_message_size: 300, ..welcomed(protocol) };
         let whole = read(&mut decoder(), &bytes, bytes.len());
         prop_assert_eq!(read(&mut decoder(), &bytes, piece), whole);
     }

@@ -72,7 +72,7 @@ fn i28_an_acknowledgement_with_strange_words_says_what_it_says_and_its_neighbour
         (0x62, AckKind::PubRel),
         (0x70, AckKind::PubComp),
     ] {
-        for (what, properties, reason_string, flawed) in strange() {
+        for (what, properties, reason_string, ignored_errors) in strange() {
             let strange = packet(first, &[&[0, 2, 0x87], &properties]);
             let bytes = [&[0x40, 2, 0, 1][..], &strange, &[0x40, 2, 0, 3]].concat();
             let expected = Ack {
@@ -89,7 +89,11 @@ fn i28_an_acknowledgement_with_strange_words_says_what_it_says_and_its_neighbour
             assert_eq!(packets(Protocol::V5, &bytes), expected.map(Ok), "{what}");
             let mut decoder = welcomed(Protocol::V5);
             read(&mut decoder, &bytes, 1000);
-            assert_eq!(decoder.flawed(), u64::from(flawed), "{what}");
+            assert_eq!(
+                decoder.ignored_errors(),
+                u64::from(ignored_errors),
+                "{what}"
+            );
         }
     }
 }
@@ -99,7 +103,7 @@ fn i28_the_same_words_do_no_harm_in_any_other_packet() {
     for (what, properties, reason_string, _) in strange() {
         // If the end of the properties is unknown, the codes after them are unknown too.
         let end_is_known = !what.starts_with("longer") && !what.starts_with("without");
-        let codes = Codes {
+        let codes = SubAck {
             packet_id: 9,
             codes: [0, 0x87]
                 .map(ReasonCode::new)
@@ -144,7 +148,7 @@ fn a_client_id_that_is_no_text_is_none() {
     let mut decoder = Decoder::new(Protocol::V5, None, KEEP);
     let read = read(&mut decoder, &packet(0x20, &[&[0, 0], &properties]), 100);
     assert_eq!(read, [Ok(Packet::ConnAck(yes()))]);
-    assert_eq!(decoder.flawed(), 1);
+    assert_eq!(decoder.ignored_errors(), 1);
 }
 
 #[test]
@@ -157,7 +161,7 @@ fn flags_that_mean_nothing_are_passed_over_and_counted() {
     ] {
         let mut decoder = welcomed(Protocol::V5);
         assert_eq!(read(&mut decoder, bytes, 1), [Ok(expected)]);
-        assert_eq!(decoder.flawed(), 1);
+        assert_eq!(decoder.ignored_errors(), 1);
     }
 }
 
@@ -171,27 +175,36 @@ fn a_message_whose_topic_or_properties_are_none_is_set_aside_between_its_neighbo
     };
     let sound = publish(b"t", &[]);
     let cases = [
-        (publish(b"", &[]), SetAside::InvalidTopic),
-        (publish(b"a/#", &[]), SetAside::InvalidTopic),
-        (publish(b"a\0b", &[]), SetAside::InvalidTopic),
-        (publish(b"\xC3(", &[]), SetAside::InvalidTopic),
+        (publish(b"", &[]), UnusableMessage::InvalidTopic),
+        (publish(b"a/#", &[]), UnusableMessage::InvalidTopic),
+        (publish(b"a\0b", &[]), UnusableMessage::InvalidTopic),
+        (publish(b"\xC3(", &[]), UnusableMessage::InvalidTopic),
         // In turn: content type, response topic, name and value of a user property.
-        (publish(b"t", &[3, 0, 1, 0xFF]), SetAside::InvalidProperties),
-        (publish(b"t", &[8, 0, 1, 0]), SetAside::InvalidProperties),
+        (
+            publish(b"t", &[3, 0, 1, 0xFF]),
+            UnusableMessage::InvalidProperties,
+        ),
+        (
+            publish(b"t", &[8, 0, 1, 0]),
+            UnusableMessage::InvalidProperties,
+        ),
         (
             publish(b"t", &[USER, 0, 1, 0xFF, 0, 0]),
-            SetAside::InvalidProperties,
+            UnusableMessage::InvalidProperties,
         ),
         (
             publish(b"t", &[USER, 0, 0, 0, 1, 0xFF]),
-            SetAside::InvalidProperties,
+            UnusableMessage::InvalidProperties,
         ),
         // In turn: half a property, an unknown property, and a length that is too long.
-        (publish(b"t", &[2, 0]), SetAside::InvalidProperties),
-        (publish(b"t", &[0x77, 0]), SetAside::InvalidProperties),
+        (publish(b"t", &[2, 0]), UnusableMessage::InvalidProperties),
+        (
+            publish(b"t", &[0x77, 0]),
+            UnusableMessage::InvalidProperties,
+        ),
         (
             packet(0x32, &[&text(b"t"), &[0, 7, 99, 2]]),
-            SetAside::InvalidProperties,
+            UnusableMessage::InvalidProperties,
         ),
     ];
     for (unsound, why) in cases {
@@ -218,10 +231,13 @@ fn a_packet_that_is_not_what_it_says_ends_the_connection() {
         // QoS 3 does not exist.
         (Protocol::V5, &[0x36, 6, 0, 1, b't', 0, 1, 0], "PUBLISH"),
     ] {
-        let violation = Violation::Malformed { packet };
+        let violation = ProtocolViolation::Malformed { packet };
         assert_eq!(packets(protocol, bytes), [Err(violation)]);
         assert_eq!(violation.code().get(), 0x81);
     }
     let endless = [0x40, 0xFF, 0xFF, 0xFF, 0xFF, 1];
-    assert_eq!(packets(Protocol::V5, &endless), [Err(Violation::Overlong)]);
+    assert_eq!(
+        packets(Protocol::V5, &endless),
+        [Err(ProtocolViolation::Overlong)]
+    );
 }

@@ -16,7 +16,7 @@ fn too_large(topic: &str, size: usize) -> Packet {
         packet_id: 9,
         qos: QoS::AtLeastOnce,
         dup: false,
-        content: Err(SetAside::TooLarge { topic, size }),
+        content: Err(UnusableMessage::TooLarge { topic, size }),
     })
 }
 
@@ -129,7 +129,11 @@ fn i28_a_large_message_that_is_all_properties_costs_itself_alone() {
 fn properties_without_end_are_not_waited_for() {
     let pairs = (0..40).map(|_| Property::user("name", &"x".repeat(60_000)));
     let said = bytes(Protocol::V5, &[publish("t", 1, pairs.collect())]);
-    let read = read(&mut welcomed(Protocol::V5), &said[..ANSWER + 100], 1000);
+    let read = read(
+        &mut welcomed(Protocol::V5),
+        &said[..MAX_CONTROL_PACKET + 100],
+        1000,
+    );
     assert_eq!(read, [Ok(too_large("t", said.len()))]);
 
     // These properties are longer than the packet.
@@ -140,7 +144,7 @@ fn properties_without_end_are_not_waited_for() {
     };
     let packet = packet.encode();
     let mut decoder = Decoder {
-        keep: 10,
+        max_message_size: 10,
         ..welcomed(Protocol::V5)
     };
     let read = super::read(&mut decoder, &packet, 3);
@@ -149,11 +153,11 @@ fn properties_without_end_are_not_waited_for() {
 
 #[test]
 fn a_large_message_without_a_form_is_not_waited_for_for_ever() {
-    let malformed = [Err(Violation::Malformed { packet: "PUBLISH" })];
+    let malformed = [Err(ProtocolViolation::Malformed { packet: "PUBLISH" })];
     // In turn: QoS 3 does not exist; the topic is longer than the packet.
     for (first, text) in [(0x36, [0, 1]), (0x32, [0xFF, 0xFF])] {
         let mut decoder = Decoder {
-            keep: 10,
+            max_message_size: 10,
             ..welcomed(Protocol::V5)
         };
         let body = [&text[..], &[b't'; 30]].concat();
@@ -174,7 +178,7 @@ fn a_message_above_what_the_broker_was_told_ends_the_connection_before_it_has_co
         decoder.decode(&mut input),
         Ok(Some(Packet::ConnAck(_)))
     ));
-    let violation = Violation::TooLarge {
+    let violation = ProtocolViolation::TooLarge {
         size: 101,
         maximum: 100,
     };
@@ -182,7 +186,7 @@ fn a_message_above_what_the_broker_was_told_ends_the_connection_before_it_has_co
     assert_eq!(violation.code().get(), 0x95);
     // MQTT 3.1.1 has no Maximum Packet Size, so the broker does not know the limit.
     let mut decoder = Decoder {
-        declared: Decoder::new(Protocol::V311, Some(100), 50).declared,
+        max_packet_size: Decoder::new(Protocol::V311, Some(100), 50).max_packet_size,
         ..welcomed(Protocol::V311)
     };
     assert_eq!(
@@ -194,8 +198,8 @@ fn a_message_above_what_the_broker_was_told_ends_the_connection_before_it_has_co
 #[test]
 fn an_answer_may_be_larger_than_the_broker_was_told_but_not_without_end() {
     let mut decoder = Decoder {
-        declared: Some(100),
-        keep: 50,
+        max_packet_size: Some(100),
+        max_message_size: 50,
         ..welcomed(Protocol::V5)
     };
     let said = codec::Ack {
@@ -209,9 +213,9 @@ fn an_answer_may_be_larger_than_the_broker_was_told_but_not_without_end() {
     ));
     let size = 5 + 268_435_455;
     let endless = [0x40, 0xFF, 0xFF, 0xFF, 0x7F];
-    let violation = Violation::TooLarge {
+    let violation = ProtocolViolation::TooLarge {
         size,
-        maximum: ANSWER,
+        maximum: MAX_CONTROL_PACKET,
     };
     assert_eq!(read(&mut decoder, &endless, 9), [Err(violation)]);
 }

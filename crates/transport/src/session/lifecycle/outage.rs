@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use bridge_core::Outage;
 
-use super::Lifecycle;
+use super::SessionLifecycle;
 use crate::Endpoint;
 
-impl Lifecycle {
+impl SessionLifecycle {
     /// Records why there is no connection. `delay` is the time until the next attempt.
-    pub(super) fn is_away(&self, address: &Endpoint, reason: &str, delay: Duration) {
+    pub(super) fn record_outage(&self, address: &Endpoint, reason: &str, delay: Duration) {
         let (now, address) = (self.clock.wall(), address.to_string());
         // Some reasons begin with the address.
         let reason = match reason.strip_prefix(&format!("{address}: ")) {
@@ -29,7 +29,7 @@ impl Lifecycle {
     }
 
     /// Records that an attempt to connect begins.
-    pub(crate) fn tries(&self) {
+    pub(crate) fn record_attempt(&self) {
         self.counters.change_outage(|outage| {
             if let Some(outage) = outage {
                 outage.next_attempt = None;
@@ -38,7 +38,7 @@ impl Lifecycle {
     }
 
     /// Records that the session waits for its lease.
-    pub(crate) fn waits_for_its_lease(&self) {
+    pub(crate) fn record_waiting_for_lease(&self) {
         self.counters.change_outage(|outage| {
             if let Some(outage) = outage {
                 "waiting for the lease".clone_into(&mut outage.reason);

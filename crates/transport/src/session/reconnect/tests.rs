@@ -6,36 +6,41 @@ const SECOND: Duration = Duration::from_secs(1);
 const MILLISECOND: Duration = Duration::from_millis(1);
 /// The longest delay of a session without a `reconnect` setting.
 const LONGEST_BACKOFF: Duration = Duration::from_secs(60);
-const WORDLESS: End = End::Wordless(Clue::Nothing);
+const UNEXPLAINED: LossKind = LossKind::Unexplained(LossHint::Nothing);
 /// Longer than the shortest delay, a "moment".
 const SOON: Duration = Duration::from_millis(21);
 
 /// A policy with the default delays.
-fn patient() -> Reconnect {
-    Reconnect::new(Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap())
+fn patient() -> ReconnectPolicy {
+    ReconnectPolicy::new(Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap())
 }
 
 /// A policy with a very short back-off, so that the delays after takeovers are visible.
-fn hasty() -> Reconnect {
-    Reconnect::new(Backoff::try_new(MILLISECOND, LONGEST_BACKOFF).unwrap())
+fn hasty() -> ReconnectPolicy {
+    ReconnectPolicy::new(Backoff::try_new(MILLISECOND, LONGEST_BACKOFF).unwrap())
 }
 
-const fn lost(end: End, lived: Duration) -> Lost {
-    Lost {
+const fn lost(end: LossKind, uptime: Duration) -> LostConnection {
+    LostConnection {
         end,
-        lived,
-        useful: false,
+        uptime,
+        made_progress: false,
     }
 }
 
-/// Ends `times` connections after the time `lived`. Returns the findings, and the delays in
+/// Ends `times` connections after the time `uptime`. Returns the findings, and the delays in
 /// seconds.
-fn ends(policy: &mut Reconnect, end: End, lived: Duration, times: u32) -> Vec<(Finding, u64)> {
+fn ends(
+    policy: &mut ReconnectPolicy,
+    end: LossKind,
+    uptime: Duration,
+    times: u32,
+) -> Vec<(TakeoverFinding, u64)> {
     let mut now = SECOND * 10_000;
     let mut seen = Vec::new();
     for _ in 0..times {
-        now += lived;
-        let (finding, delay) = policy.lost(lost(end, lived), now, 0);
+        now += uptime;
+        let (finding, delay) = policy.lost(lost(end, uptime), now, 0);
         // Reset the back-off, so that only the delay after takeovers grows.
         policy.failures = 0;
         seen.push((finding, delay.as_secs()));
@@ -58,7 +63,7 @@ fn delays_grow_from_failure_to_failure() {
 #[test]
 fn a_connection_that_was_thrown_out_at_once_does_not_begin_anew() {
     let mut policy = patient();
-    let thrown_out = lost(End::Otherwise, SECOND / 20);
+    let thrown_out = lost(LossKind::Otherwise, SECOND / 20);
     let delays: Vec<u64> = (0..4)
         .map(|_| policy.lost(thrown_out, SECOND, u32::MAX).1.as_secs())
         .collect();
@@ -67,18 +72,18 @@ fn a_connection_that_was_thrown_out_at_once_does_not_begin_anew() {
 
 #[test]
 fn case_61_a_connection_that_was_of_use_is_made_anew_after_a_moment_and_then_within_a_second() {
-    for clue in [Clue::Nothing, Clue::Work] {
+    for hint in [LossHint::Nothing, LossHint::Work] {
         let mut policy = patient();
         for _ in 0..5 {
             policy.failed(true, u32::MAX);
         }
-        let cut = Lost {
-            useful: true,
-            ..lost(End::Wordless(clue), SECOND * 5)
+        let cut = LostConnection {
+            made_progress: true,
+            ..lost(LossKind::Unexplained(hint), SECOND * 5)
         };
         let mut delay = || policy.lost(cut, SECOND, u32::MAX).1;
         assert!(delay() < SOON);
-        let others = if clue == Clue::Work { 100 } else { 1 };
+        let others = if hint == LossHint::Work { 100 } else { 1 };
         for _ in 0..others {
             assert!(delay() <= SECOND);
         }
@@ -105,11 +110,11 @@ fn what_failed_before_a_connection_that_has_lived_is_forgotten_however_it_ends()
         }
         policy
     };
-    let mut lived = outage();
-    lived.left(LASTING_AFTER);
-    assert_eq!(lived.failed(true, u32::MAX), SECOND);
+    let mut uptime = outage();
+    uptime.closed(LASTING_AFTER);
+    assert_eq!(uptime.failed(true, u32::MAX), SECOND);
     let mut short = outage();
-    short.left(SECOND);
+    short.closed(SECOND);
     assert_eq!(short.failed(true, u32::MAX), SECOND * 32);
 }
 
@@ -144,37 +149,37 @@ fn case_22_fifty_bridges_come_back_neither_as_one_nor_ever_more_slowly() {
 
 #[test]
 fn i17_the_first_takeover_costs_nothing_and_each_further_one_doubles_up_to_64_seconds() {
-    let seen = ends(&mut hasty(), End::TakenOver, SECOND * 9, 10);
+    let seen = ends(&mut hasty(), LossKind::TakenOver, SECOND * 9, 10);
     let delays: Vec<u64> = seen.iter().map(|(_, delay)| *delay).collect();
     assert_eq!(delays, [0, 1, 2, 4, 8, 16, 32, 64, 64, 64]);
     for (number, (finding, _)) in (1..).zip(seen) {
-        assert_eq!(finding, Finding::Takeover { row: number });
+        assert_eq!(finding, TakeoverFinding::Takeover { row: number });
     }
 }
 
 #[test]
 fn i17_thirty_seconds_of_connection_end_the_row_and_less_does_not() {
     let mut policy = hasty();
-    ends(&mut policy, End::TakenOver, SECOND, 5);
-    policy.left(MILLISECOND * 29_999);
-    let next = ends(&mut policy, End::TakenOver, SECOND, 1);
-    assert_eq!(next, [(Finding::Takeover { row: 6 }, 16)]);
+    ends(&mut policy, LossKind::TakenOver, SECOND, 5);
+    policy.closed(MILLISECOND * 29_999);
+    let next = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
+    assert_eq!(next, [(TakeoverFinding::Takeover { row: 6 }, 16)]);
     for by_us in [true, false] {
         let mut policy = policy.clone();
         if by_us {
-            policy.left(STABLE_AFTER);
+            policy.closed(STABLE_AFTER);
         } else {
-            policy.lost(lost(End::Otherwise, STABLE_AFTER), STABLE_AFTER, 0);
+            policy.lost(lost(LossKind::Otherwise, STABLE_AFTER), STABLE_AFTER, 0);
         }
-        let next = ends(&mut policy, End::TakenOver, SECOND, 1);
-        assert_eq!(next[0].0, Finding::Takeover { row: 1 }, "{by_us}");
+        let next = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
+        assert_eq!(next[0].0, TakeoverFinding::Takeover { row: 1 }, "{by_us}");
     }
 }
 
 #[test]
 fn i17_the_delay_is_the_greater_of_penalty_and_back_off_but_at_the_first() {
-    let mut policy = Reconnect::new(Backoff::try_new(SECOND * 4, LONGEST_BACKOFF).unwrap());
-    let mut delay = || policy.lost(lost(End::TakenOver, SECOND), SECOND, 0).1;
+    let mut policy = ReconnectPolicy::new(Backoff::try_new(SECOND * 4, LONGEST_BACKOFF).unwrap());
+    let mut delay = || policy.lost(lost(LossKind::TakenOver, SECOND), SECOND, 0).1;
     assert_eq!(
         [delay(), delay(), delay()],
         [Duration::ZERO, SECOND * 4, SECOND * 8]
@@ -184,8 +189,8 @@ fn i17_the_delay_is_the_greater_of_penalty_and_back_off_but_at_the_first() {
 #[test]
 fn a_takeover_minutes_after_another_is_one_more_of_it_and_hours_after_is_the_first() {
     let mut policy = patient();
-    let mut taken_over = |at| policy.lost(lost(End::TakenOver, STABLE_AFTER), at, u32::MAX);
-    let first = Finding::Takeover { row: 1 };
+    let mut taken_over = |at| policy.lost(lost(LossKind::TakenOver, STABLE_AFTER), at, u32::MAX);
+    let first = TakeoverFinding::Takeover { row: 1 };
     assert_eq!(taken_over(SECOND * 1_000), (first, Duration::ZERO));
     // The other client has reconnected after its delay. It gets some time, so that it can do some
     // work.
@@ -196,19 +201,21 @@ fn a_takeover_minutes_after_another_is_one_more_of_it_and_hours_after_is_the_fir
 #[test]
 fn chance_shortens_a_penalty_by_a_fifth_at_most_and_never_under_a_second() {
     for row in 2..40 {
-        let (longest, shortest) = (penalty(row, 0), penalty(row, u32::MAX));
-        assert!(longest <= LONGEST && shortest >= SHORTEST);
+        let (longest, shortest) = (takeover_delay(row, 0), takeover_delay(row, u32::MAX));
+        assert!(longest <= MAX_TAKEOVER_DELAY && shortest >= MIN_TAKEOVER_DELAY);
         assert!(shortest >= longest * 4 / 5, "{row}: {shortest:?}");
         assert!(row == 2 || shortest < longest, "{row}");
     }
-    assert_eq!(penalty(1, 0), Duration::ZERO);
-    assert_eq!(penalty(u32::MAX, 0), LONGEST);
+    assert_eq!(takeover_delay(1, 0), Duration::ZERO);
+    assert_eq!(takeover_delay(u32::MAX, 0), MAX_TAKEOVER_DELAY);
 }
 
 #[test]
 fn i17_closes_without_a_word_are_a_suspicion_from_the_third_in_a_row_and_are_damped_the_same() {
-    let seen = ends(&mut hasty(), WORDLESS, SECOND * 29, 9);
-    let (none, suspected) = (Finding::Nothing, |row| Finding::Suspected { row });
+    let seen = ends(&mut hasty(), UNEXPLAINED, SECOND * 29, 9);
+    let (none, suspected) = (TakeoverFinding::Nothing, |row| TakeoverFinding::Suspected {
+        row,
+    });
     assert_eq!(seen[..2], [(none, 0), (none, 0)]);
     let expected = [2, 4, 8, 16, 32, 60, 60].into_iter().zip(3..);
     let expected: Vec<_> = expected
@@ -219,32 +226,35 @@ fn i17_closes_without_a_word_are_a_suspicion_from_the_third_in_a_row_and_are_dam
 
 #[test]
 fn a_suspicion_waits_no_longer_than_the_session_ever_does() {
-    let short = || Reconnect::new(Backoff::try_new(MILLISECOND, SECOND * 3).unwrap());
-    let seen = ends(&mut short(), WORDLESS, SECOND, 9);
+    let short = || ReconnectPolicy::new(Backoff::try_new(MILLISECOND, SECOND * 3).unwrap());
+    let seen = ends(&mut short(), UNEXPLAINED, SECOND, 9);
     assert!(seen.iter().all(|(_, delay)| *delay <= 3), "{seen:?}");
-    let seen = ends(&mut short(), End::TakenOver, SECOND, 9);
+    let seen = ends(&mut short(), LossKind::TakenOver, SECOND, 9);
     assert_eq!(seen[8].1, 64, "that is certain");
 }
 
 #[test]
 fn i17_a_takeover_whose_word_was_lost_is_one_more_of_the_row() {
     let mut policy = hasty();
-    ends(&mut policy, End::TakenOver, SECOND, 2);
-    let hidden = ends(&mut policy, WORDLESS, SECOND, 2);
+    ends(&mut policy, LossKind::TakenOver, SECOND, 2);
+    let hidden = ends(&mut policy, UNEXPLAINED, SECOND, 2);
     assert_eq!(
         hidden,
-        [(Finding::Nothing, 0), (Finding::Suspected { row: 4 }, 4)]
+        [
+            (TakeoverFinding::Nothing, 0),
+            (TakeoverFinding::Suspected { row: 4 }, 4)
+        ]
     );
-    let again = ends(&mut policy, End::TakenOver, SECOND, 1);
-    assert_eq!(again, [(Finding::Takeover { row: 5 }, 8)]);
+    let again = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
+    assert_eq!(again, [(TakeoverFinding::Takeover { row: 5 }, 8)]);
 }
 
 #[test]
 fn i17_two_connections_that_were_cut_do_not_make_a_first_takeover_cost_anything() {
     let mut policy = hasty();
-    ends(&mut policy, WORDLESS, SECOND, 2);
-    let first = ends(&mut policy, End::TakenOver, SECOND, 1);
-    assert_eq!(first, [(Finding::Takeover { row: 1 }, 0)]);
+    ends(&mut policy, UNEXPLAINED, SECOND, 2);
+    let first = ends(&mut policy, LossKind::TakenOver, SECOND, 1);
+    assert_eq!(first, [(TakeoverFinding::Takeover { row: 1 }, 0)]);
 }
 
 #[test]
@@ -252,40 +262,43 @@ fn case_58_a_broker_that_restarts_or_a_network_that_is_cut_now_and_then_is_no_co
     let mut policy = hasty();
     // A broker that crashes again and again: it is not available between the connections.
     for _ in 0..20 {
-        let seen = ends(&mut policy, WORDLESS, SECOND, 1);
-        assert_eq!(seen, [(Finding::Nothing, 0)]);
+        let seen = ends(&mut policy, UNEXPLAINED, SECOND, 1);
+        assert_eq!(seen, [(TakeoverFinding::Nothing, 0)]);
         policy.failed(true, 0);
     }
     // The broker is available again soon. Even if it was only available for a short time, closing
     // its connections is no failure.
     let mut policy = patient();
     for _ in 0..20 {
-        let (finding, delay) = policy.lost(lost(WORDLESS, SECOND), SECOND, u32::MAX);
-        assert_eq!(finding, Finding::Nothing);
+        let (finding, delay) = policy.lost(lost(UNEXPLAINED, SECOND), SECOND, u32::MAX);
+        assert_eq!(finding, TakeoverFinding::Nothing);
         assert!(delay < SOON, "{delay:?}");
         assert_eq!(policy.failed(true, u32::MAX), SECOND);
     }
     // A network that is cut, but never twice within half a minute.
-    let seen = ends(&mut policy, WORDLESS, STABLE_AFTER, 100);
-    assert!(seen.iter().all(|seen| *seen == (Finding::Nothing, 0)));
+    let seen = ends(&mut policy, UNEXPLAINED, STABLE_AFTER, 100);
+    assert!(
+        seen.iter()
+            .all(|seen| *seen == (TakeoverFinding::Nothing, 0))
+    );
 }
 
 #[test]
 fn i06_hundreds_of_denied_topics_are_found_out_fast_and_a_row_without_end_is_slowed_and_told() {
-    let mut policy = Reconnect::new(Backoff::try_new(SECOND, SECOND * 60).unwrap());
-    let refusal = Lost {
-        useful: true,
-        ..lost(End::Wordless(Clue::Refusal), MILLISECOND * 5)
+    let mut policy = ReconnectPolicy::new(Backoff::try_new(SECOND, SECOND * 60).unwrap());
+    let refusal = LostConnection {
+        made_progress: true,
+        ..lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 5)
     };
     let seen: Vec<_> = (0..2_000)
         .map(|_| policy.lost(refusal, SECOND, u32::MAX))
         .collect();
     let (fast, slow) = seen.split_at(1_000);
     assert!(fast.iter().all(|(_, delay)| *delay <= MILLISECOND * 20));
-    assert!(slow.iter().all(|(_, delay)| *delay == PACE));
+    assert!(slow.iter().all(|(_, delay)| *delay == SHORT_LIVED_DELAY));
     let told = seen
         .iter()
-        .filter(|(finding, _)| *finding != Finding::Nothing);
+        .filter(|(finding, _)| *finding != TakeoverFinding::Nothing);
     assert_eq!(told.count(), 1);
 }
 
@@ -293,16 +306,16 @@ fn i06_hundreds_of_denied_topics_are_found_out_fast_and_a_row_without_end_is_slo
 fn i06_connections_that_end_on_refusals_are_no_collision_and_are_made_anew_after_a_moment() {
     let mut policy = patient();
     for useful in [true, false].repeat(100) {
-        let refused = Lost {
-            useful,
-            ..lost(End::Wordless(Clue::Refusal), MILLISECOND * 50)
+        let refused = LostConnection {
+            made_progress: useful,
+            ..lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 50)
         };
         let (finding, delay) = policy.lost(refused, SECOND, u32::MAX);
-        assert_eq!(finding, Finding::Nothing);
+        assert_eq!(finding, TakeoverFinding::Nothing);
         assert!(delay < SOON, "{delay:?}");
     }
     // If the broker never accepts anything, the delays grow.
-    let refused = lost(End::Wordless(Clue::Refusal), MILLISECOND * 5);
+    let refused = lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 5);
     let delays: Vec<_> = (0..9)
         .map(|_| policy.lost(refused, SECOND, u32::MAX).1.as_secs())
         .collect();
@@ -315,7 +328,7 @@ fn i06_an_outage_does_not_slow_down_what_refusals_need_afterwards() {
     for _ in 0..10 {
         policy.failed(true, u32::MAX);
     }
-    let refused = lost(End::Wordless(Clue::Refusal), MILLISECOND * 10);
+    let refused = lost(LossKind::Unexplained(LossHint::Refusal), MILLISECOND * 10);
     for _ in 0..3 {
         assert!(policy.lost(refused, SECOND, u32::MAX).1 < SOON);
     }
@@ -337,13 +350,13 @@ impl Chance {
 
 /// One of the replicas, with the default delays.
 struct Replica {
-    reconnect: Reconnect,
+    reconnect: ReconnectPolicy,
     /// When the replica connects next; `None` while it is connected or stopped.
     due: Option<Duration>,
     connects: Vec<Duration>,
     /// How long the replica was connected in total.
     held: Duration,
-    findings: Vec<Finding>,
+    findings: Vec<TakeoverFinding>,
     longest_delay: Duration,
 }
 
@@ -364,11 +377,11 @@ impl Replica {
         self.connects.push(now);
     }
 
-    fn thrown_out(&mut self, end: End, now: Duration, chance: &mut Chance) {
+    fn thrown_out(&mut self, end: LossKind, now: Duration, chance: &mut Chance) {
         let since = *self.connects.last().unwrap();
-        let lived = now.saturating_sub(since);
-        self.held += lived;
-        let (finding, delay) = self.reconnect.lost(lost(end, lived), now, chance.next());
+        let uptime = now.saturating_sub(since);
+        self.held += uptime;
+        let (finding, delay) = self.reconnect.lost(lost(end, uptime), now, chance.next());
         self.findings.push(finding);
         self.longest_delay = self.longest_delay.max(delay);
         // Connecting takes some time.
@@ -381,7 +394,7 @@ impl Replica {
 }
 
 /// How a broker ends a connection after a takeover.
-type Manner = fn(&mut Chance) -> End;
+type Manner = fn(&mut Chance) -> LossKind;
 
 /// Simulates two replicas at one broker until `until`. The second replica starts at `start`.
 fn collide(seed: u32, start: Duration, until: Duration, manner: Manner) -> [Replica; 2] {
@@ -406,13 +419,13 @@ fn collide(seed: u32, start: Duration, until: Duration, manner: Manner) -> [Repl
 }
 
 const MANNERS: [(&str, Manner); 3] = [
-    ("says it", |_| End::TakenOver),
-    ("only closes", |_| WORDLESS),
+    ("says it", |_| LossKind::TakenOver),
+    ("only closes", |_| UNEXPLAINED),
     ("is heard now and then", |chance| {
         if chance.next().is_multiple_of(3) {
-            End::TakenOver
+            LossKind::TakenOver
         } else {
-            WORDLESS
+            UNEXPLAINED
         }
     }),
 ];
@@ -437,10 +450,13 @@ fn i17_two_replicas_that_collide_for_five_minutes_reconnect_seldom_and_both_go_o
                     let minute = replica.within(&(*at..*at + SECOND * 60));
                     assert!(minute <= 8, "{what}, {seed}: {minute} from {at:?}");
                 }
-                assert!(replica.longest_delay <= LONGEST, "{what}, {seed}");
+                assert!(
+                    replica.longest_delay <= MAX_TAKEOVER_DELAY,
+                    "{what}, {seed}"
+                );
             }
             let findings = replicas.iter().flat_map(|replica| &replica.findings);
-            let told = findings.filter(|finding| **finding != Finding::Nothing);
+            let told = findings.filter(|finding| **finding != TakeoverFinding::Nothing);
             let told = told.count();
             assert!(told >= 5, "{what}, {seed}: {told}");
             // One of the replicas is connected nearly all the time.
@@ -456,15 +472,15 @@ fn i17_two_replicas_that_collide_for_five_minutes_reconnect_seldom_and_both_go_o
 
 /// The times at which a session connects within an hour, if the broker ends each connection after
 /// 50 ms in this way.
-fn connects(end: End, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Duration> {
-    let mut reconnect = Reconnect::new(backoff);
+fn connects(end: LossKind, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Duration> {
+    let mut reconnect = ReconnectPolicy::new(backoff);
     let (mut now, mut connects) = (Duration::ZERO, Vec::new());
     while now < SECOND * 3_600 {
         connects.push(now);
-        let lived = MILLISECOND * 50;
-        now += lived;
+        let uptime = MILLISECOND * 50;
+        now += uptime;
         let random = random(u32::try_from(connects.len()).unwrap());
-        now += reconnect.lost(lost(end, lived), now, random).1;
+        now += reconnect.lost(lost(end, uptime), now, random).1;
     }
     connects
 }
@@ -474,10 +490,10 @@ fn case_21_however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() 
     let patient = Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap();
     let hasty = Backoff::try_new(MILLISECOND * 20, MILLISECOND * 200).unwrap();
     let cases = [
-        (End::TakenOver, patient),
+        (LossKind::TakenOver, patient),
         // This holds for every back-off setting.
-        (End::TakenOver, hasty),
-        (WORDLESS, patient),
+        (LossKind::TakenOver, hasty),
+        (UNEXPLAINED, patient),
     ];
     // The shortest random delays, the longest ones, and some in between.
     let chances: [fn(u32) -> u32; 3] = [|_| 0, |_| u32::MAX, |n| n.wrapping_mul(2_654_435_761)];
@@ -501,7 +517,10 @@ fn i17_when_one_replica_stops_the_other_is_there_within_its_penalty() {
             let [a, b] = collide(seed, SECOND * 5, until, manner);
             for replica in [a, b] {
                 let waits = replica.due.map(|due| due.saturating_sub(until));
-                assert!(waits <= Some(LONGEST), "{what}, {seed}: {waits:?}");
+                assert!(
+                    waits <= Some(MAX_TAKEOVER_DELAY),
+                    "{what}, {seed}: {waits:?}"
+                );
             }
         }
     }

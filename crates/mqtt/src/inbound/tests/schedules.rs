@@ -5,11 +5,13 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use bridge_core::QoS;
 
-use super::{Arrival, Concern, Given, Incoming, Side, Ticket, UNDER_WAY, WINDOW};
+use super::{
+    AckDecision, AckScope, ArrivalKind, IN_FLIGHT, InboundHarness, InboundPublish, Ticket, WINDOW,
+};
 
 /// How a broker chooses packet ids, and how many messages it keeps open.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Ways {
+enum RedeliveryQuirks {
     /// Takes the lowest free id, and respects the window.
     LowestFree,
     /// Uses all ids in turn, and exceeds the window, like Mosquitto under a flood.
@@ -19,7 +21,7 @@ enum Ways {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Message {
+struct ModelMessage {
     number: usize,
     content: u64,
     qos: QoS,
@@ -28,12 +30,12 @@ struct Message {
 #[derive(Debug)]
 struct Flight {
     id: u16,
-    message: Message,
+    message: ModelMessage,
     released: bool,
 }
 
 enum ToClient {
-    Publish(u16, bool, Message),
+    Publish(u16, bool, ModelMessage),
     Release(u16),
 }
 
@@ -43,34 +45,34 @@ enum ToBroker {
     Complete(u16),
 }
 
-struct Broker {
-    ways: Ways,
+struct RedeliveringBroker {
+    ways: RedeliveryQuirks,
     /// Whether the broker repeats messages in their original order.
     ordered: bool,
     latest: u16,
-    queue: VecDeque<Message>,
+    queue: VecDeque<ModelMessage>,
     flights: Vec<Flight>,
     outgoing: VecDeque<ToClient>,
     incoming: VecDeque<ToBroker>,
     published: usize,
 }
 
-impl Broker {
+impl RedeliveringBroker {
     fn limit(&self) -> usize {
         match self.ways {
-            Ways::Around => 40,
-            Ways::AroundFew if self.ordered => 8,
+            RedeliveryQuirks::Around => 40,
+            RedeliveryQuirks::AroundFew if self.ordered => 8,
             // With a larger window, an id could already belong to another message.
-            Ways::LowestFree | Ways::AroundFew => usize::from(WINDOW),
+            RedeliveryQuirks::LowestFree | RedeliveryQuirks::AroundFew => usize::from(WINDOW),
         }
     }
 
     fn take_id(&mut self) -> u16 {
         let in_use = |id: u16| self.flights.iter().any(|flight| flight.id == id);
         let most = match self.ways {
-            Ways::LowestFree => return (1..=u16::MAX).find(|&id| !in_use(id)).unwrap(),
-            Ways::Around => u16::MAX,
-            Ways::AroundFew => 12,
+            RedeliveryQuirks::LowestFree => return (1..=u16::MAX).find(|&id| !in_use(id)).unwrap(),
+            RedeliveryQuirks::Around => u16::MAX,
+            RedeliveryQuirks::AroundFew => 12,
         };
         let mut id = self.latest;
         loop {
@@ -118,20 +120,20 @@ impl Broker {
 
 /// The state of a message at the client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum ClientSideState {
     InHand,
     Settled,
     Acknowledged,
     Left,
 }
 
-struct Play {
+struct InboundSchedule {
     chance: u64,
-    broker: Broker,
-    side: Side,
-    fates: HashMap<usize, Fate>,
+    broker: RedeliveringBroker,
+    side: InboundHarness,
+    fates: HashMap<usize, ClientSideState>,
     /// The latest message of each packet id.
-    ids: HashMap<u16, Message>,
+    ids: HashMap<u16, ModelMessage>,
     in_hand: Vec<(Ticket, usize)>,
     /// The messages that the broker itself has dropped.
     given_up: HashSet<usize>,
@@ -142,22 +144,26 @@ struct Play {
     recognised: usize,
 }
 
-impl Play {
-    fn new(seed: u64, ways: Ways, ordered: bool) -> Self {
+impl InboundSchedule {
+    fn new(seed: u64, ways: RedeliveryQuirks, ordered: bool) -> Self {
         Self {
             chance: seed,
-            broker: Broker {
+            broker: RedeliveringBroker {
                 ways,
                 ordered,
                 // Start here, so that the ids wrap around during the test.
-                latest: if ways == Ways::Around { 65_300 } else { 0 },
+                latest: if ways == RedeliveryQuirks::Around {
+                    65_300
+                } else {
+                    0
+                },
                 queue: VecDeque::new(),
                 flights: Vec::new(),
                 outgoing: VecDeque::new(),
                 incoming: VecDeque::new(),
                 published: 0,
             },
-            side: Side::new(),
+            side: InboundHarness::new(),
             fates: HashMap::new(),
             ids: HashMap::new(),
             in_hand: Vec::new(),
@@ -183,9 +189,9 @@ impl Play {
             0..20 => self.publish(),
             20..42 => self.broker.send(),
             42..65 => self.receive(),
-            65..82 => self.give(Given::Settled),
+            65..82 => self.decide(AckDecision::Settled),
             82..95 => self.read(),
-            95..97 => self.give(Given::Left),
+            95..97 => self.decide(AckDecision::Left),
             _ if self.connected => self.cut(),
             _ => self.connect(),
         }
@@ -193,7 +199,7 @@ impl Play {
 
     fn publish(&mut self) {
         let qos = [QoS::AtLeastOnce, QoS::AtLeastOnce, QoS::ExactlyOnce];
-        let message = Message {
+        let message = ModelMessage {
             number: self.broker.published,
             content: u64::from(self.below(10) == 0),
             qos: qos[self.below(3)],
@@ -216,8 +222,8 @@ impl Play {
         }
     }
 
-    fn receive_publish(&mut self, id: u16, dup: bool, message: Message) {
-        let Message {
+    fn receive_publish(&mut self, id: u16, dup: bool, message: ModelMessage) {
+        let ModelMessage {
             number,
             content,
             qos,
@@ -229,7 +235,7 @@ impl Play {
         }
         self.ids.insert(id, message);
         let before = self.fates.get(&number).copied();
-        let arrival = self.side.receiving.arrived(Incoming {
+        let arrival = self.side.inbound.arrived(InboundPublish {
             packet_id: id,
             qos,
             dup,
@@ -237,29 +243,32 @@ impl Play {
             retained: None,
         });
         match arrival {
-            Arrival::New(ticket) => {
-                if matches!(before, Some(Fate::InHand | Fate::Settled)) {
+            ArrivalKind::New(ticket) => {
+                if matches!(
+                    before,
+                    Some(ClientSideState::InHand | ClientSideState::Settled)
+                ) {
                     assert!(
                         !self.broker.ordered,
                         "{number} was known and is handed out again"
                     );
                     self.forget(number);
                 }
-                self.doubled += usize::from(before == Some(Fate::Acknowledged));
-                self.fates.insert(number, Fate::InHand);
+                self.doubled += usize::from(before == Some(ClientSideState::Acknowledged));
+                self.fates.insert(number, ClientSideState::InHand);
                 self.in_hand.push((ticket, number));
             }
-            Arrival::Recognised => {
+            ArrivalKind::Duplicate => {
                 assert!(
-                    matches!(before, Some(fate) if fate != Fate::Left),
+                    matches!(before, Some(fate) if fate != ClientSideState::Left),
                     "{number} is not handed out, and nobody has it: {before:?}"
                 );
-                if before == Some(Fate::Acknowledged) {
-                    self.fates.insert(number, Fate::Settled);
+                if before == Some(ClientSideState::Acknowledged) {
+                    self.fates.insert(number, ClientSideState::Settled);
                     self.recognised += 1;
                 }
             }
-            Arrival::Repeated => panic!("{number} came once on this connection"),
+            ArrivalKind::Repeated => panic!("{number} came once on this connection"),
         }
         self.send_due();
     }
@@ -267,19 +276,23 @@ impl Play {
     /// The old ticket of the message is settled, which must have no effect.
     fn forget(&mut self, number: usize) {
         for (ticket, _) in self.in_hand.extract_if(.., |(_, held)| *held == number) {
-            let concern = self.side.receiving.give(ticket, Given::Settled);
-            assert_eq!(concern, Concern::Nowhere, "{number}");
+            let concern = self.side.inbound.settle(ticket, AckDecision::Settled);
+            assert_eq!(concern, AckScope::NotNeeded, "{number}");
         }
     }
 
     fn send_due(&mut self) {
         let mut sent = Vec::new();
-        self.side.receiving.send_what_is_due(|id, _| sent.push(id));
+        self.side.inbound.send_due_acks(|id, _| sent.push(id));
         assert!(self.connected || sent.is_empty(), "there is no connection");
         for id in sent {
-            let Message { number, qos, .. } = self.ids[&id];
-            let fate = self.fates.insert(number, Fate::Acknowledged);
-            assert_eq!(fate, Some(Fate::Settled), "{number} is acknowledged");
+            let ModelMessage { number, qos, .. } = self.ids[&id];
+            let fate = self.fates.insert(number, ClientSideState::Acknowledged);
+            assert_eq!(
+                fate,
+                Some(ClientSideState::Settled),
+                "{number} is acknowledged"
+            );
             if qos == QoS::ExactlyOnce {
                 self.releasing.insert(id);
             }
@@ -287,18 +300,18 @@ impl Play {
         }
     }
 
-    fn give(&mut self, given: Given) {
+    fn decide(&mut self, decision: AckDecision) {
         if self.in_hand.is_empty() {
             return;
         }
         let at = self.below(self.in_hand.len().min(3));
         let (ticket, number) = self.in_hand.remove(at);
-        let fate = match given {
-            Given::Settled => Fate::Settled,
-            Given::Left => Fate::Left,
+        let fate = match decision {
+            AckDecision::Settled => ClientSideState::Settled,
+            AckDecision::Left => ClientSideState::Left,
         };
         self.fates.insert(number, fate);
-        self.side.receiving.give(ticket, given);
+        self.side.inbound.settle(ticket, decision);
         self.send_due();
     }
 
@@ -309,7 +322,10 @@ impl Play {
                 let mut flights = self.broker.flights.iter();
                 let at = flights.position(|flight| flight.id == id).unwrap();
                 let flight = &mut self.broker.flights[at];
-                assert_eq!(self.fates[&flight.message.number], Fate::Acknowledged);
+                assert_eq!(
+                    self.fates[&flight.message.number],
+                    ClientSideState::Acknowledged
+                );
                 if flight.message.qos == QoS::ExactlyOnce {
                     flight.released = true;
                     self.broker.outgoing.push_back(ToClient::Release(id));
@@ -327,7 +343,7 @@ impl Play {
     fn cut(&mut self) {
         self.broker.outgoing.clear();
         self.broker.incoming.clear();
-        self.side.receiving.end();
+        self.side.inbound.end();
         self.connected = false;
     }
 
@@ -339,19 +355,19 @@ impl Play {
                 resumed = false;
             }
             // Mosquitto does this to messages in flight, although the standard does not mention it.
-            1 if self.broker.ways == Ways::Around => self.expire(),
+            1 if self.broker.ways == RedeliveryQuirks::Around => self.expire(),
             _ => {}
         }
         self.begin(resumed);
         if !resumed {
             // The reader has to learn how a new session chooses its ids.
-            self.pass(usize::from(UNDER_WAY) * 2);
+            self.pass(usize::from(IN_FLIGHT) * 2);
         }
     }
 
     fn begin(&mut self, resumed: bool) {
         self.connected = true;
-        self.side.receiving.begin(resumed);
+        self.side.inbound.begin(resumed);
         self.broker.resume();
         if !self.broker.ordered {
             for at in (1..self.broker.outgoing.len()).rev() {
@@ -372,7 +388,7 @@ impl Play {
     fn settle(&mut self) {
         self.broker.send();
         self.receive();
-        self.give(Given::Settled);
+        self.decide(AckDecision::Settled);
         self.read();
     }
 
@@ -409,14 +425,14 @@ impl Play {
                 self.settle();
             }
         }
-        let Broker {
+        let RedeliveringBroker {
             flights, published, ..
         } = &self.broker;
         assert!(flights.is_empty(), "{flights:?} are not acknowledged");
         for number in 0..*published {
             let fate = self.fates.get(&number);
             assert!(
-                fate == Some(&Fate::Acknowledged) || self.given_up.contains(&number),
+                fate == Some(&ClientSideState::Acknowledged) || self.given_up.contains(&number),
                 "{number} is lost: {fate:?}"
             );
         }
@@ -425,9 +441,9 @@ impl Play {
 
 /// Runs the schedules. Considers the messages whose acknowledgement was sent but not read, and
 /// returns how many of them were handed out twice, and how many were recognised.
-fn play(ways: Ways, ordered: bool, seeds: std::ops::Range<u64>) -> (usize, usize) {
+fn play(ways: RedeliveryQuirks, ordered: bool, seeds: std::ops::Range<u64>) -> (usize, usize) {
     let plays = seeds.map(|seed| {
-        let mut play = Play::new(seed, ways, ordered);
+        let mut play = InboundSchedule::new(seed, ways, ordered);
         play.pass(150);
         for _ in 0..600 {
             play.step();
@@ -440,19 +456,19 @@ fn play(ways: Ways, ordered: bool, seeds: std::ops::Range<u64>) -> (usize, usize
 
 #[test]
 fn i07_whatever_happens_nothing_is_lost_nor_acknowledged_before_it_settles() {
-    let (doubled, recognised) = play(Ways::Around, true, 0..500);
+    let (doubled, recognised) = play(RedeliveryQuirks::Around, true, 0..500);
     assert!(
         recognised > 2 * doubled,
         "of the acknowledgements that were not read {recognised} were recognised and {doubled} not"
     );
-    play(Ways::AroundFew, true, 500..750);
-    let (_, recognised) = play(Ways::LowestFree, true, 750..1_000);
+    play(RedeliveryQuirks::AroundFew, true, 500..750);
+    let (_, recognised) = play(RedeliveryQuirks::LowestFree, true, 750..1_000);
     assert_eq!(recognised, 0, "that may be another message");
 }
 
 #[test]
 fn i07_whatever_comes_again_in_whatever_order_nothing_is_lost() {
-    play(Ways::Around, false, 1_000..1_100);
-    play(Ways::AroundFew, false, 1_100..1_200);
-    play(Ways::LowestFree, false, 1_200..1_300);
+    play(RedeliveryQuirks::Around, false, 1_000..1_100);
+    play(RedeliveryQuirks::AroundFew, false, 1_100..1_200);
+    play(RedeliveryQuirks::LowestFree, false, 1_200..1_300);
 }

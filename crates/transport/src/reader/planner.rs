@@ -14,43 +14,43 @@ use bridge_core::{Backoff, Subscription, TopicFilter};
 use bridge_mqtt::Protocol;
 
 /// How many filters one SUBSCRIBE or UNSUBSCRIBE contains: some brokers refuse more.
-pub(super) const AT_A_TIME: usize = 8;
+pub(super) const MAX_FILTERS_PER_REQUEST: usize = 8;
 /// After this many closed connections on a single filter, the filter counts as refused.
-const REFUSED: u32 = 2;
+const CLOSES_UNTIL_REFUSED: u32 = 2;
 
 /// What is known about each filter, over all connections. All instants are times of the same
 /// monotonic clock.
 #[derive(Debug)]
-pub(super) struct Asking {
-    again: Backoff,
+pub(super) struct SubscribePlanner {
+    backoff: Backoff,
     /// The current broker. Another broker may grant a filter that this one refuses.
     broker: String,
-    known: HashMap<(String, TopicFilter), Known>,
-    under_way: Vec<TopicFilter>,
+    known: HashMap<(String, TopicFilter), FilterState>,
+    in_flight: Vec<TopicFilter>,
     one_by_one: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Known {
+enum FilterState {
     Answered,
     /// How many connections ended on this filter, and when to request it again.
     Closes(u32, Duration),
 }
 
-impl Asking {
-    /// `again` has the delays between requests for filters that a broker refuses by closing the
+impl SubscribePlanner {
+    /// `backoff` has the delays between requests for filters that a broker refuses by closing the
     /// connection.
     pub(super) fn new(protocol: Protocol, again: Backoff) -> Self {
         Self {
-            again,
+            backoff: again,
             broker: String::new(),
             known: HashMap::new(),
-            under_way: Vec::new(),
+            in_flight: Vec::new(),
             one_by_one: protocol == Protocol::V311,
         }
     }
 
-    fn known(&self, filter: &TopicFilter) -> Option<Known> {
+    fn known(&self, filter: &TopicFilter) -> Option<FilterState> {
         let key = (self.broker.clone(), filter.clone());
         self.known.get(&key).copied()
     }
@@ -58,25 +58,25 @@ impl Asking {
     /// A connection to `broker` begins. `closed` says that the broker closed the last connection,
     /// and that only the pending request explains this.
     pub(super) fn connected(&mut self, broker: &str, closed: bool, now: Duration, random: u32) {
-        let under_way = std::mem::take(&mut self.under_way);
-        match &under_way[..] {
+        let in_flight = std::mem::take(&mut self.in_flight);
+        match &in_flight[..] {
             [alone] if closed => {
                 let times = match self.known(alone) {
-                    Some(Known::Closes(times, _)) => times.saturating_add(1),
+                    Some(FilterState::Closes(times, _)) => times.saturating_add(1),
                     _ => 1,
                 };
-                let wait = match times.checked_sub(REFUSED) {
-                    Some(more) => self.again.delay(more + 1, random),
+                let wait = match times.checked_sub(CLOSES_UNTIL_REFUSED) {
+                    Some(more) => self.backoff.delay(more + 1, random),
                     None => Duration::ZERO,
                 };
                 let again = now.saturating_add(wait);
                 let key = (self.broker.clone(), alone.clone());
-                self.known.insert(key, Known::Closes(times, again));
+                self.known.insert(key, FilterState::Closes(times, again));
             }
             [_, _, ..] if closed => {
                 self.one_by_one = true;
                 // The broker may have granted one of them before and deny it now.
-                for filter in under_way {
+                for filter in in_flight {
                     self.known.remove(&(self.broker.clone(), filter));
                 }
             }
@@ -90,14 +90,18 @@ impl Asking {
         let (mut answered, mut new, mut closing) = (Vec::new(), Vec::new(), Vec::new());
         for wanted in open.iter().cloned() {
             match self.known(&wanted.filter) {
-                Some(Known::Answered) => answered.push(wanted),
+                Some(FilterState::Answered) => answered.push(wanted),
                 None => new.push(wanted),
-                Some(Known::Closes(_, again)) if again <= now => closing.push(wanted),
-                Some(Known::Closes(..)) => {}
+                Some(FilterState::Closes(_, again)) if again <= now => closing.push(wanted),
+                Some(FilterState::Closes(..)) => {}
             }
         }
-        let at_a_time = if self.one_by_one { 1 } else { AT_A_TIME };
-        let answered = answered.chunks(AT_A_TIME);
+        let at_a_time = if self.one_by_one {
+            1
+        } else {
+            MAX_FILTERS_PER_REQUEST
+        };
+        let answered = answered.chunks(MAX_FILTERS_PER_REQUEST);
         let requests = answered
             .chain(new.chunks(at_a_time))
             .chain(closing.chunks(1));
@@ -105,20 +109,21 @@ impl Asking {
     }
 
     /// Records that `request` is being sent.
-    pub(super) fn asks(&mut self, request: &[Subscription]) {
-        self.under_way = request.iter().map(|wanted| wanted.filter.clone()).collect();
+    pub(super) fn sent(&mut self, request: &[Subscription]) {
+        self.in_flight = request.iter().map(|wanted| wanted.filter.clone()).collect();
     }
 
     /// Records that the broker has answered the pending request, whatever the answer was.
     pub(super) fn answered(&mut self) {
-        let answered = self.under_way.drain(..);
-        let answered = answered.map(|filter| ((self.broker.clone(), filter), Known::Answered));
+        let answered = self.in_flight.drain(..);
+        let answered =
+            answered.map(|filter| ((self.broker.clone(), filter), FilterState::Answered));
         self.known.extend(answered);
     }
 
     /// Whether the broker refuses a filter by closing the connection.
     pub(super) fn refuses(&self, filter: &TopicFilter) -> bool {
-        matches!(self.known(filter), Some(Known::Closes(times, _)) if times >= REFUSED)
+        matches!(self.known(filter), Some(FilterState::Closes(times, _)) if times >= CLOSES_UNTIL_REFUSED)
     }
 
     /// When to request the next filter in `open` that the broker refuses by closing the connection.
@@ -126,7 +131,7 @@ impl Asking {
         let again = open
             .iter()
             .filter_map(|wanted| match self.known(&wanted.filter) {
-                Some(Known::Closes(_, again)) => Some(again),
+                Some(FilterState::Closes(_, again)) => Some(again),
                 _ => None,
             });
         again.min()
@@ -154,19 +159,19 @@ mod tests {
     /// Returns how many connections it takes until all other filters are granted and the denied
     /// ones are known.
     fn connections_until_settled(
-        asking: &mut Asking,
+        planner: &mut SubscribePlanner,
         open: &[Subscription],
         denied: &str,
     ) -> usize {
         let is_denied = |s: &Subscription| s.filter.as_str().starts_with(denied);
         'connection: for number in 0..1_000 {
-            asking.connected("b", number > 0, SECOND, 0);
-            for request in asking.requests(open, SECOND) {
-                asking.asks(&request);
+            planner.connected("b", number > 0, SECOND, 0);
+            for request in planner.requests(open, SECOND) {
+                planner.sent(&request);
                 if request.iter().any(is_denied) {
                     continue 'connection;
                 }
-                asking.answered();
+                planner.answered();
             }
             return number;
         }
@@ -180,64 +185,67 @@ mod tests {
             let names = (0..denied).map(|n| format!("denied/{n}"));
             let names = names.chain((0..20).map(|n| format!("open/{n}")));
             let open = wanted(&names.collect::<Vec<_>>());
-            let mut asking = Asking::new(Protocol::V5, again);
-            let connections = connections_until_settled(&mut asking, &open, "denied");
+            let mut planner = SubscribePlanner::new(Protocol::V5, again);
+            let connections = connections_until_settled(&mut planner, &open, "denied");
             assert!(connections <= 2 * denied + 1, "{denied}: {connections}");
             for wanted in &open {
                 let refused = wanted.filter.as_str().starts_with("denied");
-                assert_eq!(asking.refuses(&wanted.filter), refused);
+                assert_eq!(planner.refuses(&wanted.filter), refused);
             }
-            assert_eq!(asking.next(&open).is_some(), denied > 0);
+            assert_eq!(planner.next(&open).is_some(), denied > 0);
             // The denied filters are requested again one by one, and may be granted this time.
-            let later = asking.requests(&open, SECOND * 100);
+            let later = planner.requests(&open, SECOND * 100);
             assert!(later.iter().filter(|request| request.len() == 1).count() >= denied);
             for request in later {
-                asking.asks(&request);
-                asking.answered();
+                planner.sent(&request);
+                planner.answered();
             }
-            assert!(open.iter().all(|wanted| !asking.refuses(&wanted.filter)));
+            assert!(open.iter().all(|wanted| !planner.refuses(&wanted.filter)));
         }
     }
 
     #[test]
     fn i27_a_filter_that_was_granted_and_is_denied_now_costs_only_itself() {
         let open = wanted(&["a", "b", "c"].map(str::to_owned));
-        let mut asking = Asking::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
-        assert_eq!(connections_until_settled(&mut asking, &open, "denied"), 0);
-        asking.connected("b", false, SECOND, 0);
-        let connections = connections_until_settled(&mut asking, &open, "b");
+        let mut planner =
+            SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
+        assert_eq!(connections_until_settled(&mut planner, &open, "denied"), 0);
+        planner.connected("b", false, SECOND, 0);
+        let connections = connections_until_settled(&mut planner, &open, "b");
         assert!(connections <= 3, "{connections}");
         for wanted in &open {
             let refused = wanted.filter.as_str() == "b";
-            assert_eq!(asking.refuses(&wanted.filter), refused);
+            assert_eq!(planner.refuses(&wanted.filter), refused);
         }
     }
 
     #[test]
     fn i27_what_one_broker_refuses_another_is_asked_for() {
-        let mut asking = Asking::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
+        let mut planner =
+            SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
         let open = wanted(&["a".to_owned()]);
-        asking.connected("first", false, SECOND, 0);
-        for _ in 0..REFUSED {
-            asking.asks(&open);
-            asking.connected("first", true, SECOND, 0);
+        planner.connected("first", false, SECOND, 0);
+        for _ in 0..CLOSES_UNTIL_REFUSED {
+            planner.sent(&open);
+            planner.connected("first", true, SECOND, 0);
         }
-        assert!(asking.refuses(&open[0].filter));
-        asking.connected("second", false, SECOND, 0);
-        assert!(!asking.refuses(&open[0].filter));
-        asking.connected("first", false, SECOND, 0);
-        assert!(asking.refuses(&open[0].filter), "still known");
+        assert!(planner.refuses(&open[0].filter));
+        planner.connected("second", false, SECOND, 0);
+        assert!(!planner.refuses(&open[0].filter));
+        planner.connected("first", false, SECOND, 0);
+        assert!(planner.refuses(&open[0].filter), "still known");
     }
 
     #[test]
     fn i27_a_connection_that_ends_for_another_reason_says_nothing_of_a_filter() {
-        let mut asking = Asking::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
+        let mut planner =
+            SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
         let open = wanted(&["a".to_owned()]);
         for _ in 0..10 {
-            asking.asks(&open);
-            asking.connected("b", false, SECOND, 0);
+            planner.sent(&open);
+            planner.connected("b", false, SECOND, 0);
         }
-        assert!(!asking.refuses(&open[0].filter));
-        assert_eq!(asking.requests(&open, SECOND), [open]);
+        assert!(!planner.refuses(&open[0].filter));
+        assert_eq!(planner.requests(&open, SECOND), [open]);
     }
 }

@@ -9,7 +9,7 @@
 //!
 //! ```text
 //!               settled              sent, in order
-//!     Open ──────────────▶ (given) ──────────────────▶ Acknowledged
+//!     Open ──────────────▶ (decided) ─────────────────▶ Acknowledged
 //!      │ ▲                                              │
 //!      │ └──────── repeated: due on this connection ────┤ only while older ones
 //!      ▼  connection ends                               ▼ are still missing
@@ -37,11 +37,11 @@ use bridge_core::QoS;
 /// How far the packet id of the next message may be ahead of the newest one. Some ids belong to
 /// messages that were sent but never arrived. If a broker sends more than it may, many such
 /// messages fit into the buffers between the two programs.
-const NEAR: u16 = 4096;
+const MAX_ID_DISTANCE: u16 = 4096;
 
 /// A QoS 1 or 2 message that has just arrived.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Incoming {
+pub(crate) struct InboundPublish {
     pub(crate) packet_id: u16,
     pub(crate) qos: QoS,
     /// The broker has marked the message as sent before.
@@ -54,12 +54,12 @@ pub(crate) struct Incoming {
 
 /// What to do with a message that has arrived.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Arrival {
+pub(crate) enum ArrivalKind {
     /// Hand the message out.
     New(Ticket),
     /// The message was already handed out and not left. The broker gets its acknowledgement on this
     /// connection: at once, or when the ticket that was handed out is settled.
-    Recognised,
+    Duplicate,
     /// The broker has already sent the message on this connection and has no acknowledgement yet.
     /// It must not do that (MQTT 5 §4.4), and it only gets one acknowledgement.
     Repeated,
@@ -74,7 +74,7 @@ pub struct Ticket {
 
 /// What the receiver has done with a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Given {
+pub enum AckDecision {
     /// The message is settled.
     Settled,
     /// The message is left with the broker, which has to send it again.
@@ -83,25 +83,25 @@ pub enum Given {
 
 /// Whether a message needs an acknowledgement on the current connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Concern {
+pub enum AckScope {
     /// It does.
-    Here,
+    CurrentConnection,
     /// It does not: it arrived on an earlier connection, and the broker has not repeated it.
-    Nowhere,
+    NotNeeded,
 }
 
 /// The received messages, over all connections of one reader.
 ///
 /// There is at most one entry for each of the 65,535 packet ids.
 #[derive(Debug)]
-pub(crate) struct Receiving {
-    known: HashMap<u16, Known>,
+pub(crate) struct InboundState {
+    tracked: HashMap<u16, TrackedMessage>,
     /// The messages that need an acknowledgement on this connection, in order of arrival.
-    queue: VecDeque<Slot>,
+    queue: VecDeque<AckSlot>,
     /// The number of the first slot in `queue`. Numbers continue over all connections.
     front: u64,
     /// The number of the first slot of this connection.
-    began: u64,
+    connection_start: u64,
     /// How many unacknowledged messages of earlier connections the broker has not repeated yet.
     awaited: usize,
     /// So far the broker has only repeated messages on this connection, and has sent no new ones.
@@ -110,21 +110,21 @@ pub(crate) struct Receiving {
     latest: u64,
     /// Topics with a retained message that was handed out again on this connection.
     repeated: HashSet<u64>,
-    ids: Ids,
+    ids: PacketIdTracker,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Known {
+struct TrackedMessage {
     content: u64,
     /// The number of its first arrival, which its ticket has.
     first: u64,
     /// The number of its latest arrival.
     last: u64,
-    state: State,
+    state: AckState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum AckState {
     Open,
     Settled,
     Left,
@@ -132,43 +132,43 @@ enum State {
 }
 
 #[derive(Debug)]
-struct Slot {
+struct AckSlot {
     packet_id: u16,
     qos: QoS,
-    given: Option<Given>,
+    decision: Option<AckDecision>,
 }
 
 /// How the broker chooses packet ids.
 #[derive(Debug)]
-struct Ids {
+struct PacketIdTracker {
     /// The packet id of the newest message.
     newest: u16,
     /// For how many messages the ids have been rising, so how many different ids were used in turn.
     /// The value is limited to the number of ids that are certainly different.
-    risen: u16,
+    rising_for: u16,
     /// How many more ids the broker may have used for messages that have not arrived yet.
-    under_way: u16,
+    in_flight: u16,
 }
 
 // === impl Receiving ===
 
-impl Receiving {
+impl InboundState {
     /// `receive_maximum` is how many unacknowledged messages the broker may have.
     pub(crate) fn new(receive_maximum: u16) -> Self {
         Self {
-            known: HashMap::new(),
+            tracked: HashMap::new(),
             queue: VecDeque::new(),
             front: 0,
-            began: 0,
+            connection_start: 0,
             awaited: 0,
             catching_up: false,
             latest: 0,
             repeated: HashSet::new(),
-            ids: Ids {
+            ids: PacketIdTracker {
                 newest: 0,
-                risen: 0,
+                rising_for: 0,
                 // The messages that may be open, and the same number again for skipped ids.
-                under_way: receive_maximum.saturating_mul(2),
+                in_flight: receive_maximum.saturating_mul(2),
             },
         }
     }
@@ -178,11 +178,11 @@ impl Receiving {
     pub(crate) fn begin(&mut self, resumed: bool) {
         self.end();
         if !resumed {
-            self.known.clear();
-            self.ids.risen = 0;
+            self.tracked.clear();
+            self.ids.rising_for = 0;
         }
-        let open = |known: &&Known| known.state != State::Acknowledged;
-        self.awaited = self.known.values().filter(open).count();
+        let open = |known: &&TrackedMessage| known.state != AckState::Acknowledged;
+        self.awaited = self.tracked.values().filter(open).count();
         self.catching_up = true;
         self.latest = 0;
         self.repeated.clear();
@@ -194,29 +194,32 @@ impl Receiving {
         if !std::mem::replace(&mut self.catching_up, true) {
             // The broker has sent new messages, so it has repeated everything that it still had. It
             // may reuse the packet ids of all other messages.
-            self.known.retain(|_, known| known.last >= self.began);
+            self.tracked
+                .retain(|_, known| known.last >= self.connection_start);
         }
         for slot in self.queue.drain(..) {
-            if let Some(known) = self.known.get_mut(&slot.packet_id) {
-                known.state = match slot.given {
-                    None => State::Open,
-                    Some(given) => given.into(),
+            if let Some(known) = self.tracked.get_mut(&slot.packet_id) {
+                known.state = match slot.decision {
+                    None => AckState::Open,
+                    Some(decision) => decision.into(),
                 };
             }
         }
-        (self.front, self.began) = (next, next);
+        (self.front, self.connection_start) = (next, next);
     }
 
     /// Whether a message of an earlier connection was left with the broker, which has not repeated
     /// it yet.
     pub(crate) fn any_left(&self) -> bool {
-        let left = |known: &Known| known.state == State::Left && known.last < self.began;
-        self.known.values().any(left)
+        let left = |known: &TrackedMessage| {
+            known.state == AckState::Left && known.last < self.connection_start
+        };
+        self.tracked.values().any(left)
     }
 
     /// Records a message that has arrived, and says what to do with it.
-    pub(crate) fn arrived(&mut self, incoming: Incoming) -> Arrival {
-        let Incoming {
+    pub(crate) fn arrived(&mut self, incoming: InboundPublish) -> ArrivalKind {
+        let InboundPublish {
             packet_id,
             qos,
             dup,
@@ -225,33 +228,33 @@ impl Receiving {
         } = incoming;
         let number = self.next();
         let mut known_before = false;
-        if let Some(known) = self.known.get(&packet_id).copied() {
-            let open = known.state != State::Acknowledged;
-            if known.last >= self.began {
+        if let Some(known) = self.tracked.get(&packet_id).copied() {
+            let open = known.state != AckState::Acknowledged;
+            if known.last >= self.connection_start {
                 if open {
-                    return Arrival::Repeated;
+                    return ArrivalKind::Repeated;
                 }
             } else {
                 let same = dup && known.content == content;
                 let recognised =
-                    same && !self.is_overtaken(retained) && self.recognises(packet_id, known);
+                    same && !self.is_overtaken(retained) && self.is_duplicate(packet_id, known);
                 self.awaited = self.awaited.saturating_sub(usize::from(open));
                 if recognised {
                     self.latest = known.first;
-                    self.known.insert(
+                    self.tracked.insert(
                         packet_id,
-                        Known {
+                        TrackedMessage {
                             last: number,
-                            state: State::Open,
+                            state: AckState::Open,
                             ..known
                         },
                     );
-                    self.queue.push_back(Slot {
+                    self.queue.push_back(AckSlot {
                         packet_id,
                         qos,
-                        given: (known.state != State::Open).then_some(Given::Settled),
+                        decision: (known.state != AckState::Open).then_some(AckDecision::Settled),
                     });
-                    return Arrival::Recognised;
+                    return ArrivalKind::Duplicate;
                 }
                 known_before = same;
                 if same {
@@ -264,81 +267,83 @@ impl Receiving {
             self.ids.newest(packet_id);
             // Ids are used in a circle: this old id will soon be used for a new message, so it must
             // no longer be recognised.
-            let far = packet_id.wrapping_add(NEAR);
-            if let Entry::Occupied(entry) = self.known.entry(far)
-                && entry.get().state == State::Acknowledged
+            let far = packet_id.wrapping_add(MAX_ID_DISTANCE);
+            if let Entry::Occupied(entry) = self.tracked.entry(far)
+                && entry.get().state == AckState::Acknowledged
             {
                 entry.remove();
             }
         }
-        self.known.insert(
+        self.tracked.insert(
             packet_id,
-            Known {
+            TrackedMessage {
                 content,
                 first: number,
                 last: number,
-                state: State::Open,
+                state: AckState::Open,
             },
         );
-        self.queue.push_back(Slot {
+        self.queue.push_back(AckSlot {
             packet_id,
             qos,
-            given: None,
+            decision: None,
         });
-        Arrival::New(Ticket { packet_id, number })
+        ArrivalKind::New(Ticket { packet_id, number })
     }
 
     /// Records that a message is settled or left. A message that arrived on an earlier connection
     /// and was not repeated gets no acknowledgement: the current connection does not know its
     /// packet id.
-    pub(crate) fn give(&mut self, ticket: Ticket, given: Given) -> Concern {
-        let number = if ticket.number >= self.began {
+    pub(crate) fn settle(&mut self, ticket: Ticket, decision: AckDecision) -> AckScope {
+        let number = if ticket.number >= self.connection_start {
             ticket.number
         } else {
-            match self.known.get_mut(&ticket.packet_id) {
-                Some(known) if known.first == ticket.number && known.last >= self.began => {
+            match self.tracked.get_mut(&ticket.packet_id) {
+                Some(known)
+                    if known.first == ticket.number && known.last >= self.connection_start =>
+                {
                     known.last
                 }
                 Some(known) if known.first == ticket.number => {
-                    known.state = given.into();
-                    return Concern::Nowhere;
+                    known.state = decision.into();
+                    return AckScope::NotNeeded;
                 }
-                _ => return Concern::Nowhere,
+                _ => return AckScope::NotNeeded,
             }
         };
         let index = number.checked_sub(self.front);
         let index = index.and_then(|index| usize::try_from(index).ok());
         match index.and_then(|index| self.queue.get_mut(index)) {
             Some(slot) => {
-                slot.given = Some(given);
-                Concern::Here
+                slot.decision = Some(decision);
+                AckScope::CurrentConnection
             }
-            None => Concern::Nowhere,
+            None => AckScope::NotNeeded,
         }
     }
 
     /// Sends the acknowledgements of all settled messages up to the first open one. Messages that
     /// were left are skipped: they are not acknowledged on this connection, and the order of the
     /// others stays the same.
-    pub(crate) fn send_what_is_due(&mut self, mut send: impl FnMut(u16, QoS)) {
-        while let Some(Slot {
+    pub(crate) fn send_due_acks(&mut self, mut send: impl FnMut(u16, QoS)) {
+        while let Some(AckSlot {
             packet_id,
             qos,
-            given: Some(given),
+            decision: Some(decision),
         }) = self.queue.front()
         {
-            let (packet_id, qos, given) = (*packet_id, *qos, *given);
-            if given == Given::Settled {
+            let (packet_id, qos, decision) = (*packet_id, *qos, *decision);
+            if decision == AckDecision::Settled {
                 send(packet_id, qos);
             }
-            if let Entry::Occupied(mut entry) = self.known.entry(packet_id) {
-                match (given, qos) {
-                    (Given::Left, _) => entry.get_mut().state = State::Left,
+            if let Entry::Occupied(mut entry) = self.tracked.entry(packet_id) {
+                match (decision, qos) {
+                    (AckDecision::Left, _) => entry.get_mut().state = AckState::Left,
                     // `Client::releasing` keeps the packet id until the PUBREL arrives.
-                    (Given::Settled, QoS::ExactlyOnce) => {
+                    (AckDecision::Settled, QoS::ExactlyOnce) => {
                         entry.remove();
                     }
-                    (Given::Settled, _) => entry.get_mut().state = State::Acknowledged,
+                    (AckDecision::Settled, _) => entry.get_mut().state = AckState::Acknowledged,
                 }
             }
             self.queue.pop_front();
@@ -347,7 +352,7 @@ impl Receiving {
     }
 
     /// Whether a message of this connection still needs an acknowledgement.
-    pub(crate) fn is_owing(&self) -> bool {
+    pub(crate) fn has_pending_acks(&self) -> bool {
         !self.queue.is_empty()
     }
 
@@ -358,11 +363,11 @@ impl Receiving {
 
     /// Whether a repeated message of an earlier connection is recognised, so that it need not be
     /// handed out again.
-    fn recognises(&self, packet_id: u16, known: Known) -> bool {
+    fn is_duplicate(&self, packet_id: u16, known: TrackedMessage) -> bool {
         match known.state {
-            State::Open | State::Settled => true,
-            State::Left => false,
-            State::Acknowledged => {
+            AckState::Open | AckState::Settled => true,
+            AckState::Left => false,
+            AckState::Acknowledged => {
                 self.awaited > 0
                     && self.catching_up
                     && known.first >= self.latest
@@ -377,24 +382,26 @@ impl Receiving {
     }
 }
 
-impl From<Given> for State {
-    fn from(given: Given) -> Self {
-        match given {
-            Given::Settled => Self::Settled,
-            Given::Left => Self::Left,
+impl From<AckDecision> for AckState {
+    fn from(decision: AckDecision) -> Self {
+        match decision {
+            AckDecision::Settled => Self::Settled,
+            AckDecision::Left => Self::Left,
         }
     }
 }
 
 // === impl Ids ===
 
-impl Ids {
+impl PacketIdTracker {
     /// Records the packet id of a new message.
     fn newest(&mut self, packet_id: u16) {
         let ahead = packet_id.wrapping_sub(self.newest);
-        self.risen = if (1..=NEAR).contains(&ahead) {
-            // When the ids start again from 1, at most `NEAR` ids were skipped.
-            self.risen.saturating_add(1).min(u16::MAX - NEAR)
+        self.rising_for = if (1..=MAX_ID_DISTANCE).contains(&ahead) {
+            // When the ids start again from 1, at most `MAX_ID_DISTANCE` ids were skipped.
+            self.rising_for
+                .saturating_add(1)
+                .min(u16::MAX - MAX_ID_DISTANCE)
         } else {
             0
         };
@@ -406,8 +413,8 @@ impl Ids {
     /// lowest free id never has ids that rise for long enough.
     fn are_past(&self, packet_id: u16) -> bool {
         let since = self.newest.wrapping_sub(packet_id);
-        self.risen.saturating_sub(since) > self.under_way
-            && packet_id.wrapping_sub(self.newest) > NEAR
+        self.rising_for.saturating_sub(since) > self.in_flight
+            && packet_id.wrapping_sub(self.newest) > MAX_ID_DISTANCE
     }
 }
 

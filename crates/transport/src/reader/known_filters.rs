@@ -29,18 +29,18 @@ const MAGIC_1: &str = "bridge-filters-1";
 const END: &str = "end";
 
 /// Filters with their audiences.
-pub(super) type Filters = BTreeMap<String, String>;
+pub(super) type FilterAudiences = BTreeMap<String, String>;
 /// Filters by client id and broker.
-type Book = BTreeMap<(String, String), Filters>;
+type FiltersByBroker = BTreeMap<(String, String), FilterAudiences>;
 
 /// The known filters of one session, and the file that contains them.
 #[derive(Debug, Default)]
 pub(super) struct KnownFilters {
     /// The file; without it, the filters are forgotten when the process ends.
     path: Option<PathBuf>,
-    book: Book,
+    by_broker: FiltersByBroker,
     /// A failed write has been logged.
-    announced: bool,
+    logged_failure: bool,
 }
 
 impl KnownFilters {
@@ -51,25 +51,25 @@ impl KnownFilters {
             return Self::default();
         };
         let read = path.clone();
-        let reading = tokio::task::spawn_blocking(move || read_book(&read));
-        let book = match reading.await.map_err(io::Error::other).flatten() {
-            Ok(book) => book,
+        let reading = tokio::task::spawn_blocking(move || read_file(&read));
+        let by_broker = match reading.await.map_err(io::Error::other).flatten() {
+            Ok(by_broker) => by_broker,
             Err(error) => {
                 lost(&path, &error);
-                Book::new()
+                FiltersByBroker::new()
             }
         };
         Self {
             path: Some(path),
-            book,
-            announced: false,
+            by_broker,
+            logged_failure: false,
         }
     }
 
     /// The filters that the broker may keep for this client.
-    pub(super) fn at(&self, client_id: &str, broker: &str) -> Filters {
+    pub(super) fn at(&self, client_id: &str, broker: &str) -> FilterAudiences {
         let key = (client_id.to_owned(), broker.to_owned());
-        self.book.get(&key).cloned().unwrap_or_default()
+        self.by_broker.get(&key).cloned().unwrap_or_default()
     }
 
     /// Saves the filters that the broker may keep for this client from now on. Returns when they
@@ -77,24 +77,24 @@ impl KnownFilters {
     ///
     /// If the file cannot be written, the filters are kept in memory, and the error is logged once:
     /// a full disk must not prevent a subscription.
-    pub(super) async fn note(&mut self, client_id: &str, broker: &str, filters: Filters) {
+    pub(super) async fn save(&mut self, client_id: &str, broker: &str, filters: FilterAudiences) {
         if self.at(client_id, broker) == filters {
             return;
         }
         let key = (client_id.to_owned(), broker.to_owned());
         if filters.is_empty() {
-            self.book.remove(&key);
+            self.by_broker.remove(&key);
         } else {
-            self.book.insert(key, filters);
+            self.by_broker.insert(key, filters);
         }
         let Some(path) = self.path.clone() else {
             return;
         };
-        let bytes = encode(&self.book);
+        let bytes = encode(&self.by_broker);
         let writing = tokio::task::spawn_blocking(move || write(&path, &bytes));
         let written = writing.await.map_err(io::Error::other).flatten();
         if let Err(error) = written
-            && !std::mem::replace(&mut self.announced, true)
+            && !std::mem::replace(&mut self.logged_failure, true)
         {
             warn!(
                 event = "filters_not_remembered",
@@ -117,11 +117,11 @@ fn lost(path: &Path, error: &io::Error) {
     );
 }
 
-fn read_book(path: &Path) -> io::Result<Book> {
+fn read_file(path: &Path) -> io::Result<FiltersByBroker> {
     match fs::read(path) {
         Ok(bytes) => decode(&bytes)
             .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is damaged")),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Book::new()),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(FiltersByBroker::new()),
         Err(error) => Err(error),
     }
 }
@@ -129,7 +129,7 @@ fn read_book(path: &Path) -> io::Result<Book> {
 /// Replaces the file atomically, also in a crash.
 fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let folder = path.parent().unwrap_or_else(|| Path::new("."));
-    // Filters may tell confidential facts about a plant, so other users may not read them.
+    // Filters may reveal confidential facts about a plant, so other users may not read them.
     let mut builder = fs::DirBuilder::new();
     builder.recursive(true).mode(0o750).create(folder)?;
     let new = path.with_extension("new");
@@ -142,14 +142,14 @@ fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-fn encode(book: &Book) -> Vec<u8> {
+fn encode(by_broker: &FiltersByBroker) -> Vec<u8> {
     let mut bytes = Vec::new();
     let mut put = |text: &str| {
         bytes.extend_from_slice(text.as_bytes());
         bytes.push(0);
     };
     put(MAGIC);
-    for ((client_id, broker), filters) in book {
+    for ((client_id, broker), filters) in by_broker {
         put(client_id);
         put(broker);
         for (filter, audience) in filters {
@@ -163,7 +163,7 @@ fn encode(book: &Book) -> Vec<u8> {
     bytes
 }
 
-fn decode(bytes: &[u8]) -> Option<Book> {
+fn decode(bytes: &[u8]) -> Option<FiltersByBroker> {
     let text = std::str::from_utf8(bytes).ok()?.strip_suffix('\0')?;
     let mut texts = text.split('\0').map(str::to_owned).peekable();
     let has_audiences = match texts.next()?.as_str() {
@@ -171,14 +171,14 @@ fn decode(bytes: &[u8]) -> Option<Book> {
         MAGIC_1 => false,
         _ => return None,
     };
-    let mut book = Book::new();
+    let mut by_broker = FiltersByBroker::new();
     loop {
         let first = texts.next()?;
         if texts.peek().is_none() {
-            return (first == END).then_some(book);
+            return (first == END).then_some(by_broker);
         }
         let key = (first, texts.next()?);
-        let mut filters = Filters::new();
+        let mut filters = FilterAudiences::new();
         loop {
             let filter = texts.next()?;
             if filter.is_empty() {
@@ -191,7 +191,7 @@ fn decode(bytes: &[u8]) -> Option<Book> {
             };
             filters.insert(filter, audience);
         }
-        book.insert(key, filters);
+        by_broker.insert(key, filters);
     }
 }
 
@@ -201,7 +201,7 @@ mod tests {
 
     use super::*;
 
-    fn filters(filters: &[&str]) -> Filters {
+    fn filters(filters: &[&str]) -> FilterAudiences {
         let filters = filters.iter();
         filters
             .map(|&filter| (filter.to_owned(), format!("of {filter}")))
@@ -217,27 +217,27 @@ mod tests {
     async fn saved_filters_are_there_after_a_restart() {
         let (path, _folder) = file();
         let mut held = KnownFilters::open(Some(path.clone())).await;
-        held.note("r", "mqtt://a", filters(&["b\n/c", "a/#", "a/#"]))
+        held.save("r", "mqtt://a", filters(&["b\n/c", "a/#", "a/#"]))
             .await;
-        held.note("", "mqtt://b", filters(&["$share/g/ü"])).await;
-        held.note("gone", "mqtt://b", filters(&["x"])).await;
-        held.note("gone", "mqtt://b", filters(&[])).await;
+        held.save("", "mqtt://b", filters(&["$share/g/ü"])).await;
+        held.save("gone", "mqtt://b", filters(&["x"])).await;
+        held.save("gone", "mqtt://b", filters(&[])).await;
 
         let held = KnownFilters::open(Some(path)).await;
         assert_eq!(held.at("r", "mqtt://a"), filters(&["a/#", "b\n/c"]));
         assert_eq!(held.at("", "mqtt://b"), filters(&["$share/g/ü"]));
         assert_eq!(held.at("r", "mqtt://b"), filters(&[]));
-        assert_eq!(held.book.len(), 2);
+        assert_eq!(held.by_broker.len(), 2);
     }
 
     #[test]
     fn i25_a_file_that_is_cut_or_changed_is_none_and_no_panic() {
-        let mut book = Book::new();
+        let mut by_broker = FiltersByBroker::new();
         for broker in ["a", "b"] {
-            book.insert(("r".to_owned(), broker.to_owned()), filters(&["x", "end"]));
+            by_broker.insert(("r".to_owned(), broker.to_owned()), filters(&["x", "end"]));
         }
-        let bytes = encode(&book);
-        assert_eq!(decode(&bytes), Some(book));
+        let bytes = encode(&by_broker);
+        assert_eq!(decode(&bytes), Some(by_broker));
         for length in 0..bytes.len() {
             assert_eq!(decode(&bytes[..length]), None, "cut at {length}");
         }
@@ -250,8 +250,8 @@ mod tests {
 
     #[test]
     fn a_file_in_the_format_without_audiences_is_read() {
-        let book = decode(b"bridge-filters-1\0r\0a\0x\0y\0\0end\0").unwrap();
-        let filters = &book[&("r".to_owned(), "a".to_owned())];
+        let by_broker = decode(b"bridge-filters-1\0r\0a\0x\0y\0\0end\0").unwrap();
+        let filters = &by_broker[&("r".to_owned(), "a".to_owned())];
         assert_eq!(filters.keys().collect::<Vec<_>>(), ["x", "y"]);
         assert!(filters.values().all(String::is_empty));
     }
@@ -263,7 +263,7 @@ mod tests {
         fs::write(&path, b"garbage").unwrap();
         let mut held = KnownFilters::open(Some(path.clone())).await;
         assert_eq!(held.at("r", "a"), filters(&[]));
-        held.note("r", "a", filters(&["x"])).await;
+        held.save("r", "a", filters(&["x"])).await;
         assert_eq!(
             KnownFilters::open(Some(path)).await.at("r", "a"),
             filters(&["x"])
@@ -277,7 +277,7 @@ mod tests {
         // A file where the folder should be.
         fs::write(path.parent().unwrap(), b"").unwrap();
         let mut held = KnownFilters::open(Some(path)).await;
-        held.note("r", "a", filters(&["x"])).await;
+        held.save("r", "a", filters(&["x"])).await;
         assert_eq!(held.at("r", "a"), filters(&["x"]));
     }
 }

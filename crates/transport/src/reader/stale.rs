@@ -6,47 +6,47 @@ use std::sync::Arc;
 use bridge_core::{ReasonCode, TopicFilter};
 use tracing::{info, warn};
 
-use super::Shared;
+use super::ReaderShared;
 use super::Wanted;
-use super::asking::AT_A_TIME;
-use super::held::{Filters, KnownFilters};
-use crate::connection::NotGranted;
-use crate::session::Broker;
+use super::known_filters::{FilterAudiences, KnownFilters};
+use super::planner::MAX_FILTERS_PER_REQUEST;
+use crate::connection::SubscribeError;
+use crate::session::ConnectedBroker;
 
 /// The broker had no such subscription: MQTT 5 §3.11.3.
 const NO_SUBSCRIPTION_EXISTED: ReasonCode = ReasonCode::new(0x11);
 
 /// Subscriptions at the broker of one connection that are no longer wanted.
 #[derive(Debug)]
-pub(super) struct Leftovers<'a> {
-    held: &'a mut KnownFilters,
+pub(super) struct StaleSubscriptions<'a> {
+    known_filters: &'a mut KnownFilters,
     client_id: String,
     broker: String,
     /// The broker has resumed the session.
     resumed: bool,
     wanted: Arc<Wanted>,
     /// The filters that the broker may have, as saved on this connection.
-    noted: Option<Filters>,
+    saved: Option<FilterAudiences>,
     filters: Vec<String>,
     /// Filters whose messages now go to more receivers than before, with their old audience. The
     /// new receivers have not received the retained messages yet.
-    outdated: Filters,
+    outdated: FilterAudiences,
     /// A refused UNSUBSCRIBE has been logged.
-    announced: bool,
+    logged_refusal: bool,
 }
 
-impl<'a> Leftovers<'a> {
-    pub(super) fn new(held: &'a mut KnownFilters, broker: Broker<'_>) -> Self {
+impl<'a> StaleSubscriptions<'a> {
+    pub(super) fn new(known_filters: &'a mut KnownFilters, broker: ConnectedBroker<'_>) -> Self {
         Self {
-            held,
+            known_filters,
             client_id: broker.client_id.to_owned(),
             broker: broker.endpoint.to_owned(),
             resumed: broker.connack.session_present,
             wanted: Arc::default(),
-            noted: None,
+            saved: None,
             filters: Vec::new(),
-            outdated: Filters::new(),
-            announced: false,
+            outdated: FilterAudiences::new(),
+            logged_refusal: false,
         }
     }
 
@@ -57,19 +57,20 @@ impl<'a> Leftovers<'a> {
     /// Finds the subscriptions that are no longer wanted, and saves the filters that the broker
     /// will have. This happens before the reader subscribes, so that a crash in between loses no
     /// filter.
-    pub(super) async fn find(&mut self, shared: &Shared, wanted: Arc<Wanted>) {
+    pub(super) async fn find(&mut self, shared: &ReaderShared, wanted: Arc<Wanted>) {
         self.wanted = wanted;
-        let held = match self.noted.take() {
-            Some(noted) => noted,
-            None if shared.keep().is_some() => self.of_an_earlier_connection(shared),
-            None => Filters::new(),
+        let known_filters = match self.saved.take() {
+            Some(saved) => saved,
+            None if shared.session_expiry().is_some() => self.of_an_earlier_connection(shared),
+            None => FilterAudiences::new(),
         };
         let is_wanted = |filter: &String| {
             let mut wanted = self.wanted.subscriptions.iter();
             wanted.any(|subscription| subscription.filter.as_str() == filter)
         };
-        let (still, left): (Filters, Filters) =
-            held.into_iter().partition(|(filter, _)| is_wanted(filter));
+        let (still, left): (FilterAudiences, FilterAudiences) = known_filters
+            .into_iter()
+            .partition(|(filter, _)| is_wanted(filter));
         self.filters = left.into_keys().collect();
         self.outdated = still;
         self.outdated.retain(|filter, audience| {
@@ -77,13 +78,13 @@ impl<'a> Leftovers<'a> {
             let mut now = now.lines();
             !audience.is_empty() && !now.all(|who| audience.lines().any(|known| known == who))
         });
-        self.note(shared).await;
+        self.save(shared).await;
     }
 
     /// The filters that the broker still has from an earlier connection.
-    fn of_an_earlier_connection(&self, shared: &Shared) -> Filters {
-        let held = self.held.at(&self.client_id, &self.broker);
-        match (self.resumed, held.is_empty()) {
+    fn of_an_earlier_connection(&self, shared: &ReaderShared) -> FilterAudiences {
+        let known_filters = self.known_filters.at(&self.client_id, &self.broker);
+        match (self.resumed, known_filters.is_empty()) {
             (false, false) => {
                 // Only count a broker that had the session: another broker in the list never had
                 // it.
@@ -106,13 +107,13 @@ impl<'a> Leftovers<'a> {
                  remember: if the session has topic filters that are not configured, their \
                  messages are acknowledged and dropped"
             ),
-            (true, false) => return held,
+            (true, false) => return known_filters,
             (false, true) => {}
         }
-        Filters::new()
+        FilterAudiences::new()
     }
 
-    async fn note(&mut self, shared: &Shared) {
+    async fn save(&mut self, shared: &ReaderShared) {
         let wanted = self.wanted.subscriptions.iter();
         let wanted = wanted.map(|subscription| {
             let filter = subscription.filter.as_str();
@@ -121,12 +122,14 @@ impl<'a> Leftovers<'a> {
             (filter.to_owned(), audience)
         });
         let left = self.filters.iter().cloned();
-        let held: Filters = wanted
+        let known_filters: FilterAudiences = wanted
             .chain(left.map(|filter| (filter, String::new())))
             .collect();
-        self.noted = Some(held.clone());
-        if shared.keep().is_some() {
-            self.held.note(&self.client_id, &self.broker, held).await;
+        self.saved = Some(known_filters.clone());
+        if shared.session_expiry().is_some() {
+            self.known_filters
+                .save(&self.client_id, &self.broker, known_filters)
+                .await;
         }
     }
 
@@ -139,7 +142,7 @@ impl<'a> Leftovers<'a> {
     /// Records that the broker has granted these subscriptions, and sends their retained messages.
     pub(super) async fn granted(
         &mut self,
-        shared: &Shared,
+        shared: &ReaderShared,
         filters: impl Iterator<Item = &TopicFilter>,
     ) {
         let before = self.outdated.len();
@@ -147,35 +150,40 @@ impl<'a> Leftovers<'a> {
             self.outdated.remove(filter.as_str());
         }
         if self.outdated.len() < before {
-            self.note(shared).await;
+            self.save(shared).await;
         }
     }
 
     /// Asks the broker to end these subscriptions. If it refuses one, the reader asks again later.
-    pub(super) async fn end(&mut self, shared: &Shared) -> Result<(), NotGranted> {
+    pub(super) async fn unsubscribe(
+        &mut self,
+        shared: &ReaderShared,
+    ) -> Result<(), SubscribeError> {
         if self.filters.is_empty() {
             return Ok(());
         }
         let (mut refused, mut ended) = (Vec::new(), 0);
-        let result = self.ask(shared, &mut refused, &mut ended).await;
+        let result = self
+            .send_unsubscribe(shared, &mut refused, &mut ended)
+            .await;
         if result.is_ok() {
             self.filters = refused;
-            self.note(shared).await;
+            self.save(shared).await;
         }
         // Count them last: the counter then shows that the filters are also removed from the file.
         shared.counters.leftover_subscriptions.add(ended);
         result
     }
 
-    async fn ask(
+    async fn send_unsubscribe(
         &mut self,
-        shared: &Shared,
+        shared: &ReaderShared,
         refused: &mut Vec<String>,
         ended: &mut u64,
-    ) -> Result<(), NotGranted> {
+    ) -> Result<(), SubscribeError> {
         let line = &shared.acks.line;
-        for batch in self.filters.chunks(AT_A_TIME) {
-            let answer = line.unsubscribe(batch).ok_or(NotGranted::Ended)?;
+        for batch in self.filters.chunks(MAX_FILTERS_PER_REQUEST) {
+            let answer = line.unsubscribe(batch).ok_or(SubscribeError::Ended)?;
             let answer = line
                 .granted(answer, shared.config.answer_timeout)
                 .await?
@@ -195,7 +203,7 @@ impl<'a> Leftovers<'a> {
                     );
                 } else if code != NO_SUBSCRIPTION_EXISTED {
                     refused.push(filter.clone());
-                    if !std::mem::replace(&mut self.announced, true) {
+                    if !std::mem::replace(&mut self.logged_refusal, true) {
                         warn!(
                             event = "leftover_subscription_kept",
                             session = %shared.config.name,

@@ -23,21 +23,24 @@ use bridge_mqtt::ConnAck;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use super::Shared;
-use super::asking::AT_A_TIME;
-use super::subscribing::not_served;
-use crate::connection::NotGranted;
+use super::ReaderShared;
+use super::planner::MAX_FILTERS_PER_REQUEST;
+use super::subscribing::unsupported_code;
+use crate::connection::SubscribeError;
 
 /// How long a session that reconnects may take to become empty.
-const BEFORE_RECONNECT: Duration = Duration::from_secs(5);
+const RECONNECT_DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// A session that reconnects does not wait longer than this for the next message to settle. While a
-/// destination is away, none may settle, and the session misses all new messages.
-const STANDSTILL: Duration = Duration::from_secs(1);
+/// destination is unavailable, none may settle, and the session misses all new messages.
+const STALL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Empties a session before it reconnects, as far as the time allows.
-pub(super) async fn before_reconnect(shared: &Shared, connack: &ConnAck) {
+pub(super) async fn before_reconnect(shared: &ReaderShared, connack: &ConnAck) {
     shared.reconnecting.notify_waiters();
-    let emptied = timeout(BEFORE_RECONNECT, wind_down(shared, connack, STANDSTILL));
+    let emptied = timeout(
+        RECONNECT_DRAIN_TIMEOUT,
+        wind_down(shared, connack, STALL_TIMEOUT),
+    );
     if !emptied.await.unwrap_or(false) {
         warn!(
             event = "intake_cut_off",
@@ -50,11 +53,15 @@ pub(super) async fn before_reconnect(shared: &Shared, connack: &ConnAck) {
 
 /// Ends the subscriptions of a connection. Completes when all received messages are settled and no
 /// more can arrive. The connection stays open until it is closed. Returns `false` if no message
-/// settles for the time `standstill`.
-pub(super) async fn wind_down(shared: &Shared, connack: &ConnAck, standstill: Duration) -> bool {
+/// settles for the time `stall_timeout`.
+pub(super) async fn wind_down(
+    shared: &ReaderShared,
+    connack: &ConnAck,
+    stall_timeout: Duration,
+) -> bool {
     let wanted = shared.wanted.borrow().clone();
     let asked = wanted.subscriptions.iter();
-    let asked = asked.filter(|asked| not_served(connack, &asked.filter).is_none());
+    let asked = asked.filter(|asked| unsupported_code(connack, &asked.filter).is_none());
     let filters: Vec<String> = asked.map(|s| s.filter.as_str().to_owned()).collect();
     info!(
         event = "session_winding_down",
@@ -63,13 +70,13 @@ pub(super) async fn wind_down(shared: &Shared, connack: &ConnAck, standstill: Du
         "the broker does not keep this session: unsubscribing, and receiving the messages that it \
          still has for the session"
     );
-    let before = shared.acks.line.came();
-    let drained = drained(shared, &filters, standstill).await;
+    let before = shared.acks.line.received_count();
+    let drained = drained(shared, &filters, stall_timeout).await;
     match drained {
         Ok(true) => info!(
             event = "session_wound_down",
             session = %shared.config.name,
-            came = shared.acks.line.came() - before,
+            came = shared.acks.line.received_count() - before,
             "the broker has no more messages for the session, and all received messages are settled"
         ),
         Ok(false) => {}
@@ -84,28 +91,28 @@ pub(super) async fn wind_down(shared: &Shared, connack: &ConnAck, standstill: Du
     drained.unwrap_or(true)
 }
 
-/// Returns `false` if no message settles for the time `standstill`.
+/// Returns `false` if no message settles for the time `stall_timeout`.
 async fn drained(
-    shared: &Shared,
+    shared: &ReaderShared,
     filters: &[String],
-    standstill: Duration,
-) -> Result<bool, NotGranted> {
+    stall_timeout: Duration,
+) -> Result<bool, SubscribeError> {
     let line = &shared.acks.line;
-    for batch in filters.chunks(AT_A_TIME) {
+    for batch in filters.chunks(MAX_FILTERS_PER_REQUEST) {
         unsubscribe(shared, batch, true).await?;
     }
     let Some(one) = filters.first() else {
-        return Ok(line.owes_nothing(standstill).await);
+        return Ok(line.fully_acknowledged(stall_timeout).await);
     };
     loop {
-        let came = line.came();
-        if !line.owes_nothing(standstill).await {
+        let received_count = line.received_count();
+        if !line.fully_acknowledged(stall_timeout).await {
             return Ok(false);
         }
-        if line.came() != came {
+        if line.received_count() != received_count {
             continue;
         }
-        if unsubscribe(shared, std::slice::from_ref(one), false).await? == came {
+        if unsubscribe(shared, std::slice::from_ref(one), false).await? == received_count {
             return Ok(true);
         }
     }
@@ -114,12 +121,12 @@ async fn drained(
 /// Sends one UNSUBSCRIBE, and returns how many messages had arrived before its UNSUBACK. A refusal
 /// is only logged if the filter `was_held`, so if it had a subscription.
 async fn unsubscribe(
-    shared: &Shared,
+    shared: &ReaderShared,
     filters: &[String],
     was_held: bool,
-) -> Result<u64, NotGranted> {
+) -> Result<u64, SubscribeError> {
     let line = &shared.acks.line;
-    let answer = line.unsubscribe(filters).ok_or(NotGranted::Ended)?;
+    let answer = line.unsubscribe(filters).ok_or(SubscribeError::Ended)?;
     let granted = line.granted(answer, shared.config.answer_timeout).await?;
     for (filter, code) in filters.iter().zip(&granted.answer.codes) {
         if was_held && code.is_refusal() {
@@ -133,5 +140,5 @@ async fn unsubscribe(
             );
         }
     }
-    Ok(granted.came)
+    Ok(granted.received_count)
 }

@@ -5,45 +5,45 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{Admitted, Answer, Limits, Message, NotAdmitted, Properties, QoS, Unanswered};
-use bridge_mqtt::Published;
+use bridge_mqtt::PublishResult;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
 
-use super::Shared;
-use super::packet::{self, Adapted, Policies};
+use super::WriterShared;
+use super::packet::{self, DowngradePolicies, Downgrades};
 use crate::Protocol;
-use crate::connection::{Claim, Line, answer_of};
+use crate::connection::{Line, ResponseSlot, answer_of};
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
-pub(super) struct Door {
+pub(super) struct PublishHandle {
     limits: Limits,
     /// The free places in the window, given out in the order of the calls. Closed when the
     /// connection has ended.
-    places: Arc<Semaphore>,
+    window_permits: Arc<Semaphore>,
     /// One permit, so that no call overtakes a QoS 0 message that waits for a congested line.
-    turn: Semaphore,
+    qos0_order: Semaphore,
     /// No more messages are accepted.
     closed: AtomicBool,
     /// The kinds of adaptation that were logged on this connection.
-    announced: Mutex<Adapted>,
+    logged_adaptations: Mutex<Downgrades>,
 }
 
-impl Door {
-    pub(super) fn new(limits: Limits, places: Arc<Semaphore>) -> Self {
+impl PublishHandle {
+    pub(super) fn new(limits: Limits, window_permits: Arc<Semaphore>) -> Self {
         Self {
             limits,
-            places,
-            turn: Semaphore::new(1),
+            window_permits,
+            qos0_order: Semaphore::new(1),
             closed: AtomicBool::new(false),
-            announced: Mutex::default(),
+            logged_adaptations: Mutex::default(),
         }
     }
 
     /// Waits for a place in the window, and publishes.
     pub(super) async fn publish(
         &self,
-        shared: &Shared,
+        shared: &WriterShared,
         mut message: Message,
     ) -> Result<Admitted, NotAdmitted> {
         let config = &shared.config;
@@ -52,7 +52,7 @@ impl Door {
         if properties_lost {
             message.properties = Properties::default();
         }
-        let policies = Policies {
+        let policies = DowngradePolicies {
             qos: config.qos_unavailable,
             retain: config.retain_unavailable,
         };
@@ -60,41 +60,41 @@ impl Door {
         packet::check(config.protocol, &message, &self.limits).map_err(NotAdmitted::Refused)?;
         let is_qos0 = message.qos == QoS::AtMostOnce;
         let must_wait =
-            self.turn.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
+            self.qos0_order.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
         let turn = if must_wait {
-            self.turn.acquire().await.ok()
+            self.qos0_order.acquire().await.ok()
         } else {
             None
         };
         if must_wait && is_qos0 {
             shared
                 .line
-                .until(|client| !client.is_congested() || self.places.is_closed())
+                .until(|client| !client.is_congested() || self.window_permits.is_closed())
                 .await;
         }
-        let place = Arc::clone(&self.places).acquire_owned().await;
+        let place = Arc::clone(&self.window_permits).acquire_owned().await;
         let place = place.map_err(|_| NotAdmitted::LinkDown)?;
         if self.closed.load(Ordering::Acquire) {
             return Err(NotAdmitted::LinkDown);
         }
         let (claim, answer) = oneshot::channel();
-        let claim = Claim::Message(claim, place);
+        let claim = ResponseSlot::Message(claim, place);
         let published = shared.line.with_client(|client, now| {
             // The connection that this place belongs to may have ended in the meantime.
-            if self.places.is_closed() {
-                return Published::NotNow(claim);
+            if self.window_permits.is_closed() {
+                return PublishResult::NotNow(claim);
             }
             client.publish(&message, claim, now)
         });
         drop(turn);
         match published {
-            Published::Sent => {}
-            Published::Finished(claim, ack) => claim.told(answer_of(ack), &shared.counters),
-            Published::NotNow(_) => return Err(NotAdmitted::LinkDown),
+            PublishResult::Sent => {}
+            PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), &shared.counters),
+            PublishResult::NotNow(_) => return Err(NotAdmitted::LinkDown),
         }
         shared.counters.admitted.add(1);
         shared.counters.properties_lost.add(properties_lost.into());
-        if given_up != Adapted::default() {
+        if given_up != Downgrades::default() {
             self.count(shared, given_up);
         }
         Ok(Box::pin(async {
@@ -105,22 +105,22 @@ impl Door {
     }
 
     /// Counts how a message was adapted, and logs each kind once for each connection.
-    fn count(&self, shared: &Shared, given_up: Adapted) {
+    fn count(&self, shared: &WriterShared, given_up: Downgrades) {
         let counters = &shared.counters;
         counters.qos_downgraded.add(given_up.qos.into());
         counters.retain_stripped.add(given_up.retain.into());
         let mut announced = self
-            .announced
+            .logged_adaptations
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
-        let new = Adapted {
+        let new = Downgrades {
             qos: given_up.qos && !announced.qos,
             retain: given_up.retain && !announced.retain,
         };
         announced.qos |= new.qos;
         announced.retain |= new.retain;
         drop(announced);
-        if new != Adapted::default() {
+        if new != Downgrades::default() {
             warn!(
                 event = "message_adapted",
                 session = %shared.config.name,
@@ -145,7 +145,7 @@ impl Door {
             return;
         }
         let _ = self
-            .places
+            .window_permits
             .acquire_many(u32::from(self.limits.window))
             .await;
         line.confirm_qos0().await;

@@ -200,7 +200,7 @@ async fn a_broker_that_goes_on_sending_is_listened_to_until_the_session_is_close
 }
 
 #[tokio::test]
-async fn a_session_that_winds_down_does_not_come_again() {
+async fn a_session_that_drains_does_not_reconnect() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         granted(&mut connection, &[1, 2]).await;
         while let Some(packet) = connection.read_packet().await {

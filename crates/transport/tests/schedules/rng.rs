@@ -2,9 +2,9 @@
 
 /// `SplitMix64`. Its results are the same on every machine and in every version of every library.
 #[derive(Debug, Clone)]
-pub(crate) struct Chance(u64);
+pub(crate) struct ScheduleRng(u64);
 
-impl Chance {
+impl ScheduleRng {
     pub(crate) const fn new(seed: u64) -> Self {
         Self(seed)
     }

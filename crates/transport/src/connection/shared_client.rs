@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Acknowledgement, Answer, Clock, Message, ReasonCode, Subscription};
-use bridge_mqtt::{Ack, AckKind, Client, Codes, Published, Timeouts};
+use bridge_mqtt::{Ack, AckKind, Client, PublishResult, SubAck, Timeouts};
 use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
@@ -15,51 +15,51 @@ use crate::SessionConfig;
 use crate::stats::Counters;
 
 /// The window of a connection that receives: it only publishes its status.
-const OF_A_READER: u16 = 16;
+const READER_WINDOW: u16 = 16;
 
 /// The client of one side of a session, over all of its connections.
 #[derive(Debug)]
 pub(crate) struct Line {
-    client: Mutex<Client<Claim>>,
+    client: Mutex<Client<ResponseSlot>>,
     clock: Arc<dyn Clock>,
     /// Wakes the task that transfers the bytes.
-    pub(super) carrier: AtomicWaker,
+    pub(super) io_waker: AtomicWaker,
     /// Notified when an acknowledgement was given or a QoS 2 message was released.
     pub(super) progress: Notify,
     /// Notified when the session should connect immediately.
-    pub(crate) hurry: Notify,
+    pub(crate) reconnect_now: Notify,
     /// How many messages have arrived.
-    pub(super) came: AtomicU64,
+    pub(super) received_count: AtomicU64,
     /// How many reads have brought only a part of a packet.
     pub(super) fragments: AtomicU64,
     /// Notified when the broker has sent something, and when the connection has ended.
-    pub(super) heard: Notify,
+    pub(super) activity: Notify,
     /// Whether the connection is being read at the moment.
     pub(super) listening: AtomicBool,
 }
 
 /// The receiver of an answer from the broker.
 #[derive(Debug)]
-pub(crate) enum Claim {
+pub(crate) enum ResponseSlot {
     /// For a message that the session forwards, with its place in the window.
     Message(oneshot::Sender<Answer>, OwnedSemaphorePermit),
     /// For a status message, with its place in the window.
     Own(oneshot::Sender<Answer>, OwnedSemaphorePermit),
     /// For a SUBSCRIBE or UNSUBSCRIBE.
-    Request(oneshot::Sender<Granted>),
+    Request(oneshot::Sender<SubscribeResponse>),
 }
 
 /// The answer to a SUBSCRIBE or UNSUBSCRIBE.
 #[derive(Debug)]
-pub(crate) struct Granted {
-    pub(crate) answer: Codes,
+pub(crate) struct SubscribeResponse {
+    pub(crate) answer: SubAck,
     /// How many messages had arrived before this answer.
-    pub(crate) came: u64,
+    pub(crate) received_count: u64,
 }
 
 /// Why a SUBSCRIBE or UNSUBSCRIBE has no answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NotGranted {
+pub(crate) enum SubscribeError {
     /// The connection has ended; it reports the reason itself.
     Ended,
     /// The broker does not answer.
@@ -74,7 +74,7 @@ impl Line {
 
     /// For a connection that receives.
     pub(crate) fn reading(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
-        Self::new(config, clock, OF_A_READER)
+        Self::new(config, clock, READER_WINDOW)
     }
 
     fn new(config: &SessionConfig, clock: Arc<dyn Clock>, window: u16) -> Self {
@@ -86,17 +86,17 @@ impl Line {
         Self {
             client: Mutex::new(client),
             clock,
-            carrier: AtomicWaker::new(),
+            io_waker: AtomicWaker::new(),
             progress: Notify::new(),
-            hurry: Notify::new(),
-            came: AtomicU64::new(0),
+            reconnect_now: Notify::new(),
+            received_count: AtomicU64::new(0),
             fragments: AtomicU64::new(0),
-            heard: Notify::new(),
+            activity: Notify::new(),
             listening: AtomicBool::new(true),
         }
     }
 
-    pub(super) fn lock(&self) -> MutexGuard<'_, Client<Claim>> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, Client<ResponseSlot>> {
         self.client.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -105,25 +105,29 @@ impl Line {
     }
 
     /// Calls `act` with the client, and then wakes the connection to send the output.
-    pub(crate) fn with_client<T>(&self, act: impl FnOnce(&mut Client<Claim>, Duration) -> T) -> T {
+    pub(crate) fn with_client<T>(
+        &self,
+        act: impl FnOnce(&mut Client<ResponseSlot>, Duration) -> T,
+    ) -> T {
         let now = self.now();
         let result = act(&mut self.lock(), now);
-        self.carrier.wake();
+        self.io_waker.wake();
         result
     }
 
     /// Publishes a status message. Returns the receiver of its answer, or `None` if the window is
     /// full.
-    pub(crate) fn announce(
+    pub(crate) fn publish_status(
         &self,
         message: &Message,
-        places: &Arc<Semaphore>,
+        window_permits: &Arc<Semaphore>,
     ) -> Option<oneshot::Receiver<Answer>> {
-        let place = Arc::clone(places).try_acquire_owned().ok()?;
+        let place = Arc::clone(window_permits).try_acquire_owned().ok()?;
         let (claim, answer) = oneshot::channel();
-        let published =
-            self.with_client(|client, now| client.publish(message, Claim::Own(claim, place), now));
-        matches!(published, Published::Sent).then_some(answer)
+        let published = self.with_client(|client, now| {
+            client.publish(message, ResponseSlot::Own(claim, place), now)
+        });
+        matches!(published, PublishResult::Sent).then_some(answer)
     }
 
     /// Sends a SUBSCRIBE. Returns the receiver of the SUBACK, or `None` without a connection. With
@@ -132,26 +136,30 @@ impl Line {
         &self,
         to: &[Subscription],
         again: bool,
-    ) -> Option<oneshot::Receiver<Granted>> {
+    ) -> Option<oneshot::Receiver<SubscribeResponse>> {
         let (claim, answer) = oneshot::channel();
-        let claim = Claim::Request(claim);
+        let claim = ResponseSlot::Request(claim);
         let asked = self.with_client(|client, now| client.subscribe(to, again, claim, now));
         asked.is_ok().then_some(answer)
     }
 
     /// Sends an UNSUBSCRIBE. Returns the receiver of the UNSUBACK, or `None` without a connection.
-    pub(crate) fn unsubscribe(&self, from: &[String]) -> Option<oneshot::Receiver<Granted>> {
+    pub(crate) fn unsubscribe(
+        &self,
+        from: &[String],
+    ) -> Option<oneshot::Receiver<SubscribeResponse>> {
         let (claim, answer) = oneshot::channel();
         let from: Vec<_> = from.iter().map(String::as_str).collect();
-        let asked =
-            self.with_client(|client, now| client.unsubscribe(&from, Claim::Request(claim), now));
+        let asked = self.with_client(|client, now| {
+            client.unsubscribe(&from, ResponseSlot::Request(claim), now)
+        });
         asked.is_ok().then_some(answer)
     }
 
     /// Waits for a `condition` that a packet of the broker or the end of the connection makes true.
-    pub(crate) async fn until(&self, condition: impl Fn(&Client<Claim>) -> bool) {
+    pub(crate) async fn until(&self, condition: impl Fn(&Client<ResponseSlot>) -> bool) {
         loop {
-            let heard = self.heard.notified();
+            let heard = self.activity.notified();
             if condition(&self.lock()) {
                 return;
             }
@@ -162,7 +170,8 @@ impl Line {
     /// Whether messages are unanswered, and nobody waits for their answers any more.
     pub(crate) fn is_abandoned(&self) -> bool {
         let client = self.lock();
-        let is_dropped = |claim: &Claim| matches!(claim, Claim::Message(to, _) if to.is_closed());
+        let is_dropped =
+            |claim: &ResponseSlot| matches!(claim, ResponseSlot::Message(to, _) if to.is_closed());
         client.unanswered() > 0 && client.claims().all(is_dropped)
     }
 
@@ -183,31 +192,36 @@ impl Line {
     }
 
     /// Reports that an acknowledgement was given.
-    pub(crate) fn gave(&self) {
+    pub(crate) fn notify_ack(&self) {
         self.progress.notify_waiters();
     }
 
     /// How many messages have arrived, including recognised repetitions.
-    pub(crate) fn came(&self) -> u64 {
-        self.came.load(Ordering::Acquire)
+    pub(crate) fn received_count(&self) -> u64 {
+        self.received_count.load(Ordering::Acquire)
     }
 
     /// Waits for the answer to a request. Fails if the connection has ended, or if there is no
     /// answer `within` the time limit while the connection is read and no messages arrive.
     pub(crate) async fn granted(
         &self,
-        mut answer: oneshot::Receiver<Granted>,
+        mut answer: oneshot::Receiver<SubscribeResponse>,
         within: Duration,
-    ) -> Result<Granted, NotGranted> {
-        let arrived = || (self.came(), self.fragments.load(Ordering::Relaxed));
+    ) -> Result<SubscribeResponse, SubscribeError> {
+        let arrived = || {
+            (
+                self.received_count(),
+                self.fragments.load(Ordering::Relaxed),
+            )
+        };
         loop {
             let before = arrived();
             match timeout(within, &mut answer).await {
                 Ok(Ok(granted)) => return Ok(granted),
-                Ok(Err(_)) => return Err(NotGranted::Ended),
+                Ok(Err(_)) => return Err(SubscribeError::Ended),
                 // Messages arrive before the answer, or there is no room to read it. Keep waiting.
                 Err(_) if arrived() != before || !self.listening.load(Ordering::Relaxed) => {}
-                Err(_) => return Err(NotGranted::Unanswered),
+                Err(_) => return Err(SubscribeError::Unanswered),
             }
         }
     }
@@ -215,10 +229,10 @@ impl Line {
     /// Completes when the broker expects nothing more from us: all messages are settled or left,
     /// acknowledged, and released. Returns `false` if none of them makes progress `within` the time
     /// limit.
-    pub(crate) async fn owes_nothing(&self, within: Duration) -> bool {
+    pub(crate) async fn fully_acknowledged(&self, within: Duration) -> bool {
         loop {
             let progress = self.progress.notified();
-            if self.lock().owes_nothing() {
+            if self.lock().is_fully_acknowledged() {
                 return true;
             }
             if timeout(within, progress).await.is_err() {
@@ -228,9 +242,9 @@ impl Line {
     }
 }
 
-impl Claim {
+impl ResponseSlot {
     /// Passes the answer on, and frees the place in the window.
-    pub(crate) fn told(self, answer: Answer, counters: &Counters) {
+    pub(crate) fn complete(self, answer: Answer, counters: &Counters) {
         let (waiting, place) = match self {
             Self::Message(waiting, place) => {
                 counters.told(&answer);

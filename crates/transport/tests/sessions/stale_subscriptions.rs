@@ -173,7 +173,7 @@ async fn a_session_that_the_broker_has_lost_leaves_nothing_over() {
 }
 
 #[tokio::test]
-async fn what_is_still_under_way_of_an_ended_subscription_is_acknowledged_in_its_turn() {
+async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its_turn() {
     let folder = tempfile::tempdir().unwrap();
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.expect_connect().await;

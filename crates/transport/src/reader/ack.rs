@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bridge_core::Acknowledge;
-use bridge_mqtt::{Concern, Given, Ticket};
+use bridge_mqtt::{AckDecision, AckScope, Ticket};
 use tokio::sync::Notify;
 
 use crate::connection::Line;
@@ -15,36 +15,39 @@ use crate::stats::Counters;
 /// it is dropped, unless the broker has repeated the message on the current connection: then it is
 /// sent there.
 #[derive(Debug)]
-pub(super) struct Acks {
+pub(super) struct AckSender {
     pub(super) line: Arc<Line>,
     pub(super) counters: Arc<Counters>,
     /// Notified when a message of the current connection is left with the broker.
     pub(super) left: Notify,
 }
 
-impl Acks {
-    fn give(&self, ticket: Ticket, given: Given) {
+impl AckSender {
+    fn settle(&self, ticket: Ticket, given: AckDecision) {
         let concern = self
             .line
-            .with_client(|client, now| client.give(ticket, given, now));
+            .with_client(|client, now| client.settle(ticket, given, now));
         match (concern, given) {
-            (Concern::Here, Given::Left) => {
+            (AckScope::CurrentConnection, AckDecision::Left) => {
                 self.counters.left.add(1);
                 self.left.notify_one();
             }
-            (Concern::Nowhere, Given::Settled) => self.counters.late_acknowledgements.add(1),
-            (Concern::Here, Given::Settled) | (Concern::Nowhere, Given::Left) => {}
+            (AckScope::NotNeeded, AckDecision::Settled) => {
+                self.counters.late_acknowledgements.add(1);
+            }
+            (AckScope::CurrentConnection, AckDecision::Settled)
+            | (AckScope::NotNeeded, AckDecision::Left) => {}
         }
-        self.line.gave();
+        self.line.notify_ack();
     }
 }
 
 /// The right to acknowledge one message; empty for a QoS 0 message.
 #[derive(Debug)]
-pub(super) struct Receipt(Option<(Arc<Acks>, Ticket)>);
+pub(super) struct AckHandle(Option<(Arc<AckSender>, Ticket)>);
 
-impl Receipt {
-    pub(super) fn new(acks: &Arc<Acks>, ticket: Option<Ticket>) -> Self {
+impl AckHandle {
+    pub(super) fn new(acks: &Arc<AckSender>, ticket: Option<Ticket>) -> Self {
         Self(ticket.map(|ticket| (Arc::clone(acks), ticket)))
     }
 
@@ -53,25 +56,25 @@ impl Receipt {
         Self(None)
     }
 
-    fn give(&mut self, given: Given) {
+    fn settle(&mut self, given: AckDecision) {
         if let Some((acks, ticket)) = self.0.take() {
-            acks.give(ticket, given);
+            acks.settle(ticket, given);
         }
     }
 }
 
-impl Acknowledge for Receipt {
+impl Acknowledge for AckHandle {
     fn settled(mut self: Box<Self>) {
-        self.give(Given::Settled);
+        self.settle(AckDecision::Settled);
     }
 
     fn leave(mut self: Box<Self>) {
-        self.give(Given::Left);
+        self.settle(AckDecision::Left);
     }
 }
 
-impl Drop for Receipt {
+impl Drop for AckHandle {
     fn drop(&mut self) {
-        self.give(Given::Left);
+        self.settle(AckDecision::Left);
     }
 }

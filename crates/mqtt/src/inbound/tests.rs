@@ -6,32 +6,32 @@ mod schedules;
 
 const WINDOW: u16 = 4;
 /// How many ids may belong to messages that have not arrived yet.
-const UNDER_WAY: u16 = 2 * WINDOW;
+const IN_FLIGHT: u16 = 2 * WINDOW;
 
 /// A reader, and the packet ids that it has acknowledged on the current connection.
-struct Side {
-    receiving: Receiving,
+struct InboundHarness {
+    inbound: InboundState,
     acknowledged: Vec<u16>,
 }
 
-impl Side {
+impl InboundHarness {
     fn new() -> Self {
-        let mut receiving = Receiving::new(WINDOW);
-        receiving.begin(false);
+        let mut inbound = InboundState::new(WINDOW);
+        inbound.begin(false);
         Self {
-            receiving,
+            inbound,
             acknowledged: Vec::new(),
         }
     }
 
     fn send(&mut self) {
         let acknowledged = &mut self.acknowledged;
-        self.receiving
-            .send_what_is_due(|packet_id, _| acknowledged.push(packet_id));
+        self.inbound
+            .send_due_acks(|packet_id, _| acknowledged.push(packet_id));
     }
 
-    fn arrive(&mut self, qos: QoS, packet_id: u16, dup: bool, content: u64) -> Arrival {
-        let arrival = self.receiving.arrived(Incoming {
+    fn arrive(&mut self, qos: QoS, packet_id: u16, dup: bool, content: u64) -> ArrivalKind {
+        let arrival = self.inbound.arrived(InboundPublish {
             packet_id,
             qos,
             dup,
@@ -46,136 +46,142 @@ impl Side {
         ticket(self.arrive(QoS::AtLeastOnce, packet_id, false, u64::from(packet_id)))
     }
 
-    fn again(&mut self, packet_id: u16) -> Arrival {
+    fn again(&mut self, packet_id: u16) -> ArrivalKind {
         self.arrive(QoS::AtLeastOnce, packet_id, true, u64::from(packet_id))
     }
 
-    fn give(&mut self, ticket: Ticket, given: Given) -> Concern {
-        let concern = self.receiving.give(ticket, given);
+    fn settle(&mut self, ticket: Ticket, decision: AckDecision) -> AckScope {
+        let concern = self.inbound.settle(ticket, decision);
         self.send();
         concern
     }
 
     fn reconnect(&mut self, resumed: bool) {
-        self.receiving.end();
+        self.inbound.end();
         self.acknowledged.clear();
-        self.receiving.begin(resumed);
+        self.inbound.begin(resumed);
     }
 }
 
-fn ticket(arrival: Arrival) -> Ticket {
+fn ticket(arrival: ArrivalKind) -> Ticket {
     match arrival {
-        Arrival::New(ticket) => ticket,
+        ArrivalKind::New(ticket) => ticket,
         other => panic!("the message is not handed out: {other:?}"),
     }
 }
 
-fn is_new(arrival: Arrival) -> bool {
-    matches!(arrival, Arrival::New(_))
+fn is_new(arrival: ArrivalKind) -> bool {
+    matches!(arrival, ArrivalKind::New(_))
 }
 
 #[test]
 fn an_unsettled_message_is_acknowledged_on_the_connection_that_repeats_it() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let (one, two) = (side.fresh(1), side.fresh(2));
     side.reconnect(true);
-    assert_eq!(side.again(1), Arrival::Recognised);
-    assert_eq!(side.again(2), Arrival::Recognised);
-    assert_eq!(side.give(two, Given::Settled), Concern::Here);
+    assert_eq!(side.again(1), ArrivalKind::Duplicate);
+    assert_eq!(side.again(2), ArrivalKind::Duplicate);
+    assert_eq!(
+        side.settle(two, AckDecision::Settled),
+        AckScope::CurrentConnection
+    );
     assert_eq!(side.acknowledged, [0; 0], "in order of arrival");
-    assert_eq!(side.give(one, Given::Settled), Concern::Here);
+    assert_eq!(
+        side.settle(one, AckDecision::Settled),
+        AckScope::CurrentConnection
+    );
     assert_eq!(side.acknowledged, [1, 2]);
 }
 
 #[test]
 fn what_settled_in_between_is_acknowledged_when_it_comes_again_and_not_before() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let one = side.fresh(1);
-    side.receiving.end();
-    assert_eq!(side.give(one, Given::Settled), Concern::Nowhere);
-    side.receiving.begin(true);
+    side.inbound.end();
+    assert_eq!(side.settle(one, AckDecision::Settled), AckScope::NotNeeded);
+    side.inbound.begin(true);
     side.send();
     assert_eq!(side.acknowledged, [0; 0]);
-    assert_eq!(side.again(1), Arrival::Recognised);
+    assert_eq!(side.again(1), ArrivalKind::Duplicate);
     assert_eq!(side.acknowledged, [1]);
 }
 
 #[test]
 fn what_settled_out_of_turn_before_the_end_is_acknowledged_when_it_comes_again() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let (_one, two) = (side.fresh(1), side.fresh(2));
-    side.give(two, Given::Settled);
+    side.settle(two, AckDecision::Settled);
     side.reconnect(true);
-    assert_eq!(side.again(2), Arrival::Recognised);
+    assert_eq!(side.again(2), ArrivalKind::Duplicate);
     assert_eq!(side.acknowledged, [2]);
 }
 
 #[test]
 fn what_was_left_is_handed_out_again() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let (one, two) = (side.fresh(1), side.fresh(2));
-    side.give(one, Given::Left);
-    assert!(!side.receiving.any_left(), "not of an earlier connection");
-    side.receiving.end();
-    side.give(two, Given::Left);
-    assert!(side.receiving.any_left());
-    side.receiving.begin(true);
+    side.settle(one, AckDecision::Left);
+    assert!(!side.inbound.any_left(), "not of an earlier connection");
+    side.inbound.end();
+    side.settle(two, AckDecision::Left);
+    assert!(side.inbound.any_left());
+    side.inbound.begin(true);
     assert!(is_new(side.again(1)) && is_new(side.again(2)));
-    assert!(!side.receiving.any_left());
+    assert!(!side.inbound.any_left());
 }
 
 #[test]
 fn other_content_or_no_dup_is_another_message() {
     for (dup, content) in [(false, 1), (true, 7)] {
-        let mut side = Side::new();
+        let mut side = InboundHarness::new();
         let old = side.fresh(1);
         side.reconnect(true);
         let new = ticket(side.arrive(QoS::AtLeastOnce, 1, dup, content));
-        assert_eq!(side.give(old, Given::Settled), Concern::Nowhere);
+        assert_eq!(side.settle(old, AckDecision::Settled), AckScope::NotNeeded);
         assert_eq!(
             side.acknowledged, [0; 0],
             "the new message is not acknowledged"
         );
-        side.give(new, Given::Settled);
+        side.settle(new, AckDecision::Settled);
         assert_eq!(side.acknowledged, [1]);
     }
 }
 
 #[test]
 fn a_lost_session_is_forgotten() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let old = side.fresh(1);
     side.reconnect(false);
     assert!(is_new(side.again(1)));
-    assert_eq!(side.give(old, Given::Settled), Concern::Nowhere);
+    assert_eq!(side.settle(old, AckDecision::Settled), AckScope::NotNeeded);
     assert_eq!(side.acknowledged, [0; 0]);
 }
 
 #[test]
 fn two_connections_lost_in_a_row_change_nothing() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let (one, two, three) = (side.fresh(1), side.fresh(2), side.fresh(3));
     side.reconnect(true);
-    assert_eq!(side.again(1), Arrival::Recognised);
+    assert_eq!(side.again(1), ArrivalKind::Duplicate);
     side.reconnect(true);
-    side.give(two, Given::Settled);
+    side.settle(two, AckDecision::Settled);
     for packet_id in 1..=3 {
-        assert_eq!(side.again(packet_id), Arrival::Recognised);
-        assert_eq!(side.again(packet_id), Arrival::Repeated);
+        assert_eq!(side.again(packet_id), ArrivalKind::Duplicate);
+        assert_eq!(side.again(packet_id), ArrivalKind::Repeated);
     }
-    side.give(one, Given::Settled);
-    side.give(three, Given::Settled);
+    side.settle(one, AckDecision::Settled);
+    side.settle(three, AckDecision::Settled);
     assert_eq!(side.acknowledged, [1, 2, 3]);
 }
 
 #[test]
 fn a_message_of_qos_2_is_recognised_until_its_pubrec_and_its_id_is_free_after() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let two = QoS::ExactlyOnce;
     let one = ticket(side.arrive(two, 1, false, 0));
     side.reconnect(true);
-    assert_eq!(side.arrive(two, 1, true, 0), Arrival::Recognised);
-    side.give(one, Given::Settled);
+    assert_eq!(side.arrive(two, 1, true, 0), ArrivalKind::Duplicate);
+    side.settle(one, AckDecision::Settled);
     assert_eq!(side.acknowledged, [1]);
     side.reconnect(true);
     assert!(is_new(side.arrive(two, 1, true, 0)), "after its release");
@@ -184,18 +190,18 @@ fn a_message_of_qos_2_is_recognised_until_its_pubrec_and_its_id_is_free_after() 
 /// Receives many messages and then ten more. All of the many and the first five of the ten are
 /// acknowledged, but nobody knows whether the broker has read this. Returns the ids of the ten,
 /// which are used in turn.
-fn half_acknowledged(first: u16) -> (Side, Vec<u16>) {
+fn half_acknowledged(first: u16) -> (InboundHarness, Vec<u16>) {
     let in_turns = (first..=u16::MAX).chain(1..first);
-    let ids: Vec<_> = in_turns.take(usize::from(UNDER_WAY) + 20).collect();
+    let ids: Vec<_> = in_turns.take(usize::from(IN_FLIGHT) + 20).collect();
     let (before, ten) = ids.split_at(ids.len() - 10);
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     for id in before {
         let ticket = side.fresh(*id);
-        side.give(ticket, Given::Settled);
+        side.settle(ticket, AckDecision::Settled);
     }
     let tickets: Vec<_> = ten.iter().map(|id| side.fresh(*id)).collect();
     for ticket in tickets.into_iter().take(5) {
-        side.give(ticket, Given::Settled);
+        side.settle(ticket, AckDecision::Settled);
     }
     assert_eq!(side.acknowledged.len(), ids.len() - 5);
     side.reconnect(true);
@@ -205,10 +211,10 @@ fn half_acknowledged(first: u16) -> (Side, Vec<u16>) {
 #[test]
 fn an_acknowledgement_that_was_not_read_is_given_again() {
     // With the second start, the ids wrap around in the middle.
-    for first in [1, u16::MAX - UNDER_WAY - 12] {
+    for first in [1, u16::MAX - IN_FLIGHT - 12] {
         let (mut side, ids) = half_acknowledged(first);
         for id in &ids[..6] {
-            assert_eq!(side.again(*id), Arrival::Recognised);
+            assert_eq!(side.again(*id), ArrivalKind::Duplicate);
         }
         assert_eq!(side.acknowledged, ids[..5]);
     }
@@ -218,7 +224,7 @@ fn an_acknowledgement_that_was_not_read_is_given_again() {
 fn what_comes_after_all_that_was_open_is_new_even_with_an_id_and_content_of_before() {
     let (mut side, ids) = half_acknowledged(1);
     for id in &ids[5..] {
-        assert_eq!(side.again(*id), Arrival::Recognised);
+        assert_eq!(side.again(*id), ArrivalKind::Duplicate);
     }
     assert!(is_new(side.again(ids[4])));
 }
@@ -226,7 +232,7 @@ fn what_comes_after_all_that_was_open_is_new_even_with_an_id_and_content_of_befo
 #[test]
 fn what_comes_out_of_its_turn_is_new() {
     let (mut side, ids) = half_acknowledged(1);
-    assert_eq!(side.again(ids[5]), Arrival::Recognised);
+    assert_eq!(side.again(ids[5]), ArrivalKind::Duplicate);
     assert!(is_new(side.again(ids[4])));
 
     let (mut side, ids) = half_acknowledged(1);
@@ -238,68 +244,68 @@ fn what_comes_out_of_its_turn_is_new() {
 /// ones before the old ones.
 #[test]
 fn i07_where_a_few_ids_are_taken_in_turns_one_that_comes_first_may_mean_a_new_message() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let tickets: Vec<_> = (1..=6).map(|id| side.fresh(id)).collect();
     for ticket in tickets.into_iter().take(4) {
-        side.give(ticket, Given::Settled);
+        side.settle(ticket, AckDecision::Settled);
     }
     assert_eq!(side.acknowledged, [1, 2, 3, 4]);
     // The broker has read the acknowledgements, and has reused the ids 1 and 2 for messages that
     // have not arrived.
     side.reconnect(true);
     assert!(is_new(side.again(1)) && is_new(side.again(2)));
-    assert_eq!(side.again(5), Arrival::Recognised);
-    assert_eq!(side.again(6), Arrival::Recognised);
+    assert_eq!(side.again(5), ArrivalKind::Duplicate);
+    assert_eq!(side.again(6), ArrivalKind::Duplicate);
 }
 
 #[test]
 fn i07_an_id_is_past_only_where_enough_others_were_taken_in_turns_before_it() {
     for (id, past) in [(1, false), (9, false), (10, true), (19, true)] {
-        let mut side = Side::new();
-        let count = UNDER_WAY + 20;
+        let mut side = InboundHarness::new();
+        let count = IN_FLIGHT + 20;
         let tickets: Vec<_> = (1..=count).map(|id| side.fresh(id)).collect();
         for ticket in tickets.into_iter().take(19) {
-            side.give(ticket, Given::Settled);
+            side.settle(ticket, AckDecision::Settled);
         }
         // Pretend that the ids have been rising for exactly this long.
-        side.receiving.ids.risen = count - 9 + UNDER_WAY;
+        side.inbound.ids.rising_for = count - 9 + IN_FLIGHT;
         side.reconnect(true);
-        assert_eq!(side.again(id) == Arrival::Recognised, past, "{id}");
+        assert_eq!(side.again(id) == ArrivalKind::Duplicate, past, "{id}");
     }
 }
 
 #[test]
 fn where_ids_are_taken_again_at_once_an_acknowledged_one_means_a_new_message() {
     // The ids are 1, 2, 3, 4, 1, 2 and so on. Each id is free again when it is reused.
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     let mut tickets = VecDeque::new();
     for n in 0..20 {
         if tickets.len() == usize::from(WINDOW) {
             let ticket = tickets.pop_front().unwrap();
-            side.give(ticket, Given::Settled);
+            side.settle(ticket, AckDecision::Settled);
         }
         let packet_id = n % WINDOW + 1;
         let arrival = side.arrive(QoS::AtLeastOnce, packet_id, false, 0);
         tickets.push_back(ticket(arrival));
     }
-    side.give(tickets.pop_front().unwrap(), Given::Settled);
+    side.settle(tickets.pop_front().unwrap(), AckDecision::Settled);
     side.reconnect(true);
     assert!(is_new(side.arrive(QoS::AtLeastOnce, 1, true, 0)));
     for packet_id in 2..=4 {
         let arrival = side.arrive(QoS::AtLeastOnce, packet_id, true, 0);
-        assert_eq!(arrival, Arrival::Recognised);
+        assert_eq!(arrival, ArrivalKind::Duplicate);
     }
 }
 
 #[test]
 fn the_memory_is_limited_by_the_number_of_packet_ids() {
-    let mut side = Side::new();
+    let mut side = InboundHarness::new();
     for n in 0..200_000_u32 {
         let packet_id = u16::try_from(n % 65_535 + 1).unwrap();
         let ticket = side.fresh(packet_id);
-        side.give(ticket, Given::Settled);
+        side.settle(ticket, AckDecision::Settled);
     }
-    assert!(side.receiving.known.len() <= usize::from(u16::MAX - NEAR) + 1);
+    assert!(side.inbound.tracked.len() <= usize::from(u16::MAX - MAX_ID_DISTANCE) + 1);
     side.reconnect(false);
-    assert_eq!(side.receiving.known.len(), 0);
+    assert_eq!(side.inbound.tracked.len(), 0);
 }

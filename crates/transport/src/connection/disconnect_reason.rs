@@ -4,17 +4,17 @@ use std::io;
 use std::time::Duration;
 
 use bridge_core::{Closing, ReasonCode};
-use bridge_mqtt::{ConnAck, Disconnect, Violation};
+use bridge_mqtt::{ConnAck, Disconnect, ProtocolViolation};
 
 use crate::dial::{DialError, closed};
 use crate::keys::KeyError;
 
 /// A reason code with the reason string of the broker, if it sent one.
-pub(crate) type Said = (ReasonCode, Option<String>);
+pub(crate) type BrokerReason = (ReasonCode, Option<String>);
 
 /// Why a connection failed or has ended.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Ending {
+pub(crate) enum DisconnectReason {
     /// The session closed the connection itself.
     #[error("closed by the bridge")]
     Closed,
@@ -22,16 +22,16 @@ pub(crate) enum Ending {
     #[error("the lease has ended")]
     SteppedDown,
     /// MQTT 5 §3.2.2.2.
-    #[error("the broker refused the connection: {}{}", said(.0), remedy(.0.0))]
-    Refused(Said),
+    #[error("the broker refused the connection: {}{}", broker_reason(.0), remedy(.0.0))]
+    Refused(BrokerReason),
     /// MQTT 5 §3.14.
-    #[error("the broker disconnected: {}", said(.0))]
-    Disconnected(Said),
+    #[error("the broker disconnected: {}", broker_reason(.0))]
+    Disconnected(BrokerReason),
     /// MQTT 5 §4.11.
-    #[error("the broker redirects the session to another broker: {}", said(.answer))]
+    #[error("the broker redirects the session to another broker: {}", broker_reason(.answer))]
     Redirected {
         /// The reason code, 0x9C or 0x9D.
-        answer: Said,
+        answer: BrokerReason,
         /// The other broker, if it was named.
         to: Option<String>,
     },
@@ -56,13 +56,13 @@ pub(crate) enum Ending {
     ClosedUnanswered,
     /// The connection is open, but no CONNACK arrives.
     #[error("connected, but the broker did not answer CONNECT within connect_timeout")]
-    NotWelcomed,
+    NoConnAck,
     /// MQTT 5 §4.13.
     #[error("{0}")]
-    Violated(Violation),
+    ProtocolError(ProtocolViolation),
     /// The broker no longer answers anything.
     #[error("the broker has sent nothing for {0:.1?}")]
-    Silent(Duration),
+    KeepAliveTimeout(Duration),
     /// The broker answers pings, but not this request.
     #[error("the broker did not answer a {what} for {after:.1?}")]
     Unanswered {
@@ -73,7 +73,7 @@ pub(crate) enum Ending {
     },
 }
 
-impl Ending {
+impl DisconnectReason {
     /// The ending for a CONNACK that refuses the connection.
     pub(super) fn refused(connack: ConnAck) -> Self {
         let answer = (connack.code, connack.reason_string);
@@ -108,7 +108,7 @@ impl Ending {
     }
 
     /// Whether the connection was closed or cut without a reason.
-    pub(crate) fn is_wordless(&self) -> bool {
+    pub(crate) fn is_unexplained(&self) -> bool {
         match self {
             Self::ClosedByPeer => true,
             Self::Failed(error) => closed(error),
@@ -120,7 +120,7 @@ impl Ending {
     pub(super) fn is_outage(&self) -> bool {
         use io::ErrorKind::{HostUnreachable, NetworkDown, NetworkUnreachable, TimedOut};
         match self {
-            Self::Silent(_) => true,
+            Self::KeepAliveTimeout(_) => true,
             Self::Failed(error) => matches!(
                 error.kind(),
                 TimedOut | HostUnreachable | NetworkUnreachable | NetworkDown
@@ -139,7 +139,7 @@ const fn is_redirect(code: ReasonCode) -> bool {
     matches!(code.get(), 0x9C | 0x9D)
 }
 
-fn said((code, text): &Said) -> String {
+fn broker_reason((code, text): &BrokerReason) -> String {
     match text {
         Some(text) => format!("{code} ({text:?})"),
         None => code.to_string(),

@@ -12,12 +12,12 @@ use crate::Ack;
 
 /// How many other ids are used, at least, before an id is used again. Some brokers acknowledge a
 /// message twice, and the second acknowledgement must not be taken for that of another message.
-const SHORTEST_TURN: usize = 1_024;
+const MIN_ID_REUSE_DISTANCE: usize = 1_024;
 
 /// The open exchanges of one session. The broker's window limits how many have a claim; exchanges
 /// that earlier connections left open are kept as well.
 #[derive(Debug)]
-pub(crate) struct Sending<C> {
+pub(crate) struct OutboundState<C> {
     /// The slot at index `n` belongs to packet id `n + 1`. Ids are used in turn, so that no id is
     /// reused immediately.
     slots: Vec<Option<Exchange<C>>>,
@@ -27,7 +27,7 @@ pub(crate) struct Sending<C> {
     open: usize,
     /// QoS 2 exchanges that earlier connections left open, by content and packet id. The value is
     /// the answer, if it arrived before the message was published again.
-    left: BTreeMap<(u64, u16), Option<Ack>>,
+    interrupted: BTreeMap<(u64, u16), Option<Ack>>,
 }
 
 /// The exchange of one published message.
@@ -35,20 +35,20 @@ pub(crate) struct Sending<C> {
 pub(crate) struct Exchange<C> {
     /// The claim on the answer; `None` after the connection has ended.
     pub(crate) claim: Option<C>,
-    pub(crate) stage: Stage,
+    pub(crate) stage: ExchangeStage,
     /// The number of the request that the broker has to answer next, within its connection.
     pub(crate) request: u64,
     /// The position in the order of publishing and releasing, over all connections.
     pub(crate) number: u64,
     /// The number of bytes that were sent on the connection before this message.
-    pub(crate) begins: u64,
+    pub(crate) stream_offset: u64,
     /// A digest of the parts that make two messages equal; only for QoS 2.
     pub(crate) content: u64,
 }
 
 /// The answer that the broker has to send next.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum ExchangeStage {
     /// PUBACK or PUBREC.
     Published(QoS),
     /// PUBCOMP: the broker has the message. Contains the position of the PUBREL in the order of
@@ -58,21 +58,21 @@ pub(crate) enum Stage {
 
 /// An exchange that an earlier connection left open.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Left {
+pub(crate) enum InterruptedExchange {
     /// The exchange is open with this packet id and in this stage.
-    At(u16, Stage),
+    At(u16, ExchangeStage),
     /// The broker has answered it on the current connection.
     Answered(Ack),
 }
 
-impl<C> Sending<C> {
+impl<C> OutboundState<C> {
     pub(crate) const fn new() -> Self {
         Self {
             slots: Vec::new(),
             latest: 0,
             limit: 0,
             open: 0,
-            left: BTreeMap::new(),
+            interrupted: BTreeMap::new(),
         }
     }
 
@@ -98,7 +98,7 @@ impl<C> Sending<C> {
     pub(crate) fn next_id(&mut self, taken: impl Fn(u16) -> bool) -> Option<u16> {
         // Exchanges that earlier connections left open do not count for the limit, but they use
         // packet ids. So more ids than `limit` are needed.
-        let turn = self.limit.saturating_mul(2).max(SHORTEST_TURN);
+        let turn = self.limit.saturating_mul(2).max(MIN_ID_REUSE_DISTANCE);
         let most = turn.min(usize::from(u16::MAX)).max(self.slots.len());
         let turns = (self.latest..most).chain(0..self.latest);
         let mut turns = turns.chain(most..usize::from(u16::MAX));
@@ -137,7 +137,7 @@ impl<C> Sending<C> {
     pub(crate) fn end(&mut self, ack: Ack) -> Option<(C, Ack)> {
         let exchange = self.slot(ack.packet_id)?.take()?;
         let Some(claim) = exchange.claim else {
-            if let Some(answer) = self.left.get_mut(&(exchange.content, ack.packet_id)) {
+            if let Some(answer) = self.interrupted.get_mut(&(exchange.content, ack.packet_id)) {
                 *answer = Some(ack);
             }
             return None;
@@ -156,43 +156,46 @@ impl<C> Sending<C> {
             if let Some(open) = slot
                 && let Some(claim) = open.claim.take()
             {
-                claims.push((open.number, open.begins, claim));
-                if open.stage == Stage::Published(QoS::AtLeastOnce) {
+                claims.push((open.number, open.stream_offset, claim));
+                if open.stage == ExchangeStage::Published(QoS::AtLeastOnce) {
                     *slot = None;
                 } else {
-                    self.left.insert((open.content, packet_id), None);
+                    self.interrupted.insert((open.content, packet_id), None);
                 }
             }
         }
         self.open = 0;
-        self.tidy();
+        self.shrink();
         claims
     }
 
     /// Removes and returns the exchange that an earlier connection left open for a message with
     /// this content.
-    pub(crate) fn take_left(&mut self, content: u64) -> Option<Left> {
-        let mut same = self.left.range((content, 0)..=(content, u16::MAX));
+    pub(crate) fn take_interrupted(&mut self, content: u64) -> Option<InterruptedExchange> {
+        let mut same = self.interrupted.range((content, 0)..=(content, u16::MAX));
         let (&key, _) = same.next()?;
         let (_, packet_id) = key;
-        match self.left.remove(&key)? {
-            Some(ack) => Some(Left::Answered(ack)),
-            None => Some(Left::At(packet_id, self.get(packet_id)?.stage)),
+        match self.interrupted.remove(&key)? {
+            Some(ack) => Some(InterruptedExchange::Answered(ack)),
+            None => Some(InterruptedExchange::At(
+                packet_id,
+                self.get(packet_id)?.stage,
+            )),
         }
     }
 
     /// Messages of earlier connections will not be published again. Their packet ids stay in use,
     /// because the broker may still know them.
-    pub(crate) fn expect_nothing(&mut self) {
-        self.left.clear();
+    pub(crate) fn abandon_resends(&mut self) {
+        self.interrupted.clear();
     }
 
     /// The packet ids for which a PUBREL was sent, in that order: MQTT 5 §4.6.
     pub(crate) fn released(&self) -> Vec<u16> {
         let slots = (1..=u16::MAX).zip(&self.slots);
         let released = slots.filter_map(|(packet_id, slot)| match slot.as_ref()?.stage {
-            Stage::Released(number) => Some((number, packet_id)),
-            Stage::Published(_) => None,
+            ExchangeStage::Released(number) => Some((number, packet_id)),
+            ExchangeStage::Published(_) => None,
         });
         let mut released: Vec<_> = released.collect();
         released.sort_unstable();
@@ -201,16 +204,16 @@ impl<C> Sending<C> {
 
     /// A new session begins: forgets the exchanges of earlier connections, except for answers that
     /// have already arrived.
-    pub(crate) fn forget(&mut self) {
-        self.left.retain(|_, answer| answer.is_some());
+    pub(crate) fn reset(&mut self) {
+        self.interrupted.retain(|_, answer| answer.is_some());
         for slot in &mut self.slots {
             slot.take_if(|open| open.claim.is_none());
         }
-        self.tidy();
+        self.shrink();
     }
 
     /// Frees the memory if no exchange is open.
-    fn tidy(&mut self) {
+    fn shrink(&mut self) {
         if self.slots.iter().all(Option::is_none) {
             self.slots = Vec::new();
             self.latest = 0;
@@ -225,35 +228,35 @@ mod tests {
     use super::*;
     use crate::AckKind;
 
-    const QOS_1: Stage = Stage::Published(QoS::AtLeastOnce);
-    const QOS_2: Stage = Stage::Published(QoS::ExactlyOnce);
+    const QOS_1: ExchangeStage = ExchangeStage::Published(QoS::AtLeastOnce);
+    const QOS_2: ExchangeStage = ExchangeStage::Published(QoS::ExactlyOnce);
 
-    fn sending(limit: u16) -> Sending<u64> {
-        let mut sending = Sending::new();
-        sending.limit(limit);
-        sending
+    fn outbound(limit: u16) -> OutboundState<u64> {
+        let mut outbound = OutboundState::new();
+        outbound.limit(limit);
+        outbound
     }
 
     /// Publishes a message whose number, content and claim are the same.
-    fn add(sending: &mut Sending<u64>, number: u64, stage: Stage) -> Option<u16> {
-        if sending.is_full() {
+    fn add(outbound: &mut OutboundState<u64>, number: u64, stage: ExchangeStage) -> Option<u16> {
+        if outbound.is_full() {
             return None;
         }
-        let packet_id = sending.next_id(|_| false)?;
-        go_on(sending, packet_id, number, stage);
+        let packet_id = outbound.next_id(|_| false)?;
+        go_on(outbound, packet_id, number, stage);
         Some(packet_id)
     }
 
-    fn go_on(sending: &mut Sending<u64>, packet_id: u16, number: u64, stage: Stage) {
+    fn go_on(outbound: &mut OutboundState<u64>, packet_id: u16, number: u64, stage: ExchangeStage) {
         let exchange = Exchange {
             claim: Some(number),
             stage,
             request: 0,
             number,
-            begins: number,
+            stream_offset: number,
             content: number,
         };
-        sending.put(packet_id, exchange);
+        outbound.put(packet_id, exchange);
     }
 
     fn answer(packet_id: u16) -> Ack {
@@ -267,78 +270,91 @@ mod tests {
 
     #[test]
     fn ids_are_used_in_turn_and_skip_those_in_use() {
-        let mut sending = sending(3);
-        let first: Vec<_> = (0..4).map(|n| add(&mut sending, n, QOS_1)).collect();
+        let mut outbound = outbound(3);
+        let first: Vec<_> = (0..4).map(|n| add(&mut outbound, n, QOS_1)).collect();
         assert_eq!(first, [Some(1), Some(2), Some(3), None]);
         for id in [2, 3] {
-            assert!(sending.end(answer(id)).is_some() && sending.end(answer(id)).is_none());
+            assert!(outbound.end(answer(id)).is_some() && outbound.end(answer(id)).is_none());
         }
         for id in 4..=1_024 {
-            assert_eq!(add(&mut sending, 4, QOS_1), Some(id), "and not 2 again");
-            sending.end(answer(id));
+            assert_eq!(add(&mut outbound, 4, QOS_1), Some(id), "and not 2 again");
+            outbound.end(answer(id));
         }
-        assert_eq!(add(&mut sending, 5, QOS_1), Some(2), "1 is in use");
-        assert!(sending.get(0).is_none() && sending.get(u16::MAX).is_none());
+        assert_eq!(add(&mut outbound, 5, QOS_1), Some(2), "1 is in use");
+        assert!(outbound.get(0).is_none() && outbound.get(u16::MAX).is_none());
     }
 
     #[test]
     fn an_id_that_is_taken_by_something_else_is_not_given() {
-        let mut sending = sending(2);
-        assert_eq!(sending.next_id(|id| id <= 5), Some(6));
-        assert_eq!(sending.next_id(|_| true), None);
+        let mut outbound = outbound(2);
+        assert_eq!(outbound.next_id(|id| id <= 5), Some(6));
+        assert_eq!(outbound.next_id(|_| true), None);
     }
 
     #[test]
     fn an_exchange_that_was_left_keeps_its_id_but_does_not_count_for_the_limit() {
-        let mut sending = sending(2);
-        add(&mut sending, 7, Stage::Released(1));
-        add(&mut sending, 8, QOS_2);
-        assert_eq!(sending.interrupt(), [(7, 7, 7), (8, 8, 8)]);
-        assert_eq!((sending.open(), sending.released()), (0, vec![1]));
-        assert_eq!(add(&mut sending, 9, QOS_1), Some(3));
-        assert_eq!(sending.take_left(8), Some(Left::At(2, QOS_2)));
-        assert_eq!(sending.take_left(8), None, "once");
-        go_on(&mut sending, 2, 8, QOS_2);
-        assert!(sending.is_full());
-        assert_eq!(sending.end(answer(2)), Some((8, answer(2))));
+        let mut outbound = outbound(2);
+        add(&mut outbound, 7, ExchangeStage::Released(1));
+        add(&mut outbound, 8, QOS_2);
+        assert_eq!(outbound.interrupt(), [(7, 7, 7), (8, 8, 8)]);
+        assert_eq!((outbound.open(), outbound.released()), (0, vec![1]));
+        assert_eq!(add(&mut outbound, 9, QOS_1), Some(3));
+        assert_eq!(
+            outbound.take_interrupted(8),
+            Some(InterruptedExchange::At(2, QOS_2))
+        );
+        assert_eq!(outbound.take_interrupted(8), None, "once");
+        go_on(&mut outbound, 2, 8, QOS_2);
+        assert!(outbound.is_full());
+        assert_eq!(outbound.end(answer(2)), Some((8, answer(2))));
     }
 
     #[test]
     fn an_answer_without_a_claim_is_kept_until_the_message_is_published_again() {
-        let mut sending = sending(2);
-        add(&mut sending, 7, Stage::Released(1));
-        add(&mut sending, 8, Stage::Released(2));
-        sending.interrupt();
-        assert_eq!(sending.end(answer(1)), None);
-        assert_eq!(sending.take_left(7), Some(Left::Answered(answer(1))));
-        sending.expect_nothing();
-        assert_eq!(sending.end(answer(2)), None);
-        assert_eq!(sending.take_left(8), None, "the answer arrives too late");
+        let mut outbound = outbound(2);
+        add(&mut outbound, 7, ExchangeStage::Released(1));
+        add(&mut outbound, 8, ExchangeStage::Released(2));
+        outbound.interrupt();
+        assert_eq!(outbound.end(answer(1)), None);
+        assert_eq!(
+            outbound.take_interrupted(7),
+            Some(InterruptedExchange::Answered(answer(1)))
+        );
+        outbound.abandon_resends();
+        assert_eq!(outbound.end(answer(2)), None);
+        assert_eq!(
+            outbound.take_interrupted(8),
+            None,
+            "the answer arrives too late"
+        );
     }
 
     #[test]
     fn released_ids_are_listed_in_the_order_of_their_release() {
-        let mut sending = sending(3);
+        let mut outbound = outbound(3);
         for number in [3, 1, 2] {
-            add(&mut sending, 0, Stage::Released(number));
+            add(&mut outbound, 0, ExchangeStage::Released(number));
         }
-        assert_eq!(sending.released(), [2, 3, 1]);
+        assert_eq!(outbound.released(), [2, 3, 1]);
     }
 
     #[test]
     fn memory_is_freed_when_no_exchange_is_open() {
-        let mut sending = sending(65_535);
+        let mut outbound = outbound(65_535);
         for number in 0..65_535 {
-            assert!(add(&mut sending, number, QOS_1).is_some());
+            assert!(add(&mut outbound, number, QOS_1).is_some());
         }
-        assert_eq!(add(&mut sending, 0, QOS_1), None);
-        assert_eq!(sending.interrupt().len(), 65_535);
-        assert_eq!((sending.open(), sending.slots.capacity()), (0, 0));
-        add(&mut sending, 1, QOS_2);
-        sending.forget();
-        assert_eq!(sending.open(), 1, "the exchange still has a claim");
-        sending.interrupt();
-        sending.forget();
-        assert_eq!((sending.slots.capacity(), sending.left.len()), (0, 0));
+        assert_eq!(add(&mut outbound, 0, QOS_1), None);
+        assert_eq!(outbound.interrupt().len(), 65_535);
+        assert_eq!((outbound.open(), outbound.slots.capacity()), (0, 0));
+        add(&mut outbound, 1, QOS_2);
+        outbound.reset();
+        assert_eq!(outbound.open(), 1, "the exchange still has a claim");
+        outbound.interrupt();
+        outbound.reset();
+        assert_eq!(
+            (outbound.slots.capacity(), outbound.interrupted.len()),
+            (0, 0)
+        );
     }
 }
