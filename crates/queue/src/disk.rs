@@ -22,26 +22,26 @@ pub(crate) const FILE_MODE: u32 = 0o640;
 const FOLDER_MODE: u32 = 0o750;
 
 /// The folder operations of the journal.
-pub(crate) trait Disk: Send + Sync + fmt::Debug {
+pub(crate) trait FileSystem: Send + Sync + fmt::Debug {
     /// Creates the folder and its parents if they are missing, and makes this durable.
     fn create_folder(&self, folder: &Path) -> io::Result<()>;
     /// The names of the files in `folder`; empty if the folder does not exist.
     fn list(&self, folder: &Path) -> io::Result<Vec<String>>;
     /// Creates a new file. It is an error if the file exists.
     fn create(&self, path: &Path) -> io::Result<Arc<dyn DiskFile>>;
-    fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn DiskFile>>;
+    fn open(&self, path: &Path, access: OpenMode) -> io::Result<Arc<dyn DiskFile>>;
     fn remove(&self, path: &Path) -> io::Result<()>;
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Makes creations, removals and renames in `folder` durable.
     fn sync_folder(&self, folder: &Path) -> io::Result<()>;
     /// Locks the folder of the lock file at `path` until the lock is dropped. If another process
     /// has the lock, the error is [`io::ErrorKind::WouldBlock`].
-    fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>>;
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn LockGuard>>;
 }
 
 /// Whether a file is opened for reading or for writing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Access {
+pub(crate) enum OpenMode {
     Read,
     Write,
 }
@@ -57,7 +57,7 @@ pub(crate) trait DiskFile: Send + Sync + fmt::Debug {
         Ok(self.len()?.min(limit))
     }
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
-    fn cut(&self, len: u64) -> io::Result<()>;
+    fn truncate(&self, len: u64) -> io::Result<()>;
     /// Makes everything written so far durable, including the length.
     fn sync(&self) -> io::Result<()>;
     /// Reserves `len` bytes of space in the file system.
@@ -65,32 +65,32 @@ pub(crate) trait DiskFile: Send + Sync + fmt::Debug {
 }
 
 /// A lock that is held until this value is dropped.
-pub(crate) trait Lock: Send + Sync + fmt::Debug {}
+pub(crate) trait LockGuard: Send + Sync + fmt::Debug {}
 
-/// Is told how long each sync of a file took. The threads of the journal call it, so it must not
-/// block.
+/// A callback that receives the duration of each sync of a file. The threads of the journal call
+/// it, so it must not block.
 pub type OnSync = Arc<dyn Fn(Duration) + Send + Sync>;
 
 /// The file system of the machine.
 #[derive(Clone, Default)]
-pub(crate) struct RealDisk {
+pub(crate) struct RealFileSystem {
     pub(crate) on_sync: Option<OnSync>,
 }
 
-impl fmt::Debug for RealDisk {
+impl fmt::Debug for RealFileSystem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("RealDisk")
     }
 }
 
-impl RealDisk {
+impl RealFileSystem {
     fn file(&self, file: fs::File) -> Arc<dyn DiskFile> {
         let disk = self.clone();
         Arc::new(RealFile { file, disk })
     }
 }
 
-impl Disk for RealDisk {
+impl FileSystem for RealFileSystem {
     fn create_folder(&self, folder: &Path) -> io::Result<()> {
         if folder.is_dir() {
             return Ok(());
@@ -135,9 +135,9 @@ impl Disk for RealDisk {
         Ok(self.file(options.open(path)?))
     }
 
-    fn open(&self, path: &Path, access: Access) -> io::Result<Arc<dyn DiskFile>> {
+    fn open(&self, path: &Path, access: OpenMode) -> io::Result<Arc<dyn DiskFile>> {
         let mut options = OpenOptions::new();
-        options.read(true).write(access == Access::Write);
+        options.read(true).write(access == OpenMode::Write);
         Ok(self.file(open_plain(&mut options, path)?))
     }
 
@@ -153,7 +153,7 @@ impl Disk for RealDisk {
         fs::File::open(folder)?.sync_all()
     }
 
-    fn lock(&self, path: &Path) -> io::Result<Box<dyn Lock>> {
+    fn lock(&self, path: &Path) -> io::Result<Box<dyn LockGuard>> {
         Ok(Box::new(lock::Locks::take(path)?))
     }
 }
@@ -172,7 +172,7 @@ pub(crate) fn open_plain(options: &mut OpenOptions, path: &Path) -> io::Result<f
 #[derive(Debug)]
 struct RealFile {
     file: fs::File,
-    disk: RealDisk,
+    disk: RealFileSystem,
 }
 
 impl DiskFile for RealFile {
@@ -211,7 +211,7 @@ impl DiskFile for RealFile {
         self.file.write_all_at(bytes, offset)
     }
 
-    fn cut(&self, len: u64) -> io::Result<()> {
+    fn truncate(&self, len: u64) -> io::Result<()> {
         self.file.set_len(len)
     }
 
@@ -253,11 +253,11 @@ pub(crate) fn is_full(error: &io::Error) -> bool {
 
 /// The folders and files of a store.
 #[derive(Debug, Clone)]
-pub(crate) struct Layout {
+pub(crate) struct FolderLayout {
     root: PathBuf,
 }
 
-impl Layout {
+impl FolderLayout {
     pub(crate) fn new(root: &Path) -> Self {
         Self { root: root.into() }
     }

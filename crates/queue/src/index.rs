@@ -14,13 +14,13 @@ use bridge_core::{
 };
 
 use crate::format::record::SeqRange;
-use crate::index::dead::{DeadLetters, Why};
-use crate::index::run::{Entry, Held, Location, Queued, Seat};
-use crate::index::segments::Segments;
+use crate::index::dead_letters::{DeadLetterCause, DeadLetterIndex};
+use crate::index::entry::{EntryLocation, FrameLocation, IndexEntry, QueuedEntry, RefusedEntry};
+use crate::index::segments::SegmentTable;
 
-pub(crate) mod dead;
+pub(crate) mod dead_letters;
 pub(crate) mod effect;
-pub(crate) mod run;
+pub(crate) mod entry;
 pub(crate) mod segments;
 
 /// The number of a binding in the index. It is valid while the journal is open.
@@ -39,15 +39,15 @@ impl SlotId {
 
 /// The view that contains an entry. For a dead letter, also its reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Standing {
+pub(crate) enum EntryView {
     Queue,
     Deferred,
-    /// With the size of its circumstances, or 0 if the size of the entry already includes it.
-    DeadLetter(Why, u32),
+    /// With the size of its refusal details, or 0 if the size of the entry already includes it.
+    DeadLetter(DeadLetterCause, u32),
 }
 
-impl Standing {
-    /// The standing that results from the placement in a record.
+impl EntryView {
+    /// The view that results from the placement in a record.
     pub(crate) fn of(placement: &Placement) -> Self {
         match placement {
             Placement::Queue => Self::Queue,
@@ -72,13 +72,13 @@ impl Standing {
 
 /// The state of one binding.
 #[derive(Debug)]
-struct Slot {
+struct BindingIndex {
     key: BindingKey,
     /// The key as it is written in records.
     name: Arc<str>,
-    queue: SeqMap<Queued>,
-    deferred: SeqMap<Held>,
-    dead: DeadLetters,
+    queue: SeqMap<QueuedEntry>,
+    deferred: SeqMap<RefusedEntry>,
+    dead: DeadLetterIndex,
     queue_bytes: u64,
     deferred_bytes: u64,
     dead_bytes: u64,
@@ -88,21 +88,21 @@ struct Slot {
 
 /// The data of an entry that was removed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Removed {
-    location: Location,
+pub(crate) struct RemovedEntry {
+    location: FrameLocation,
     size: u32,
 }
 
 /// The views of all bindings, and the table of segments.
 #[derive(Debug, Default)]
-pub(crate) struct Index {
-    slots: Vec<Slot>,
+pub(crate) struct JournalIndex {
+    slots: Vec<BindingIndex>,
     by_key: HashMap<BindingKey, SlotId>,
     by_name: HashMap<Arc<str>, SlotId>,
-    pub(crate) segments: Segments,
+    pub(crate) segments: SegmentTable,
 }
 
-impl Index {
+impl JournalIndex {
     /// The number of the binding. The first call assigns it.
     pub(crate) fn intern(&mut self, key: &BindingKey) -> SlotId {
         if let Some(slot) = self.by_key.get(key) {
@@ -112,12 +112,12 @@ impl Index {
         let name: Arc<str> = key.to_string().into();
         self.by_key.insert(key.clone(), id);
         self.by_name.insert(name.clone(), id);
-        self.slots.push(Slot {
+        self.slots.push(BindingIndex {
             key: key.clone(),
             name,
             queue: SeqMap::default(),
             deferred: SeqMap::default(),
-            dead: DeadLetters::default(),
+            dead: DeadLetterIndex::default(),
             queue_bytes: 0,
             deferred_bytes: 0,
             dead_bytes: 0,
@@ -148,19 +148,31 @@ impl Index {
     }
 
     /// Places an entry. If the entry exists, as after a copy, it gets the new location. It moves to
-    /// `standing` only if that is a move forward.
-    pub(crate) fn place(&mut self, id: SlotId, entry: Entry, standing: Standing, info: Location) {
-        let (standing, info, size) = match self.held(id, entry.seq) {
-            Some((old, held)) if old.rank() > standing.rank() => (old, held.info, held.size),
-            _ => (standing, info, entry.size),
+    /// `entry_view` only if that is a move forward.
+    pub(crate) fn place(
+        &mut self,
+        id: SlotId,
+        entry: IndexEntry,
+        entry_view: EntryView,
+        info: FrameLocation,
+    ) {
+        let (entry_view, info, size) = match self.find_deferred_or_dead(id, entry.seq) {
+            Some((old, held)) if old.rank() > entry_view.rank() => (old, held.info, held.size),
+            _ => (entry_view, info, entry.size),
         };
         self.remove(id, entry.seq);
-        self.insert(id, Entry { size, ..entry }, standing, info);
+        self.insert(id, IndexEntry { size, ..entry }, entry_view, info);
     }
 
     /// Inserts an entry that is in no view.
-    fn insert(&mut self, id: SlotId, entry: Entry, standing: Standing, info: Location) {
-        let Entry {
+    fn insert(
+        &mut self,
+        id: SlotId,
+        entry: IndexEntry,
+        entry_view: EntryView,
+        info: FrameLocation,
+    ) {
+        let IndexEntry {
             seq,
             received,
             location,
@@ -172,14 +184,14 @@ impl Index {
         };
         slot.highest = slot.highest.max(seq);
         let bytes = u64::from(size);
-        let held = Held {
+        let held = RefusedEntry {
             location,
             info,
             size,
         };
-        match standing {
-            Standing::Queue => {
-                let queued = Queued {
+        match entry_view {
+            EntryView::Queue => {
+                let queued = QueuedEntry {
                     received,
                     location,
                     size,
@@ -188,13 +200,13 @@ impl Index {
                 slot.queue_bytes += bytes;
                 return;
             }
-            Standing::Deferred => {
+            EntryView::Deferred => {
                 slot.deferred.insert(seq, held);
                 slot.deferred_bytes += bytes;
             }
-            Standing::DeadLetter(why, more) => {
+            EntryView::DeadLetter(why, more) => {
                 let size = size.saturating_add(more);
-                slot.dead.insert(seq, Held { size, ..held }, why);
+                slot.dead.insert(seq, RefusedEntry { size, ..held }, why);
                 slot.dead_bytes += u64::from(size);
             }
         }
@@ -204,22 +216,22 @@ impl Index {
     }
 
     /// Places a new entry, unless it is already known.
-    pub(crate) fn place_new(&mut self, id: SlotId, entry: Entry, standing: Standing) {
+    pub(crate) fn place_new(&mut self, id: SlotId, entry: IndexEntry, entry_view: EntryView) {
         let Some(slot) = self.slots.get(id.0) else {
             return;
         };
         if entry.seq > slot.highest || self.find(id, entry.seq).is_none() {
-            self.insert(id, entry, standing, entry.location);
+            self.insert(id, entry, entry_view, entry.location);
         }
     }
 
     /// Removes an entry from the view that contains it.
-    pub(crate) fn remove(&mut self, id: SlotId, seq: u64) -> Option<Removed> {
+    pub(crate) fn remove(&mut self, id: SlotId, seq: u64) -> Option<RemovedEntry> {
         let slot = self.slots.get_mut(id.0)?;
-        if let Some(Queued { location, size, .. }) = slot.queue.remove(seq) {
+        if let Some(QueuedEntry { location, size, .. }) = slot.queue.remove(seq) {
             slot.queue_bytes -= u64::from(size);
             self.segments.remove_entry(location);
-            return Some(Removed { location, size });
+            return Some(RemovedEntry { location, size });
         }
         let held = if let Some(held) = slot.deferred.remove(seq) {
             slot.deferred_bytes -= u64::from(held.size);
@@ -229,7 +241,7 @@ impl Index {
             slot.dead_bytes -= u64::from(held.size);
             held
         };
-        let Held {
+        let RefusedEntry {
             location,
             info,
             size,
@@ -238,7 +250,7 @@ impl Index {
         if info != location {
             self.segments.remove_info(info);
         }
-        Some(Removed { location, size })
+        Some(RemovedEntry { location, size })
     }
 
     /// Removes all entries of `range`, whichever view contains them.
@@ -262,42 +274,42 @@ impl Index {
         }
     }
 
-    /// Moves an entry forward, or updates the circumstances of a deferred one. Returns `false` if
+    /// Moves an entry forward, or updates the refusal details of a deferred one. Returns `false` if
     /// this move is not possible from the current view.
     pub(crate) fn advance(
         &mut self,
         id: SlotId,
         seq: u64,
-        standing: Standing,
-        info: Location,
+        entry_view: EntryView,
+        info: FrameLocation,
     ) -> bool {
         let from = self.view_of(id, seq);
-        let may = match standing {
-            Standing::Queue => false,
-            Standing::Deferred | Standing::DeadLetter(..) => {
+        let may = match entry_view {
+            EntryView::Queue => false,
+            EntryView::Deferred | EntryView::DeadLetter(..) => {
                 matches!(from, Some(View::Queue | View::Deferred))
             }
         };
         if !may {
             return false;
         }
-        let Some(Removed { location, size }) = self.remove(id, seq) else {
+        let Some(RemovedEntry { location, size }) = self.remove(id, seq) else {
             return false;
         };
-        let entry = Entry {
+        let entry = IndexEntry {
             seq,
             // Only the queue needs this time, and no entry moves back into the queue.
             received: Timestamp::default(),
             location,
             size,
         };
-        self.insert(id, entry, standing, info);
+        self.insert(id, entry, entry_view, info);
         true
     }
 
-    /// Updates the location of the circumstances of an entry.
-    pub(crate) fn move_info(&mut self, id: SlotId, seq: u64, info: Location) {
-        let Some((standing, held)) = self.held(id, seq) else {
+    /// Updates the location of the refusal details of an entry.
+    pub(crate) fn move_info(&mut self, id: SlotId, seq: u64, info: FrameLocation) {
+        let Some((entry_view, held)) = self.find_deferred_or_dead(id, seq) else {
             return;
         };
         let Some(slot) = self.slots.get_mut(id.0) else {
@@ -305,9 +317,9 @@ impl Index {
         };
         let old = held.info;
         let own = held.location;
-        let held = Held { info, ..held };
-        match standing {
-            Standing::DeadLetter(why, _) => {
+        let held = RefusedEntry { info, ..held };
+        match entry_view {
+            EntryView::DeadLetter(why, _) => {
                 slot.dead.remove(seq);
                 slot.dead.insert(seq, held, why);
             }
@@ -332,29 +344,33 @@ impl Index {
         }
     }
 
-    /// Finds an entry in any view, with the location of its circumstances.
-    pub(crate) fn find(&self, id: SlotId, seq: u64) -> Option<(View, Seat, Option<Location>)> {
+    /// Finds an entry in any view, with the location of its refusal details.
+    pub(crate) fn find(
+        &self,
+        id: SlotId,
+        seq: u64,
+    ) -> Option<(View, EntryLocation, Option<FrameLocation>)> {
         let slot = self.slots.get(id.0)?;
-        let seat = |location| Seat { seq, location };
+        let entry_location = |location| EntryLocation { seq, location };
         if let Some(queued) = slot.queue.get(seq) {
-            return Some((View::Queue, seat(queued.location), None));
+            return Some((View::Queue, entry_location(queued.location), None));
         }
-        let (standing, held) = self.held(id, seq)?;
-        let view = match standing {
-            Standing::DeadLetter(..) => View::DeadLetters,
+        let (entry_view, held) = self.find_deferred_or_dead(id, seq)?;
+        let view = match entry_view {
+            EntryView::DeadLetter(..) => View::DeadLetters,
             _ => View::Deferred,
         };
-        Some((view, seat(held.location), Some(held.info)))
+        Some((view, entry_location(held.location), Some(held.info)))
     }
 
     /// Finds an entry that is deferred or a dead letter.
-    fn held(&self, id: SlotId, seq: u64) -> Option<(Standing, Held)> {
+    fn find_deferred_or_dead(&self, id: SlotId, seq: u64) -> Option<(EntryView, RefusedEntry)> {
         let slot = self.slots.get(id.0)?;
         if let Some(held) = slot.deferred.get(seq) {
-            return Some((Standing::Deferred, *held));
+            return Some((EntryView::Deferred, *held));
         }
         let (held, why) = slot.dead.get(seq)?;
-        Some((Standing::DeadLetter(why, 0), held))
+        Some((EntryView::DeadLetter(why, 0), held))
     }
 
     /// How many dead letters match `which`.
@@ -363,7 +379,7 @@ impl Index {
         slot.map_or(0, |slot| slot.dead.count(which))
     }
 
-    /// The size of a dead letter with its circumstances; 0 if there is no such dead letter.
+    /// The size of a dead letter with its refusal details; 0 if there is no such dead letter.
     pub(crate) fn size_of_dead_letter(&self, id: SlotId, seq: u64) -> u64 {
         let slot = self.slots.get(id.0);
         let held = slot.and_then(|slot| slot.dead.get(seq));
@@ -379,11 +395,11 @@ impl Index {
         from: u64,
         count: usize,
         bytes: u64,
-    ) -> Vec<(Seat, Option<Location>)> {
+    ) -> Vec<(EntryLocation, Option<FrameLocation>)> {
         let Some(slot) = self.slots.get(id.0) else {
             return Vec::new();
         };
-        let mut page = Page::new(count, bytes);
+        let mut page = IndexPage::new(count, bytes);
         match view {
             View::Queue => page.fill(slot.queue.iter_from(from).map(queued_row)),
             View::Deferred => page.fill(slot.deferred.iter_from(from).map(held_row)),
@@ -403,14 +419,14 @@ impl Index {
         from: ReadFrom,
         count: usize,
         bytes: u64,
-    ) -> Vec<(Seat, Option<Location>)> {
+    ) -> Vec<(EntryLocation, Option<FrameLocation>)> {
         let Some(slot) = self.slots.get(id.0) else {
             return Vec::new();
         };
-        let mut page = Page::new(count, bytes);
+        let mut page = IndexPage::new(count, bytes);
         match from {
             ReadFrom::After(seq) => {
-                let rows = slot.dead.iter_from(which, behind(seq));
+                let rows = slot.dead.iter_from(which, seq_after(seq));
                 page.fill(rows.map(held_row));
             }
             ReadFrom::Before(seq) => {
@@ -423,12 +439,12 @@ impl Index {
     }
 
     /// The oldest entry of the queue.
-    pub(crate) fn head(&self, id: SlotId) -> Option<Queued> {
+    pub(crate) fn head(&self, id: SlotId) -> Option<QueuedEntry> {
         Some(self.slots.get(id.0)?.queue.first()?.1)
     }
 
     /// All entries of the queue.
-    pub(crate) fn queued(&self, id: SlotId) -> impl Iterator<Item = Queued> {
+    pub(crate) fn queued(&self, id: SlotId) -> impl Iterator<Item = QueuedEntry> {
         let slot = self.slots.get(id.0).into_iter();
         slot.flat_map(|slot| slot.queue.iter_from(0).map(|(_, queued)| queued))
     }
@@ -449,28 +465,28 @@ impl Index {
     }
 }
 
-/// An entry, the location of its circumstances, and its size.
-type Row = (Seat, Option<Location>, u32);
+/// An entry, the location of its refusal details, and its size.
+type IndexRow = (EntryLocation, Option<FrameLocation>, u32);
 
-fn queued_row((seq, queued): (u64, Queued)) -> Row {
+fn queued_row((seq, queued): (u64, QueuedEntry)) -> IndexRow {
     let location = queued.location;
-    (Seat { seq, location }, None, queued.size)
+    (EntryLocation { seq, location }, None, queued.size)
 }
 
-fn held_row((seq, held): (u64, Held)) -> Row {
+fn held_row((seq, held): (u64, RefusedEntry)) -> IndexRow {
     let location = held.location;
-    (Seat { seq, location }, Some(held.info), held.size)
+    (EntryLocation { seq, location }, Some(held.info), held.size)
 }
 
 /// A page of entries that are read together.
-struct Page {
+struct IndexPage {
     count: usize,
     /// How many more bytes fit into the page.
     room: u64,
-    rows: Vec<(Seat, Option<Location>)>,
+    rows: Vec<(EntryLocation, Option<FrameLocation>)>,
 }
 
-impl Page {
+impl IndexPage {
     const fn new(count: usize, bytes: u64) -> Self {
         Self {
             count,
@@ -480,20 +496,20 @@ impl Page {
     }
 
     /// Adds rows while they fit. The first row is always added.
-    fn fill(&mut self, rows: impl Iterator<Item = Row>) {
-        for (seat, info, size) in rows {
+    fn fill(&mut self, rows: impl Iterator<Item = IndexRow>) {
+        for (entry_location, info, size) in rows {
             let size = u64::from(size);
             let fits = self.rows.len() < self.count && size <= self.room;
             if !fits && !self.rows.is_empty() {
                 return;
             }
             self.room = self.room.saturating_sub(size);
-            self.rows.push((seat, info));
+            self.rows.push((entry_location, info));
         }
     }
 }
 
 /// The number after `seq`, or 0 without one.
-pub(crate) fn behind(seq: Option<Seq>) -> u64 {
+pub(crate) fn seq_after(seq: Option<Seq>) -> u64 {
     seq.map_or(0, |seq| seq.get().saturating_add(1))
 }

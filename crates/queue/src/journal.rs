@@ -12,22 +12,25 @@ use bridge_core::{
 use futures_channel::oneshot;
 
 use crate::disk::lock::{self, FolderLock};
-use crate::disk::{Disk, Layout, OnSync, RealDisk};
+use crate::disk::{FileSystem, FolderLayout, OnSync, RealFileSystem};
 use crate::index::SlotId;
 use crate::index::segments::SegmentState;
 use crate::open::report::RecoveryReport;
 use crate::open::{io_error, open};
 use crate::options::{JournalOptions, OpenError};
-use crate::read::{Job, ReadJob, Reader, Wanted};
-use crate::shared::{Answer, Change, JournalStats, Place, Put, Request, Shared, State};
-use crate::write::Writer;
-use crate::write::pipe::Pipe;
+use crate::read::{JournalReader, ReadJob, ReadSelection, ReaderJob};
+use crate::shared::{
+    JournalShared, JournalState, JournalStats, MoveKind, PutRequest, PutSlot, Responder,
+    WriteRequest,
+};
+use crate::write::JournalWriter;
+use crate::write::pipeline::WritePipeline;
 
 /// The durable store: see the [crate's documentation](crate).
 #[derive(Debug)]
 pub struct Journal {
-    shared: Arc<Shared>,
-    reader: Mutex<Option<Sender<Job>>>,
+    shared: Arc<JournalShared>,
+    reader: Mutex<Option<Sender<ReaderJob>>>,
     threads: Mutex<Vec<JoinHandle<()>>>,
     lock: Mutex<Option<FolderLock>>,
 }
@@ -48,10 +51,10 @@ impl Journal {
         folder: &Path,
         options: JournalOptions,
     ) -> Result<(Self, RecoveryReport), OpenError> {
-        Self::open_on(Arc::new(RealDisk::default()), folder, options)
+        Self::open_on(Arc::new(RealFileSystem::default()), folder, options)
     }
 
-    /// The same; `on_sync` is told how long each sync of a file took.
+    /// Like [`Journal::open`], and calls `on_sync` with the duration of each sync of a file.
     ///
     /// # Errors
     ///
@@ -62,7 +65,7 @@ impl Journal {
         on_sync: OnSync,
     ) -> Result<(Self, RecoveryReport), OpenError> {
         let on_sync = Some(on_sync);
-        Self::open_on(Arc::new(RealDisk { on_sync }), folder, options)
+        Self::open_on(Arc::new(RealFileSystem { on_sync }), folder, options)
     }
 
     /// Opens an existing journal, but does not create one. It also checks that the journal belongs
@@ -76,20 +79,20 @@ impl Journal {
         folder: &Path,
         options: JournalOptions,
     ) -> Result<(Self, RecoveryReport), OpenError> {
-        lock::usable(&Layout::new(folder).lock(), folder)?;
+        lock::check_usable(&FolderLayout::new(folder).lock(), folder)?;
         Self::open(folder, options)
     }
 
     pub(crate) fn open_on(
-        disk: Arc<dyn Disk>,
+        disk: Arc<dyn FileSystem>,
         folder: &Path,
         options: JournalOptions,
     ) -> Result<(Self, RecoveryReport), OpenError> {
         let no_thread = |source| io_error("start a thread for", folder, source);
         let (opened, lock, report) = open(disk, folder, options)?;
         let shared = opened.shared.clone();
-        let pipe = Pipe::start(shared.clone()).map_err(no_thread)?;
-        let writer = Writer::new(opened, pipe);
+        let pipeline = WritePipeline::start(shared.clone()).map_err(no_thread)?;
+        let writer = JournalWriter::new(opened, pipeline);
         let (mut journal, reader) = Self::new(shared, lock);
         let spawn = |name: &str, work: Box<dyn FnOnce() + Send>| {
             let thread = std::thread::Builder::new().name(name.to_owned());
@@ -105,9 +108,9 @@ impl Journal {
     }
 
     /// Creates the journal and its reader.
-    pub(crate) fn new(shared: Arc<Shared>, lock: FolderLock) -> (Self, Reader) {
+    pub(crate) fn new(shared: Arc<JournalShared>, lock: FolderLock) -> (Self, JournalReader) {
         let (reader, jobs) = mpsc::channel();
-        let jobs = Reader::new(shared.clone(), jobs);
+        let jobs = JournalReader::new(shared.clone(), jobs);
         let journal = Self {
             shared,
             reader: Mutex::new(Some(reader)),
@@ -120,14 +123,14 @@ impl Journal {
     /// A journal whose writer does nothing by itself; the test runs its steps.
     #[cfg(test)]
     pub(crate) fn with_idle_writer(
-        disk: Arc<dyn Disk>,
+        disk: Arc<dyn FileSystem>,
         folder: &Path,
         options: JournalOptions,
-    ) -> (Self, Writer) {
+    ) -> (Self, JournalWriter) {
         let (opened, lock, _) = open(disk, folder, options).unwrap();
         let shared = opened.shared.clone();
-        let pipe = Pipe::start(shared.clone()).unwrap();
-        let writer = Writer::new(opened, pipe);
+        let pipeline = WritePipeline::start(shared.clone()).unwrap();
+        let writer = JournalWriter::new(opened, pipeline);
         (Self::new(shared, lock).0, writer)
     }
 
@@ -136,7 +139,7 @@ impl Journal {
     pub fn close(&self) {
         self.shared.lock().closing = true;
         self.shared.wake();
-        let lock = |reader: &Mutex<Option<Sender<Job>>>| {
+        let lock = |reader: &Mutex<Option<Sender<ReaderJob>>>| {
             drop(reader.lock().unwrap_or_else(PoisonError::into_inner).take());
         };
         lock(&self.reader);
@@ -173,11 +176,11 @@ impl Journal {
     fn read_page(
         &self,
         binding: &BindingKey,
-        what: Wanted,
+        what: ReadSelection,
         limit: ReadLimit,
     ) -> Pending<Vec<Seated>> {
-        self.ask(binding, |slot, answer| {
-            Job::Read(ReadJob {
+        self.submit_read(binding, |slot, answer| {
+            ReaderJob::Read(ReadJob {
                 slot,
                 what,
                 limit,
@@ -187,13 +190,13 @@ impl Journal {
     }
 
     /// Sends a job for `binding` to the reader. For an unknown binding, the answer is empty.
-    fn ask<T: Default + Send + 'static>(
+    fn submit_read<T: Default + Send + 'static>(
         &self,
         binding: &BindingKey,
-        job: impl FnOnce(SlotId, Answer<T>) -> Job,
+        job: impl FnOnce(SlotId, Responder<T>) -> ReaderJob,
     ) -> Pending<T> {
         let Some(slot) = self.shared.lock().index.slot_of(binding) else {
-            return at_once(Ok(T::default()));
+            return ready(Ok(T::default()));
         };
         let (answer, result) = oneshot::channel();
         let job = job(slot, answer);
@@ -204,17 +207,17 @@ impl Journal {
             self.shared.wake_reader();
             answered(result)
         } else {
-            at_once(Err(StoreError::Closed))
+            ready(Err(StoreError::Closed))
         }
     }
 
-    fn usage_of(state: &mut State, key: &BindingKey) -> Usage {
+    fn usage_of(state: &mut JournalState, key: &BindingKey) -> Usage {
         let Some(slot) = state.index.slot_of(key) else {
             return Usage::default();
         };
         let [queue, deferred, dead] = state.index.quantities(slot);
         let head = state.index.head(slot).map(|entry| entry.received);
-        let traffic = state.traffic(slot);
+        let traffic = state.pending(slot);
         Usage {
             queue: sum(queue, traffic.queued),
             deferred: sum(deferred, traffic.deferred),
@@ -241,7 +244,7 @@ fn answered<T: Send + 'static>(answer: oneshot::Receiver<Result<T, StoreError>>)
     Box::pin(async move { answer.await.unwrap_or(Err(StoreError::Closed)) })
 }
 
-fn at_once<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
+fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
     Box::pin(std::future::ready(result))
 }
 
@@ -256,33 +259,33 @@ impl Store for Journal {
         if size > maximum {
             // This message can never be stored, so the following messages do not have to wait for
             // it: refuse only this one.
-            return at_once(Err(StoreError::TooLarge { size, maximum }));
+            return ready(Err(StoreError::TooLarge { size, maximum }));
         }
         let (answer, result) = oneshot::channel();
         let mut guard = self.shared.lock();
         let state = &mut *guard;
         if state.closing || state.closed {
-            return at_once(Err(StoreError::Closed));
+            return ready(Err(StoreError::Closed));
         }
         let mut places = Vec::with_capacity(to.len());
         for Destination { binding, placement } in to {
             let slot = state.index.intern(&binding);
             let name = state.index.name(slot);
-            let traffic = state.traffic(slot);
+            let traffic = state.pending(slot);
             if placement == Placement::Queue {
                 traffic.received.push_back(message.received);
             }
             let quantity = traffic.quantity(&placement);
             quantity.entries += 1;
             quantity.bytes += size;
-            places.push(Place {
+            places.push(PutSlot {
                 slot,
                 name,
                 placement,
                 epoch: traffic.epoch,
             });
         }
-        state.requests.push_back(Request::Put(Put {
+        state.requests.push_back(WriteRequest::Put(PutRequest {
             message,
             places,
             answer,
@@ -295,7 +298,7 @@ impl Store for Journal {
     fn resume(&self, binding: &BindingKey) {
         let mut state = self.shared.lock();
         let slot = state.index.intern(binding);
-        let traffic = state.traffic(slot);
+        let traffic = state.pending(slot);
         if traffic.failed >= Some(traffic.epoch) {
             traffic.epoch += 1;
         }
@@ -310,10 +313,10 @@ impl Store for Journal {
         let before = state.settles;
         for seq in done {
             let seq = seq.get();
-            match state.traffic(slot).moving.get_mut(&seq) {
+            match state.pending(slot).moving.get_mut(&seq) {
                 Some(count) => {
                     *count += 1;
-                    state.requests.push_back(Request::Settle { slot, seq });
+                    state.requests.push_back(WriteRequest::Settle { slot, seq });
                 }
                 None => state.settle_at_once(slot, seq),
             }
@@ -330,22 +333,22 @@ impl Store for Journal {
 
     fn apply(&self, change: Move) -> Pending<Moved> {
         let (binding, seq, change) = match change {
-            Move::Defer { binding, seq, info } => (binding, seq, Change::Defer(info)),
-            Move::DeadLetter { binding, seq, info } => (binding, seq, Change::DeadLetter(info)),
-            Move::Redrive { binding, seq, id } => (binding, seq, Change::Redrive(id)),
-            Move::Delete { binding, seq } => (binding, seq, Change::Delete),
+            Move::Defer { binding, seq, info } => (binding, seq, MoveKind::Defer(info)),
+            Move::DeadLetter { binding, seq, info } => (binding, seq, MoveKind::DeadLetter(info)),
+            Move::Redrive { binding, seq, id } => (binding, seq, MoveKind::Redrive(id)),
+            Move::Delete { binding, seq } => (binding, seq, MoveKind::Delete),
         };
         let (answer, result) = oneshot::channel();
         let mut state = self.shared.lock();
         if state.closing || state.closed {
-            return at_once(Err(StoreError::Closed));
+            return ready(Err(StoreError::Closed));
         }
         let Some(slot) = state.index.slot_of(&binding) else {
-            return at_once(Ok(Moved::NotThere));
+            return ready(Ok(Moved::NotThere));
         };
         let seq = seq.get();
-        *state.traffic(slot).moving.entry(seq).or_insert(0) += 1;
-        state.requests.push_back(Request::Move {
+        *state.pending(slot).moving.entry(seq).or_insert(0) += 1;
+        state.requests.push_back(WriteRequest::Move {
             slot,
             seq,
             change,
@@ -363,7 +366,7 @@ impl Store for Journal {
         after: Option<Seq>,
         limit: ReadLimit,
     ) -> Pending<Vec<Seated>> {
-        self.read_page(binding, Wanted::View(view, after), limit)
+        self.read_page(binding, ReadSelection::View(view, after), limit)
     }
 
     fn read_dead_letters(
@@ -373,11 +376,11 @@ impl Store for Journal {
         from: ReadFrom,
         limit: ReadLimit,
     ) -> Pending<Vec<Seated>> {
-        self.read_page(binding, Wanted::DeadLetters(which, from), limit)
+        self.read_page(binding, ReadSelection::DeadLetters(which, from), limit)
     }
 
     fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
-        self.ask(binding, |slot, answer| Job::CountDeadLetters {
+        self.submit_read(binding, |slot, answer| ReaderJob::CountDeadLetters {
             slot,
             which,
             answer,
@@ -407,9 +410,9 @@ impl Store for Journal {
         let (answer, result) = oneshot::channel();
         let mut state = self.shared.lock();
         if state.closing || state.closed {
-            return at_once(Err(StoreError::Closed));
+            return ready(Err(StoreError::Closed));
         }
-        state.requests.push_back(Request::Flush(answer));
+        state.requests.push_back(WriteRequest::Flush(answer));
         drop(state);
         self.shared.wake();
         answered(result)

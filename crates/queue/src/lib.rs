@@ -1,10 +1,10 @@
 //! The durable store of the bridge: one journal on disk that contains the queue, the deferred
 //! messages and the dead letters of each binding.
 //!
-//! [`Journal`] keeps the promises of [`bridge_core::Store`], also after a power cut. What it has
-//! acknowledged is on disk. A move, or a put for several bindings, is one record. Damaged data is
-//! set aside and reported, and never prevents a start. The journal does not count attempts, and
-//! never gives up or drops a message.
+//! [`Journal`] keeps the promises of [`bridge_core::Store`], also after a power cut. Every write
+//! that it has acknowledged is on disk. A move, or a put for several bindings, is one record.
+//! Damaged data is set aside and reported, and never prevents a start. The journal does not count
+//! attempts, and never gives up or drops a message.
 //!
 //! ```text
 //! put, apply, flush ──► requests ──► writer ──► batch: one write, one fdatasync ──► index, answers
@@ -58,8 +58,8 @@ pub use inspect::{
     BindingInfo, Inspection, QuarantineFile, SegmentInfo, Unreadable, Verification, ViewInfo,
 };
 pub use journal::Journal;
-pub use open::remnant::Remnant;
 pub use open::report::{Damage, DamageKind, RecoveryReport};
+pub use open::salvage::DamagedRecord;
 pub use open::{Locked, lock_folder};
 pub use options::{JournalOptions, OpenError};
 pub use shared::JournalStats;

@@ -5,22 +5,22 @@ use std::path::Path;
 use std::sync::Arc;
 
 use crate::disk::lock::FolderLock;
-use crate::disk::{Disk, Layout, RealDisk};
-use crate::shared::Shared;
-use crate::write::active::Active;
+use crate::disk::{FileSystem, FolderLayout, RealFileSystem};
+use crate::shared::JournalShared;
+use crate::write::active::ActiveSegment;
 use crate::{JournalOptions, OpenError, RecoveryReport};
 
-pub(crate) mod remnant;
 pub(crate) mod repair;
 pub(crate) mod report;
+pub(crate) mod salvage;
 pub(crate) mod scan;
 
 /// A journal that was read, and the place where writing continues.
 #[derive(Debug)]
-pub(crate) struct Opened {
-    pub(crate) shared: Arc<Shared>,
+pub(crate) struct RecoveredJournal {
+    pub(crate) shared: Arc<JournalShared>,
     /// The last segment, if more may be written to it.
-    pub(crate) active: Option<Active>,
+    pub(crate) active: Option<ActiveSegment>,
     /// The number of the next record.
     pub(crate) next_seq: u64,
 }
@@ -34,31 +34,31 @@ pub(crate) struct Opened {
 /// - [`OpenError::Locked`] if another process uses the folder.
 /// - [`OpenError::Io`] if the lock file cannot be opened.
 pub fn lock_folder(folder: &Path) -> Result<Locked, OpenError> {
-    lock(&RealDisk::default(), folder).map(Locked)
+    lock(&RealFileSystem::default(), folder).map(Locked)
 }
 
 /// A locked folder. The lock ends with this value.
 #[derive(Debug)]
 pub struct Locked(#[expect(dead_code, reason = "it is held, not read")] FolderLock);
 
-fn lock(disk: &dyn Disk, folder: &Path) -> Result<FolderLock, OpenError> {
+fn lock(disk: &dyn FileSystem, folder: &Path) -> Result<FolderLock, OpenError> {
     disk.create_folder(folder)
         .map_err(|source| OpenError::NotCreated {
             place: folder.to_owned(),
             source,
         })?;
-    FolderLock::take(disk, &Layout::new(folder).lock())
+    FolderLock::take(disk, &FolderLayout::new(folder).lock())
 }
 
 /// Locks `folder`, reads the journal in it, and repairs it. Creates the folder if it does not
 /// exist.
 pub(crate) fn open(
-    disk: Arc<dyn Disk>,
+    disk: Arc<dyn FileSystem>,
     folder: &Path,
     options: JournalOptions,
-) -> Result<(Opened, FolderLock, RecoveryReport), OpenError> {
+) -> Result<(RecoveredJournal, FolderLock, RecoveryReport), OpenError> {
     let options = options.checked();
-    let layout = Layout::new(folder);
+    let layout = FolderLayout::new(folder);
     let journal = layout.journal();
     let lock = lock(&*disk, folder)?;
     disk.create_folder(&journal)
@@ -70,12 +70,12 @@ pub(crate) fn open(
         .tail
         .as_ref()
         .map(|tail| {
-            Active::resume(&*disk, &layout, tail)
+            ActiveSegment::resume(&*disk, &layout, tail)
                 .map_err(|source| io_error("open", &layout.segment(tail.first_seq), source))
         })
         .transpose()?;
-    let opened = Opened {
-        shared: Arc::new(Shared::new(found.index, disk, layout, options)),
+    let opened = RecoveredJournal {
+        shared: Arc::new(JournalShared::new(found.index, disk, layout, options)),
         active,
         next_seq: found.next_seq,
     };

@@ -5,10 +5,10 @@ use std::sync::mpsc::Receiver;
 
 use bridge_core::{GivenUp, ReadFrom, ReadLimit, Seated, Seq, View};
 
-use crate::index::run::{Location, Seat};
-use crate::index::{Index, SlotId, behind};
-use crate::read::fetch::{Address, FetchError, Fetcher, unreadable};
-use crate::shared::{Answer, Shared};
+use crate::index::entry::{EntryLocation, FrameLocation};
+use crate::index::{JournalIndex, SlotId, seq_after};
+use crate::read::fetch::{FetchError, FrameAddress, FrameFetcher, unreadable};
+use crate::shared::{JournalShared, Responder};
 
 pub(crate) mod fetch;
 pub(crate) mod walk;
@@ -16,12 +16,12 @@ pub(crate) mod window;
 
 /// A job for the reader.
 #[derive(Debug)]
-pub(crate) enum Job {
+pub(crate) enum ReaderJob {
     Read(ReadJob),
     CountDeadLetters {
         slot: SlotId,
         which: GivenUp,
-        answer: Answer<u64>,
+        answer: Responder<u64>,
     },
 }
 
@@ -29,20 +29,20 @@ pub(crate) enum Job {
 #[derive(Debug)]
 pub(crate) struct ReadJob {
     pub(crate) slot: SlotId,
-    pub(crate) what: Wanted,
+    pub(crate) what: ReadSelection,
     pub(crate) limit: ReadLimit,
-    pub(crate) answer: Answer<Vec<Seated>>,
+    pub(crate) answer: Responder<Vec<Seated>>,
 }
 
 /// The entries that a page is read from.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Wanted {
+pub(crate) enum ReadSelection {
     /// The entries of a view, after the given one.
     View(View, Option<Seq>),
     DeadLetters(GivenUp, ReadFrom),
 }
 
-impl Wanted {
+impl ReadSelection {
     const fn view(self) -> View {
         match self {
             Self::View(view, _) => view,
@@ -51,7 +51,7 @@ impl Wanted {
     }
 
     /// The remaining entries after those from `first` to `last`.
-    const fn but(self, first: Seq, last: Seq) -> Self {
+    const fn excluding(self, first: Seq, last: Seq) -> Self {
         match self {
             Self::View(view, _) => Self::View(view, Some(last)),
             Self::DeadLetters(which, ReadFrom::After(_)) => {
@@ -64,41 +64,41 @@ impl Wanted {
     }
 }
 
-/// An entry of a page, with the addresses of its message and its circumstances.
+/// An entry of a page, with the addresses of its message and its refusal details.
 #[derive(Debug, Clone, Copy)]
-struct Row {
-    entry: Seat,
-    message: Option<Address>,
-    info: InfoAt,
+struct PageRow {
+    entry: EntryLocation,
+    message: Option<FrameAddress>,
+    info: InfoAddress,
 }
 
-/// The address of the circumstances of an entry.
+/// The address of the refusal details of an entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum InfoAt {
+enum InfoAddress {
     /// The entry has none, because it is in the queue.
     Nowhere,
-    There(Address),
+    There(FrameAddress),
     Gone,
 }
 
-impl InfoAt {
-    fn of(index: &Index, location: Location) -> Self {
-        Address::of(index, location).map_or(Self::Gone, Self::There)
+impl InfoAddress {
+    fn of(index: &JournalIndex, location: FrameLocation) -> Self {
+        FrameAddress::of(index, location).map_or(Self::Gone, Self::There)
     }
 }
 
 /// The reader and its jobs.
 #[derive(Debug)]
-pub(crate) struct Reader {
-    shared: Arc<Shared>,
-    jobs: Receiver<Job>,
-    fetcher: Fetcher,
+pub(crate) struct JournalReader {
+    shared: Arc<JournalShared>,
+    jobs: Receiver<ReaderJob>,
+    fetcher: FrameFetcher,
 }
 
-impl Reader {
-    pub(crate) fn new(shared: Arc<Shared>, jobs: Receiver<Job>) -> Self {
+impl JournalReader {
+    pub(crate) fn new(shared: Arc<JournalShared>, jobs: Receiver<ReaderJob>) -> Self {
         Self {
-            fetcher: Fetcher::new(shared.disk.clone(), shared.layout.clone()),
+            fetcher: FrameFetcher::new(shared.disk.clone(), shared.layout.clone()),
             shared,
             jobs,
         }
@@ -125,14 +125,14 @@ impl Reader {
         self.fetcher.close_all_but(|_| false);
     }
 
-    fn perform(&mut self, job: Job) {
+    fn perform(&mut self, job: ReaderJob) {
         // The caller may have stopped waiting, so ignore errors of `send`.
         match job {
-            Job::Read(job) => {
+            ReaderJob::Read(job) => {
                 let page = read(&self.shared, &mut self.fetcher, &job);
                 let _ = job.answer.send(Ok(page));
             }
-            Job::CountDeadLetters {
+            ReaderJob::CountDeadLetters {
                 slot,
                 which,
                 answer,
@@ -145,14 +145,14 @@ impl Reader {
 }
 
 /// Reads a page. The result is empty only if no entries are left.
-fn read(shared: &Shared, fetcher: &mut Fetcher, job: &ReadJob) -> Vec<Seated> {
+fn read(shared: &JournalShared, fetcher: &mut FrameFetcher, job: &ReadJob) -> Vec<Seated> {
     let mut what = job.what;
     loop {
         let (rows, page) = page(shared, fetcher, job, what);
         match (rows.first(), rows.last()) {
             // All entries of this page have just left the view: read the next ones.
             (Some(first), Some(last)) if page.is_empty() => {
-                what = what.but(Seq::new(first.entry.seq), Seq::new(last.entry.seq));
+                what = what.excluding(Seq::new(first.entry.seq), Seq::new(last.entry.seq));
             }
             _ => return page,
         }
@@ -161,11 +161,11 @@ fn read(shared: &Shared, fetcher: &mut Fetcher, job: &ReadJob) -> Vec<Seated> {
 
 /// Returns the rows of a page, and the entries that were still there when they were read.
 fn page(
-    shared: &Shared,
-    fetcher: &mut Fetcher,
+    shared: &JournalShared,
+    fetcher: &mut FrameFetcher,
     job: &ReadJob,
-    what: Wanted,
-) -> (Vec<Row>, Vec<Seated>) {
+    what: ReadSelection,
+) -> (Vec<PageRow>, Vec<Seated>) {
     let ReadLimit { entries, bytes } = job.limit;
     let state = shared.lock();
     let index = &state.index;
@@ -173,47 +173,49 @@ fn page(
     // The index returns entries in ascending order in both directions, so that frames are read in
     // the order on disk.
     let entries = match what {
-        Wanted::View(view, after) => index.page(job.slot, view, behind(after), entries, bytes),
-        Wanted::DeadLetters(which, from) => {
+        ReadSelection::View(view, after) => {
+            index.page(job.slot, view, seq_after(after), entries, bytes)
+        }
+        ReadSelection::DeadLetters(which, from) => {
             index.dead_letters(job.slot, which, from, entries, bytes)
         }
     };
-    let address = |location| Address::of(index, location);
-    let row = |(entry, info): (Seat, Option<Location>)| Row {
+    let address = |location| FrameAddress::of(index, location);
+    let row = |(entry, info): (EntryLocation, Option<FrameLocation>)| PageRow {
         entry,
         message: address(entry.location),
-        info: info.map_or(InfoAt::Nowhere, |info| InfoAt::of(index, info)),
+        info: info.map_or(InfoAddress::Nowhere, |info| InfoAddress::of(index, info)),
     };
-    let rows: Vec<Row> = entries.into_iter().map(row).collect();
+    let rows: Vec<PageRow> = entries.into_iter().map(row).collect();
     fetcher.close_all_but(|id| index.segments.get(id).is_some());
     drop(state);
-    fetcher.forget();
+    fetcher.clear_read_ahead();
     let mut page = Vec::with_capacity(rows.len());
     for (number, row) in rows.iter().enumerate() {
         if let Some(address) = row.message {
             let rest = rows.iter().skip(number + 1);
             fetcher.read_ahead(address, rest.map(|row| row.entry.location));
         }
-        page.extend(seat(shared, fetcher, job, &name, *row));
+        page.extend(read_entry(shared, fetcher, job, &name, *row));
     }
-    if matches!(what, Wanted::DeadLetters(_, ReadFrom::Before(_))) {
+    if matches!(what, ReadSelection::DeadLetters(_, ReadFrom::Before(_))) {
         page.reverse();
     }
     (rows, page)
 }
 
 /// Reads one entry; `None` if it has just left the view.
-fn seat(
-    shared: &Shared,
-    fetcher: &mut Fetcher,
+fn read_entry(
+    shared: &JournalShared,
+    fetcher: &mut FrameFetcher,
     job: &ReadJob,
     name: &str,
-    mut row: Row,
+    mut row: PageRow,
 ) -> Option<Seated> {
     let seq = row.entry.seq;
     loop {
         let error = match fetch(fetcher, name, &row) {
-            Ok(seated) => return Some(seated),
+            Ok(stored_entry) => return Some(stored_entry),
             Err(error) => error,
         };
         // Since the page was made, the entry may have been settled, moved to another view, or
@@ -223,10 +225,12 @@ fn seat(
         if view != job.what.view() {
             return None;
         }
-        let again = Row {
+        let again = PageRow {
             entry,
-            message: Address::of(&state.index, entry.location),
-            info: info.map_or(InfoAt::Nowhere, |info| InfoAt::of(&state.index, info)),
+            message: FrameAddress::of(&state.index, entry.location),
+            info: info.map_or(InfoAddress::Nowhere, |info| {
+                InfoAddress::of(&state.index, info)
+            }),
         };
         drop(state);
         if (again.message, again.info) == (row.message, row.info) {
@@ -237,12 +241,12 @@ fn seat(
     }
 }
 
-fn fetch(fetcher: &mut Fetcher, name: &str, row: &Row) -> Result<Seated, FetchError> {
+fn fetch(fetcher: &mut FrameFetcher, name: &str, row: &PageRow) -> Result<Seated, FetchError> {
     let message = row.message.ok_or(FetchError::Gone)?;
     let reason = match row.info {
-        InfoAt::Nowhere => None,
-        InfoAt::There(address) => Some(address),
-        InfoAt::Gone => return Err(FetchError::Gone),
+        InfoAddress::Nowhere => None,
+        InfoAddress::There(address) => Some(address),
+        InfoAddress::Gone => return Err(FetchError::Gone),
     };
     fetcher.entry(name, row.entry.seq, message, reason)
 }

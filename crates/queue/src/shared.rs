@@ -13,56 +13,56 @@ use bridge_core::{
 };
 use futures_channel::oneshot;
 
-use crate::disk::{Disk, Layout};
-use crate::index::{Index, SlotId};
+use crate::disk::{FileSystem, FolderLayout};
+use crate::index::{JournalIndex, SlotId};
 use crate::options::JournalOptions;
 
 /// The pause before settles are written again after a failure.
-const SETTLE_PAUSE: Duration = Duration::from_secs(1);
+const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The channel for the answer to a caller.
-pub(crate) type Answer<T> = oneshot::Sender<Result<T, StoreError>>;
+pub(crate) type Responder<T> = oneshot::Sender<Result<T, StoreError>>;
 
 /// Settled entries, grouped by binding.
 pub(crate) type Settles = Vec<(SlotId, Vec<u64>)>;
 
 /// A request to the writer. Requests are handled in the order of the calls.
 #[derive(Debug)]
-pub(crate) enum Request {
-    Put(Put),
+pub(crate) enum WriteRequest {
+    Put(PutRequest),
     Move {
         slot: SlotId,
         seq: u64,
-        change: Change,
-        answer: Answer<Moved>,
+        change: MoveKind,
+        answer: Responder<Moved>,
     },
     /// A settle of an entry with a pending move. It is handled after the move.
     Settle {
         slot: SlotId,
         seq: u64,
     },
-    Flush(Answer<()>),
+    Flush(Responder<()>),
 }
 
 #[derive(Debug)]
-pub(crate) struct Put {
+pub(crate) struct PutRequest {
     pub(crate) message: Arc<StoredMessage>,
-    pub(crate) places: Vec<Place>,
-    pub(crate) answer: Answer<Seq>,
+    pub(crate) places: Vec<PutSlot>,
+    pub(crate) answer: Responder<Seq>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Place {
+pub(crate) struct PutSlot {
     pub(crate) slot: SlotId,
     /// The name of the binding in records.
     pub(crate) name: Arc<str>,
     pub(crate) placement: Placement,
-    /// The epoch of the binding at the time of the call: see `Traffic::epoch`.
+    /// The epoch of the binding at the time of the call: see `PendingWrites::epoch`.
     pub(crate) epoch: u64,
 }
 
 #[derive(Debug)]
-pub(crate) enum Change {
+pub(crate) enum MoveKind {
     Defer(DeferInfo),
     DeadLetter(DeadLetterInfo),
     Redrive(MessageId),
@@ -71,7 +71,7 @@ pub(crate) enum Change {
 
 /// The pending requests of one binding.
 #[derive(Debug, Default)]
-pub(crate) struct Traffic {
+pub(crate) struct PendingWrites {
     /// Accepted puts that are not durable yet.
     pub(crate) queued: Quantity,
     pub(crate) deferred: Quantity,
@@ -89,10 +89,10 @@ pub(crate) struct Traffic {
 }
 
 #[derive(Debug)]
-pub(crate) struct State {
-    pub(crate) index: Index,
-    pub(crate) requests: VecDeque<Request>,
-    traffic: Vec<Traffic>,
+pub(crate) struct JournalState {
+    pub(crate) index: JournalIndex,
+    pub(crate) requests: VecDeque<WriteRequest>,
+    pending: Vec<PendingWrites>,
     /// The number of pending settles.
     pub(crate) settles: usize,
     settles_since: Option<Duration>,
@@ -130,28 +130,28 @@ pub struct JournalStats {
 }
 
 #[derive(Debug)]
-pub(crate) struct Shared {
-    state: Mutex<State>,
+pub(crate) struct JournalShared {
+    state: Mutex<JournalState>,
     writer: OnceLock<Waker>,
     /// Wakes a reader that does not wait on a channel.
     reader: OnceLock<Waker>,
-    pub(crate) disk: Arc<dyn Disk>,
-    pub(crate) layout: Layout,
+    pub(crate) disk: Arc<dyn FileSystem>,
+    pub(crate) layout: FolderLayout,
     pub(crate) options: JournalOptions,
 }
 
-impl Shared {
+impl JournalShared {
     pub(crate) fn new(
-        index: Index,
-        disk: Arc<dyn Disk>,
-        layout: Layout,
+        index: JournalIndex,
+        disk: Arc<dyn FileSystem>,
+        layout: FolderLayout,
         options: JournalOptions,
     ) -> Self {
         Self {
-            state: Mutex::new(State {
+            state: Mutex::new(JournalState {
                 index,
                 requests: VecDeque::new(),
-                traffic: Vec::new(),
+                pending: Vec::new(),
                 settles: 0,
                 settles_since: None,
                 settles_not_before: None,
@@ -169,12 +169,12 @@ impl Shared {
 
     /// A poisoned lock can be ignored: if a panic leaves the state inconsistent, the writer has
     /// ended as well.
-    pub(crate) fn lock(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, JournalState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Registers the current thread, so that it is woken when there is something to write.
-    pub(crate) fn wake_me(&self) {
+    pub(crate) fn register_waker(&self) {
         let _ = self.writer.set(Arc::new(Unpark(thread::current())).into());
     }
 
@@ -213,7 +213,7 @@ impl Wake for Unpark {
     }
 }
 
-impl Traffic {
+impl PendingWrites {
     /// The number and size of the accepted puts for this placement.
     pub(crate) const fn quantity(&mut self, placement: &Placement) -> &mut Quantity {
         match placement {
@@ -224,15 +224,15 @@ impl Traffic {
     }
 }
 
-impl State {
-    pub(crate) fn traffic(&mut self, slot: SlotId) -> &mut Traffic {
+impl JournalState {
+    pub(crate) fn pending(&mut self, slot: SlotId) -> &mut PendingWrites {
         let number = slot.number();
-        if self.traffic.len() <= number {
-            self.traffic.resize_with(number + 1, Traffic::default);
+        if self.pending.len() <= number {
+            self.pending.resize_with(number + 1, PendingWrites::default);
         }
         // The vector is long enough after the resize.
         #[expect(clippy::indexing_slicing, reason = "resized to hold the number above")]
-        &mut self.traffic[number]
+        &mut self.pending[number]
     }
 
     /// The latest time at which the pending settles have to be written, if there are any.
@@ -259,9 +259,9 @@ impl State {
         self.settles_since = None;
         self.settles_not_before = None;
         let mut taken = Vec::new();
-        for (number, traffic) in self.traffic.iter_mut().enumerate() {
-            if !traffic.settled.is_empty() {
-                taken.push((SlotId::new(number), std::mem::take(&mut traffic.settled)));
+        for (number, pending) in self.pending.iter_mut().enumerate() {
+            if !pending.settled.is_empty() {
+                taken.push((SlotId::new(number), std::mem::take(&mut pending.settled)));
             }
         }
         taken
@@ -275,13 +275,13 @@ impl State {
             }
         }
         if self.settles > 0 {
-            self.settles_not_before = Some(now.saturating_add(SETTLE_PAUSE));
+            self.settles_not_before = Some(now.saturating_add(SETTLE_RETRY_DELAY));
         }
     }
 
     /// Adds a settled entry that has to be written to disk.
     pub(crate) fn settle_later(&mut self, slot: SlotId, seq: u64) {
-        self.traffic(slot).settled.push(seq);
+        self.pending(slot).settled.push(seq);
         self.settles += 1;
     }
 }

@@ -1,6 +1,6 @@
 //! The writer: the only thread that decides what is appended, and in which order. It takes the
 //! pending requests, drafts a [batch], makes it durable with one write and one fdatasync, and
-//! answers the callers. The [`pipe`] keeps the disk busy: while the disk handles one batch, the
+//! answers the callers. The [`pipeline`] keeps the disk busy: while the disk handles one batch, the
 //! writer drafts the next one. Requests that depend on earlier ones wait until these are durable.
 
 use std::collections::VecDeque;
@@ -11,28 +11,28 @@ use std::time::Duration;
 use bridge_core::{Clock as _, StoreError, SystemClock};
 use tracing::error;
 
-use crate::disk::reserve::Reserve;
-use crate::open::Opened;
-use crate::read::fetch::Fetcher;
-use crate::shared::{Request, Settles, Shared};
-use crate::write::active::{Active, Append};
-use crate::write::ahead::Ahead;
-use crate::write::answers::split;
-use crate::write::batch::Batch;
-use crate::write::draft::Draft;
-use crate::write::pipe::Pipe;
-use crate::write::tidy::Tidying;
+use crate::disk::reserve::SpaceReserve;
+use crate::open::RecoveredJournal;
+use crate::read::fetch::FrameFetcher;
+use crate::shared::{JournalShared, Settles, WriteRequest};
+use crate::write::active::{ActiveSegment, AppendResult};
+use crate::write::background::BackgroundWork;
+use crate::write::batch::WriteBatch;
+use crate::write::compaction::Compaction;
+use crate::write::completion::split;
+use crate::write::draft::BatchBuffer;
+use crate::write::pipeline::WritePipeline;
 
 pub(crate) mod active;
-mod ahead;
-mod answers;
+mod background;
 pub(crate) mod batch;
+mod compaction;
+mod completion;
 pub(crate) mod draft;
-pub(crate) mod pipe;
-mod tidy;
+pub(crate) mod pipeline;
 
 /// A buffer that has grown beyond this size for one large message is dropped.
-const KEPT_BUFFER: usize = 8 << 20;
+const MAX_POOLED_BUFFER: usize = 8 << 20;
 
 /// When the next call of the writer is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,49 +48,49 @@ pub enum Rest {
 }
 
 /// Requests and settles that could not be written, and the error.
-type NotWritten = (Vec<Request>, Settles, StoreError);
+type FailedWrite = (Vec<WriteRequest>, Settles, StoreError);
 
 #[derive(Debug)]
-pub(crate) struct Writer {
-    pub(crate) shared: Arc<Shared>,
-    pub(crate) active: Option<Active>,
+pub(crate) struct JournalWriter {
+    pub(crate) shared: Arc<JournalShared>,
+    pub(crate) active: Option<ActiveSegment>,
     /// The number of the next record, after those that are still being written.
     pub(crate) next_seq: u64,
     /// Requests that were taken from the shared state and are not drafted yet.
-    pub(crate) work: VecDeque<Request>,
-    pub(crate) pipe: Pipe,
-    pub(crate) reserve: Reserve,
-    pub(crate) tidying: Tidying,
-    ahead: Ahead,
-    pub(crate) fetcher: Fetcher,
+    pub(crate) work: VecDeque<WriteRequest>,
+    pub(crate) pipeline: WritePipeline,
+    pub(crate) reserve: SpaceReserve,
+    pub(crate) compaction: Compaction,
+    background: BackgroundWork,
+    pub(crate) fetcher: FrameFetcher,
     /// The start of this turn, by a monotonic clock.
     pub(crate) now: Duration,
     /// Buffers for the next batches.
     buffers: Vec<Vec<u8>>,
 }
 
-impl Writer {
-    pub(crate) fn new(opened: Opened, pipe: Pipe) -> Self {
-        let Opened {
+impl JournalWriter {
+    pub(crate) fn new(opened: RecoveredJournal, pipeline: WritePipeline) -> Self {
+        let RecoveredJournal {
             shared,
             active,
             next_seq,
         } = opened;
-        let reserve = Reserve::new(
+        let reserve = SpaceReserve::new(
             shared.disk.clone(),
             shared.layout.reserve(),
             shared.options.reserve_bytes,
         );
         Self {
-            fetcher: Fetcher::new(shared.disk.clone(), shared.layout.clone()),
+            fetcher: FrameFetcher::new(shared.disk.clone(), shared.layout.clone()),
             shared,
             active,
             next_seq,
             work: VecDeque::new(),
-            pipe,
+            pipeline,
             reserve,
-            tidying: Tidying::new(),
-            ahead: Ahead::default(),
+            compaction: Compaction::new(),
+            background: BackgroundWork::default(),
             now: Duration::ZERO,
             buffers: Vec::new(),
         }
@@ -98,11 +98,11 @@ impl Writer {
 
     /// Runs until the journal closes and all earlier requests are written.
     pub(crate) fn run(mut self) {
-        let _closed = ClosedAtEnd(self.shared.clone());
+        let _closed = CloseGuard(self.shared.clone());
         let clock = SystemClock::new();
-        self.shared.wake_me();
+        self.shared.register_waker();
         loop {
-            match self.turn(clock.monotonic()) {
+            match self.step(clock.monotonic()) {
                 Rest::No => {}
                 Rest::Until(None) => thread::park(),
                 Rest::Until(Some(due)) => {
@@ -114,31 +114,31 @@ impl Writer {
     }
 
     /// Does the next piece of work, up to the next batch for the disk.
-    pub(crate) fn turn(&mut self, now: Duration) -> Rest {
+    pub(crate) fn step(&mut self, now: Duration) -> Rest {
         self.now = now;
-        for (batch, appended) in self.pipe.take_done() {
-            self.land(batch, appended);
+        for (batch, appended) in self.pipeline.take_done() {
+            self.complete_batch(batch, appended);
         }
-        let (closing, settles_due) = self.look();
-        let stages = self.pipe.lock();
+        let (closing, settles_due) = self.take_requests();
+        let stages = self.pipeline.lock();
         let (idle, broken) = (stages.is_idle(), stages.is_broken());
         drop(stages);
-        let tidies = self.wants_to_tidy(!idle || !self.work.is_empty());
+        let tidies = self.needs_compaction(!idle || !self.work.is_empty());
         if broken {
             return Rest::ForGood;
         }
         if !idle {
-            return self.feed(tidies);
+            return self.draft_while_busy(tidies);
         }
         if tidies {
-            self.tidy();
+            self.compact();
         }
         if !self.work.is_empty() || settles_due {
-            self.serve();
+            self.write_pending();
         } else if closing {
             self.end();
             return Rest::ForGood;
-        } else if !(tidies || self.work_ahead()) {
+        } else if !(tidies || self.background_step()) {
             return Rest::Until(self.due_at());
         }
         Rest::No
@@ -146,7 +146,7 @@ impl Writer {
 
     /// Takes the new requests. Returns whether the journal is closing, and whether the settles are
     /// due.
-    fn look(&mut self) -> (bool, bool) {
+    fn take_requests(&mut self) -> (bool, bool) {
         let mut state = self.shared.lock();
         self.work.append(&mut state.requests);
         let closing = state.closing;
@@ -154,17 +154,17 @@ impl Writer {
         (closing, due.is_some_and(|due| closing || due <= self.now))
     }
 
-    /// The time at which pending settles or a retry of tidying are due.
+    /// The time at which pending settles or a retry of compaction are due.
     fn due_at(&self) -> Option<Duration> {
         let options = &self.shared.options;
         let settles = self.shared.lock().settles_due_at(options, self.now);
-        settles.into_iter().chain(self.tidying.due_at()).min()
+        settles.into_iter().chain(self.compaction.due_at()).min()
     }
 
     /// Handles a failed write. On a full disk, requests that help to drain it are written with the
     /// reserved space. All others get the error.
-    fn not_written(&mut self, failed: NotWritten) {
-        let (requests, settles, error) = match self.try_again(failed) {
+    fn not_written(&mut self, failed: FailedWrite) {
+        let (requests, settles, error) = match self.retry_after_reclaim(failed) {
             Ok(()) => return,
             Err(failed) => failed,
         };
@@ -185,7 +185,7 @@ impl Writer {
     }
 
     /// If the disk is full, tries to free space and writes again.
-    fn try_again(&mut self, failed: NotWritten) -> Result<(), NotWritten> {
+    fn retry_after_reclaim(&mut self, failed: FailedWrite) -> Result<(), FailedWrite> {
         let (requests, settles, error) = failed;
         if !matches!(error, StoreError::Full { .. }) {
             return Err((requests, settles, error));
@@ -203,8 +203,12 @@ impl Writer {
     }
 
     /// Writes requests and settles and answers them. Nothing else may be in progress.
-    fn write_now(&mut self, requests: Vec<Request>, settles: Settles) -> Result<(), NotWritten> {
-        let batch = self.compose(requests, settles)?;
+    fn write_now(
+        &mut self,
+        requests: Vec<WriteRequest>,
+        settles: Settles,
+    ) -> Result<(), FailedWrite> {
+        let batch = self.draft_all(requests, settles)?;
         match self.commit(&batch.draft) {
             Ok(()) => {
                 self.succeed(batch);
@@ -224,7 +228,7 @@ impl Writer {
     }
 
     /// Sets the position of the next draft to the end of `draft`.
-    pub(crate) fn expect_behind(&mut self, draft: &Draft) {
+    pub(crate) fn advance_past(&mut self, draft: &BatchBuffer) {
         if let Some(active) = &mut self.active {
             active.len = draft.end();
         }
@@ -232,46 +236,46 @@ impl Writer {
     }
 
     /// Creates an empty draft at the end of the current segment.
-    pub(crate) fn draft(&mut self) -> Result<Draft, StoreError> {
+    pub(crate) fn draft(&mut self) -> Result<BatchBuffer, StoreError> {
         let (segment, salt, len) = self.segment()?;
         let mut buffer = self.buffers.pop().unwrap_or_default();
         buffer.clear();
-        Ok(Draft::new(segment, salt, len, self.next_seq, buffer))
+        Ok(BatchBuffer::new(segment, salt, len, self.next_seq, buffer))
     }
 
     /// Makes a draft durable. Nothing else may be in progress.
-    pub(crate) fn commit(&mut self, draft: &Draft) -> Result<(), StoreError> {
+    pub(crate) fn commit(&mut self, draft: &BatchBuffer) -> Result<(), StoreError> {
         if draft.bytes.is_empty() {
             return Ok(());
         }
-        self.expect_behind(draft);
+        self.advance_past(draft);
         let Some(active) = &self.active else {
             return Err(StoreError::Closed);
         };
-        let appended = active.sink.append(&draft.bytes, draft.base);
+        let appended = active.appender.append(&draft.bytes, draft.base);
         self.account(draft, appended)
     }
 
     /// Records the result of the last draft. After a failure, the next draft goes to the same
     /// place, or to a new segment.
-    fn account(&mut self, draft: &Draft, appended: Append) -> Result<(), StoreError> {
+    fn account(&mut self, draft: &BatchBuffer, appended: AppendResult) -> Result<(), StoreError> {
         let mut state = self.shared.lock();
         let failure = match appended {
-            Append::Done => {
+            AppendResult::Done => {
                 state.stats.written_bytes += draft.bytes.len() as u64;
                 state.stats.syncs += u64::from(!draft.bytes.is_empty());
                 state.stats.records += draft.next_seq - draft.first_seq;
                 state.index.segments.grow(draft.segment, draft.end());
-                self.tidying.may_be_due = true;
+                self.compaction.may_be_due = true;
                 return Ok(());
             }
-            Append::CutBack(failure) => {
+            AppendResult::Truncated(failure) => {
                 if let Some(active) = &mut self.active {
                     active.len = draft.base;
                 }
                 failure
             }
-            Append::Sealed(failure) => {
+            AppendResult::Sealed(failure) => {
                 state.stats.sealed_segments += 1;
                 self.active = None;
                 error!(
@@ -288,18 +292,18 @@ impl Writer {
         Err(failure)
     }
 
-    /// Handles a batch that the pipe has finished.
-    pub(crate) fn land(&mut self, batch: Batch, appended: Append) {
+    /// Handles a batch that the pipeline has finished.
+    pub(crate) fn complete_batch(&mut self, batch: WriteBatch, appended: AppendResult) {
         let Err(error) = self.account(&batch.draft, appended) else {
             return self.succeed(batch);
         };
-        let Batch {
+        let WriteBatch {
             requests,
             mut settles,
             ..
         } = batch;
         // Draft the following batch again, because its position has changed.
-        let behind = self.pipe.lock().take_back();
+        let behind = self.pipeline.lock().take_back();
         if let Some(behind) = behind {
             settles.extend(behind.settles);
             for request in behind.requests.into_iter().rev() {
@@ -310,8 +314,8 @@ impl Writer {
     }
 
     /// Keeps a buffer for later batches.
-    pub(crate) fn keep(&mut self, buffer: Vec<u8>) {
-        if buffer.capacity() <= KEPT_BUFFER && self.buffers.len() < 3 {
+    pub(crate) fn recycle_buffer(&mut self, buffer: Vec<u8>) {
+        if buffer.capacity() <= MAX_POOLED_BUFFER && self.buffers.len() < 3 {
             self.buffers.push(buffer);
         }
     }
@@ -319,9 +323,9 @@ impl Writer {
 
 /// Marks the journal as closed when the writer ends, also after a panic.
 #[derive(Debug)]
-pub(crate) struct ClosedAtEnd(pub(crate) Arc<Shared>);
+pub(crate) struct CloseGuard(pub(crate) Arc<JournalShared>);
 
-impl Drop for ClosedAtEnd {
+impl Drop for CloseGuard {
     fn drop(&mut self) {
         let mut state = self.0.lock();
         state.closed = true;

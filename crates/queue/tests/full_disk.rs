@@ -71,9 +71,11 @@ fn waiting(journal: &Journal) -> Vec<Seq> {
         bytes: u64::MAX,
     };
     let page = block_on(journal.read(&key(), View::Queue, None, limit)).unwrap();
-    let whole = |seated: &bridge_core::Seated| seated.message.is_ok();
+    let whole = |stored_entry: &bridge_core::Seated| stored_entry.message.is_ok();
     assert!(page.iter().all(whole), "something cannot be read");
-    page.into_iter().map(|seated| seated.seq).collect()
+    page.into_iter()
+        .map(|stored_entry| stored_entry.seq)
+        .collect()
 }
 
 fn open(folder: &Path) -> Journal {

@@ -62,8 +62,8 @@ fn read(journal: &Journal, key: &BindingKey, view: View) -> Vec<Seated> {
 }
 
 fn payloads(journal: &Journal, key: &BindingKey, view: View) -> Vec<String> {
-    let text = |seated: Seated| {
-        String::from_utf8(seated.message.unwrap().message.payload.to_vec()).unwrap()
+    let text = |stored_entry: Seated| {
+        String::from_utf8(stored_entry.message.unwrap().message.payload.to_vec()).unwrap()
     };
     read(journal, key, view).into_iter().map(text).collect()
 }
@@ -353,7 +353,7 @@ fn a_page_is_bounded_and_goes_on_where_the_last_one_ended() {
         let limit = ReadLimit { entries, bytes };
         let page = block_on(journal.read(&key, View::Queue, after, limit)).unwrap();
         page.into_iter()
-            .map(|seated| seated.seq)
+            .map(|stored_entry| stored_entry.seq)
             .collect::<Vec<_>>()
     };
     assert_eq!(page(None, 3, u64::MAX), &seqs[..3]);

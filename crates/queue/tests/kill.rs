@@ -69,13 +69,13 @@ fn places_by(mut read: impl FnMut(&BindingKey, View) -> Vec<Seated>) -> Found {
     let mut places = Found::new();
     for binding in 0..BINDINGS {
         for (view, name) in VIEWS {
-            for seated in read(&key(binding), view) {
-                let message = seated.message.unwrap();
+            for stored_entry in read(&key(binding), view) {
+                let message = stored_entry.message.unwrap();
                 let at = (binding, number(message.id));
                 let payload = &message.message.payload;
                 let whole = |byte: &u8| Some(byte) == payload.first();
                 assert!(payload.iter().all(whole), "{at:?} is not as it was stored");
-                let twice = places.insert(at, (name, seated.seq));
+                let twice = places.insert(at, (name, stored_entry.seq));
                 assert_eq!(twice, None, "i09: {at:?} is in two views");
             }
         }

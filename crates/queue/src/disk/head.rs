@@ -7,35 +7,38 @@
 
 use std::io;
 
-use crate::disk::{Access, Disk, Layout};
+use crate::disk::{FileSystem, FolderLayout, OpenMode};
 use bridge_core::codec::{Malformed, Reader};
 
 pub(crate) const MAGIC: [u8; 8] = *b"BRDGHEAD";
 pub(crate) const VERSION: u16 = 1;
 /// The head remembers at most this many reported losses. Further losses are reported again at each
 /// start.
-const MOST_TOLD: usize = 4096;
+const MAX_REPORTED_LOSSES: usize = 4096;
 
 /// The content of the head.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Head {
+pub(crate) struct HeadFile {
     /// The number with which the newest segment begins.
     pub(crate) segment: u64,
     /// Every record below this number was durable.
     pub(crate) next: u64,
     /// The first numbers of the missing pieces that were already reported.
-    pub(crate) told: Vec<u64>,
+    pub(crate) reported: Vec<u64>,
 }
 
-impl Head {
+impl HeadFile {
     pub(crate) fn encode(&self) -> Vec<u8> {
         let mut out = Vec::new();
         out.extend_from_slice(&MAGIC);
         out.extend_from_slice(&VERSION.to_le_bytes());
         out.extend_from_slice(&self.segment.to_le_bytes());
         out.extend_from_slice(&self.next.to_le_bytes());
-        let told = self.told.get(..MOST_TOLD).unwrap_or(&self.told);
-        crate::format::record::encode_seqs(&mut out, told);
+        let reported = self
+            .reported
+            .get(..MAX_REPORTED_LOSSES)
+            .unwrap_or(&self.reported);
+        crate::format::record::encode_seqs(&mut out, reported);
         let crc = crc32c::crc32c(&out);
         out.extend_from_slice(&crc.to_le_bytes());
         out
@@ -55,7 +58,7 @@ impl Head {
         let head = Self {
             segment: reader.u64()?,
             next: reader.u64()?,
-            told: crate::format::record::decode_seqs(&mut reader)?,
+            reported: crate::format::record::decode_seqs(&mut reader)?,
         };
         if reader.is_empty() {
             Ok(head)
@@ -65,11 +68,11 @@ impl Head {
     }
 
     /// Reads the head; `None` if it is missing or unreadable.
-    pub(crate) fn read(disk: &dyn Disk, layout: &Layout) -> Option<Self> {
+    pub(crate) fn read(disk: &dyn FileSystem, layout: &FolderLayout) -> Option<Self> {
         let read = || -> io::Result<Vec<u8>> {
-            let file = disk.open(&layout.head(), Access::Read)?;
+            let file = disk.open(&layout.head(), OpenMode::Read)?;
             let len = usize::try_from(file.len()?).map_err(io::Error::other)?;
-            let mut bytes = vec![0; len.min(8 * MOST_TOLD + 64)];
+            let mut bytes = vec![0; len.min(8 * MAX_REPORTED_LOSSES + 64)];
             file.read_at(&mut bytes, 0)?;
             Ok(bytes)
         };
@@ -78,7 +81,7 @@ impl Head {
     }
 
     /// Replaces the head on disk. After a crash, either the old or the new one is there as a whole.
-    pub(crate) fn write(&self, disk: &dyn Disk, layout: &Layout) -> io::Result<()> {
+    pub(crate) fn write(&self, disk: &dyn FileSystem, layout: &FolderLayout) -> io::Result<()> {
         let place = layout.head();
         let draft = place.with_extension("draft");
         match disk.remove(&draft) {
@@ -94,23 +97,23 @@ impl Head {
 
     /// Writes a head that says: the newest segment begins with the record `segment`, and every
     /// record below `next` is durable.
-    pub(crate) fn note(disk: &dyn Disk, layout: &Layout, segment: u64, next: u64) {
+    pub(crate) fn update(disk: &dyn FileSystem, layout: &FolderLayout, segment: u64, next: u64) {
         let old = Self::read(disk, layout).unwrap_or_default();
         if (old.segment, old.next) != (segment, next) {
             // Keep the reported losses: they stay missing in the older segments.
-            let told = old.told;
+            let reported = old.reported;
             Self {
                 segment,
                 next,
-                told,
+                reported,
             }
-            .write_or_say(disk, layout);
+            .write_or_log(disk, layout);
         }
     }
 
     /// Writes the head. If this fails, it only logs the failure, because the old head is still
     /// true.
-    pub(crate) fn write_or_say(&self, disk: &dyn Disk, layout: &Layout) {
+    pub(crate) fn write_or_log(&self, disk: &dyn FileSystem, layout: &FolderLayout) {
         if let Err(error) = self.write(disk, layout) {
             tracing::debug!(
                 event = "journal_head_not_written",
@@ -131,24 +134,24 @@ mod tests {
     #[test]
     fn a_head_reads_back_and_a_damaged_one_says_nothing() {
         let disk = SimDisk::default();
-        let layout = Layout::new(Path::new("/data"));
+        let layout = FolderLayout::new(Path::new("/data"));
         disk.create_folder(layout.root()).unwrap();
-        assert_eq!(Head::read(&disk, &layout), None);
-        let head = Head {
+        assert_eq!(HeadFile::read(&disk, &layout), None);
+        let head = HeadFile {
             segment: 7,
             next: 99,
-            told: vec![3, 4],
+            reported: vec![3, 4],
         };
         head.write(&disk, &layout).unwrap();
-        assert_eq!(Head::read(&disk, &layout), Some(head.clone()));
+        assert_eq!(HeadFile::read(&disk, &layout), Some(head.clone()));
         let bytes = head.encode();
         for at in 0..bytes.len() {
             let mut bad = bytes.clone();
             bad[at] ^= 4;
             disk.put(&layout.head(), bad);
-            assert_eq!(Head::read(&disk, &layout), None, "byte {at}");
+            assert_eq!(HeadFile::read(&disk, &layout), None, "byte {at}");
             disk.put(&layout.head(), bytes[..at].to_vec());
-            assert_eq!(Head::read(&disk, &layout), None, "cut to {at}");
+            assert_eq!(HeadFile::read(&disk, &layout), None, "cut to {at}");
         }
     }
 }

@@ -10,14 +10,16 @@ use std::time::Duration;
 use rustix::fs::{FlockOperation, flock};
 
 use crate::OpenError;
-use crate::disk::{Access, Disk, FILE_MODE, Lock, RealDisk, is_full, open_plain};
+use crate::disk::{
+    FILE_MODE, FileSystem, LockGuard, OpenMode, RealFileSystem, is_full, open_plain,
+};
 use crate::open::io_error;
 
 /// How many times a start tries to get the lock, with a pause in between: a process that only
 /// checks who holds the folder also locks it for an instant. This counts attempts and not time, so
 /// that a pause of the whole machine does not use them up.
-const TRIES: u32 = 100;
-const PAUSE: Duration = Duration::from_millis(1);
+const LOCK_ATTEMPTS: u32 = 100;
+const LOCK_RETRY_DELAY: Duration = Duration::from_millis(1);
 
 const UNNAMED: &str = "an unknown process";
 
@@ -35,11 +37,11 @@ pub enum Holder {
 /// The lock of an open journal. The operating system releases it when the process ends.
 #[derive(Debug)]
 pub(crate) struct FolderLock {
-    _lock: Box<dyn Lock>,
+    _lock: Box<dyn LockGuard>,
 }
 
 impl FolderLock {
-    pub(crate) fn take(disk: &dyn Disk, path: &Path) -> Result<Self, OpenError> {
+    pub(crate) fn take(disk: &dyn FileSystem, path: &Path) -> Result<Self, OpenError> {
         let failed = |source: io::Error| match source.kind() {
             io::ErrorKind::WouldBlock => OpenError::Locked {
                 place: path.to_owned(),
@@ -57,19 +59,19 @@ impl FolderLock {
 }
 
 /// Writes into the lock file which process holds it.
-fn write_name(disk: &dyn Disk, path: &Path) -> io::Result<()> {
+fn write_name(disk: &dyn FileSystem, path: &Path) -> io::Result<()> {
     let host = hostname::get().map_or_else(
         |_| "an unnamed host".to_owned(),
         |name| name.to_string_lossy().into_owned(),
     );
     let holder = format!("process {} on {host}\n", std::process::id());
-    let file = match disk.open(path, Access::Write) {
+    let file = match disk.open(path, OpenMode::Write) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => disk.create(path)?,
         opened => opened?,
     };
     // This overwrites the old name, which needs no new space.
     file.write_at(holder.as_bytes(), 0)?;
-    file.cut(holder.len() as u64)
+    file.truncate(holder.len() as u64)
 }
 
 /// Locks both the lock file and its folder. So if somebody deletes the lock file, a second process
@@ -80,7 +82,7 @@ pub(crate) struct Locks {
     _folder: Option<File>,
 }
 
-impl Lock for Locks {}
+impl LockGuard for Locks {}
 
 impl Locks {
     pub(crate) fn take(path: &Path) -> io::Result<Self> {
@@ -113,7 +115,7 @@ impl Locks {
 
 /// Checks that the journal exists and belongs to the current user, because only the owner may write
 /// its files.
-pub(crate) fn usable(path: &Path, folder: &Path) -> Result<(), OpenError> {
+pub(crate) fn check_usable(path: &Path, folder: &Path) -> Result<(), OpenError> {
     let file = std::fs::symlink_metadata(path).map_err(|source| match source.kind() {
         // If the folder itself is missing, the error below says so.
         std::io::ErrorKind::NotFound if folder.is_dir() => OpenError::NotThere {
@@ -138,9 +140,9 @@ pub(crate) fn usable(path: &Path, folder: &Path) -> Result<(), OpenError> {
 
 fn lock(file: &File) -> rustix::io::Result<()> {
     let attempt = || flock(file, FlockOperation::NonBlockingLockExclusive);
-    for _ in 1..TRIES {
+    for _ in 1..LOCK_ATTEMPTS {
         match attempt() {
-            Err(rustix::io::Errno::WOULDBLOCK) => std::thread::park_timeout(PAUSE),
+            Err(rustix::io::Errno::WOULDBLOCK) => std::thread::park_timeout(LOCK_RETRY_DELAY),
             result => return result,
         }
     }
@@ -148,9 +150,9 @@ fn lock(file: &File) -> rustix::io::Result<()> {
 }
 
 /// Reads the name of the holder from the lock file at `path`.
-fn name_at(disk: &dyn Disk, path: &Path) -> String {
+fn name_at(disk: &dyn FileSystem, path: &Path) -> String {
     let read = || -> io::Result<String> {
-        let file = disk.open(path, Access::Read)?;
+        let file = disk.open(path, OpenMode::Read)?;
         let mut name = vec![0; usize::try_from(file.len()?.min(512)).unwrap_or(512)];
         file.read_at(&mut name, 0)?;
         String::from_utf8(name).map_err(io::Error::other)
@@ -175,7 +177,7 @@ pub(crate) fn holder(path: &Path) -> Holder {
     let of_folder = folder.as_ref().map_or(Ok(()), look);
     match [file.as_ref().map_or(Ok(()), look), of_folder] {
         [Err(rustix::io::Errno::WOULDBLOCK), _] | [_, Err(rustix::io::Errno::WOULDBLOCK)] => {
-            Holder::Process(name_at(&RealDisk::default(), path))
+            Holder::Process(name_at(&RealFileSystem::default(), path))
         }
         [Err(errno), _] => Holder::Unknown(errno.to_string()),
         [Ok(()), _] => Holder::Nobody,
@@ -187,7 +189,7 @@ mod tests {
     use super::*;
 
     fn take(path: &Path) -> Result<FolderLock, OpenError> {
-        FolderLock::take(&RealDisk::default(), path)
+        FolderLock::take(&RealFileSystem::default(), path)
     }
 
     #[test]
@@ -206,7 +208,7 @@ mod tests {
     fn a_journal_that_is_not_there_or_is_anothers_is_not_usable() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("lock");
-        let usable = |folder: &Path| super::usable(&folder.join("lock"), folder);
+        let usable = |folder: &Path| super::check_usable(&folder.join("lock"), folder);
         let nowhere = usable(&folder.path().join("nowhere"));
         assert!(matches!(nowhere, Err(OpenError::Io { .. })), "{nowhere:?}");
         let empty = usable(folder.path());
@@ -221,7 +223,7 @@ mod tests {
             std::os::unix::fs::chown(&path, Some(4711), None).unwrap();
             usable(folder.path())
         } else {
-            super::usable(Path::new("/etc/passwd"), Path::new("/etc"))
+            super::check_usable(Path::new("/etc/passwd"), Path::new("/etc"))
         };
         assert!(
             matches!(others, Err(OpenError::OfAnother { .. })),

@@ -6,19 +6,19 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::disk::{Access, Disk};
+use crate::disk::{FileSystem, OpenMode};
 
 #[derive(Debug)]
-pub(crate) struct Reserve {
-    disk: Arc<dyn Disk>,
+pub(crate) struct SpaceReserve {
+    disk: Arc<dyn FileSystem>,
     path: PathBuf,
     bytes: u64,
     held: bool,
 }
 
-impl Reserve {
+impl SpaceReserve {
     /// Reserves the space. If this fails, `take` tries again later and returns the error.
-    pub(crate) fn new(disk: Arc<dyn Disk>, path: PathBuf, bytes: u64) -> Self {
+    pub(crate) fn new(disk: Arc<dyn FileSystem>, path: PathBuf, bytes: u64) -> Self {
         let mut reserve = Self {
             disk,
             path,
@@ -27,7 +27,7 @@ impl Reserve {
         };
         let there = reserve
             .disk
-            .open(&reserve.path, Access::Read)
+            .open(&reserve.path, OpenMode::Read)
             .and_then(|file| file.len());
         reserve.held = there.is_ok_and(|len| len == bytes);
         let _ = reserve.take();

@@ -25,7 +25,7 @@ pub(crate) const OVERHEAD: usize = PREFIX + MIN_LEN;
 /// The kind of record in a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[repr(u8)]
-pub(crate) enum Kind {
+pub(crate) enum RecordKind {
     /// A message and its places. Its entries have the number of the frame.
     Put = 1,
     /// Ranges of entries that a binding has delivered or dropped.
@@ -52,7 +52,7 @@ pub(crate) enum Kind {
 /// Set in the kind of the first frame of a batch.
 pub(crate) const FIRST_OF_BATCH: u8 = 0x80;
 
-impl Kind {
+impl RecordKind {
     /// All kinds, with their names in the chapter about the format.
     pub(crate) const ALL: [(Self, &'static str); 10] = [
         (Self::Put, "Put"),
@@ -78,9 +78,9 @@ impl Kind {
 
 /// A frame with a valid checksum.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Frame<'a> {
+pub(crate) struct JournalFrame<'a> {
     pub(crate) seq: u64,
-    pub(crate) kind: Kind,
+    pub(crate) kind: RecordKind,
     /// Whether the frame is the first of a batch.
     pub(crate) first: bool,
     pub(crate) body: &'a [u8],
@@ -93,7 +93,7 @@ pub(crate) fn append(
     out: &mut Vec<u8>,
     salt: &Salt,
     seq: u64,
-    kind: Kind,
+    kind: RecordKind,
     first: bool,
     write: impl FnOnce(&mut Vec<u8>),
 ) -> usize {
@@ -121,7 +121,7 @@ pub(crate) fn append(
 
 /// The bytes in front of a body that is already in the file. `len` is the length of the body and
 /// `body` its CRC-32C. The frame does not begin a batch.
-pub(crate) fn front(salt: &Salt, seq: u64, kind: Kind, len: usize, body: u32) -> Vec<u8> {
+pub(crate) fn front(salt: &Salt, seq: u64, kind: RecordKind, len: usize, body: u32) -> Vec<u8> {
     let mut covered = seq.to_le_bytes().to_vec();
     covered.push(kind as u8);
     let claimed = u32::try_from(MIN_LEN + len).unwrap_or(u32::MAX);
@@ -142,7 +142,7 @@ pub(crate) fn claimed_len(bytes: &[u8]) -> Option<usize> {
 }
 
 /// The frame at the start of `bytes`, if it is complete and its checksum is right.
-pub(crate) fn parse<'a>(bytes: &'a [u8], salt: &Salt) -> Option<Frame<'a>> {
+pub(crate) fn parse<'a>(bytes: &'a [u8], salt: &Salt) -> Option<JournalFrame<'a>> {
     let total = claimed_len(bytes)?;
     let mut reader = Reader::new(bytes.get(..total)?);
     let len: [u8; 4] = reader.array().ok()?;
@@ -152,9 +152,9 @@ pub(crate) fn parse<'a>(bytes: &'a [u8], salt: &Salt) -> Option<Frame<'a>> {
     }
     let seq = reader.u64().ok()?;
     let kind = reader.u8().ok()?;
-    Some(Frame {
+    Some(JournalFrame {
         seq,
-        kind: Kind::from_u8(kind)?,
+        kind: RecordKind::from_u8(kind)?,
         first: kind & FIRST_OF_BATCH != 0,
         body: reader.rest(),
         len: total,
@@ -162,14 +162,14 @@ pub(crate) fn parse<'a>(bytes: &'a [u8], salt: &Salt) -> Option<Frame<'a>> {
 }
 
 /// Reads the bytes as a frame, even if the checksum is wrong or the frame is incomplete.
-pub(crate) fn likeness(bytes: &[u8]) -> Option<Frame<'_>> {
+pub(crate) fn parse_unchecked(bytes: &[u8]) -> Option<JournalFrame<'_>> {
     let len = claimed_len(bytes).unwrap_or(bytes.len()).min(bytes.len());
     let mut reader = Reader::new(bytes.get(PREFIX..len)?);
     let seq = reader.u64().ok()?;
     let kind = reader.u8().ok()?;
-    Some(Frame {
+    Some(JournalFrame {
         seq,
-        kind: Kind::from_u8(kind)?,
+        kind: RecordKind::from_u8(kind)?,
         first: kind & FIRST_OF_BATCH != 0,
         body: reader.rest(),
         len,
@@ -185,7 +185,7 @@ pub(crate) fn resync_budget(len: usize) -> usize {
 /// Searches `bytes` for the next place where a frame with a number in `seqs` may begin. Returns its
 /// offset and length. `rest` is the number of bytes from the start of `bytes` to the end of the
 /// file.
-pub(crate) fn next_likely(
+pub(crate) fn next_candidate(
     bytes: &[u8],
     rest: usize,
     seqs: &std::ops::Range<u64>,
@@ -202,7 +202,9 @@ pub(crate) fn next_likely(
             let mut reader = Reader::new(here);
             let plausible = reader.bytes(PREFIX).is_ok()
                 && reader.u64().is_ok_and(|seq| seqs.contains(&seq))
-                && reader.u8().is_ok_and(|kind| Kind::from_u8(kind).is_some());
+                && reader
+                    .u8()
+                    .is_ok_and(|kind| RecordKind::from_u8(kind).is_some());
             if plausible {
                 return Some((at, total));
             }
@@ -215,13 +217,13 @@ pub(crate) fn next_likely(
 /// Calculates the checksum of one frame that is read in pieces. The first piece contains the
 /// prefix.
 #[derive(Debug)]
-pub(crate) struct Sum {
+pub(crate) struct FrameChecksum {
     seed: u32,
     /// The checksum in the frame, and the checksum of the bytes so far.
     sums: Option<(u32, u32)>,
 }
 
-impl Sum {
+impl FrameChecksum {
     pub(crate) const fn new(salt: &Salt) -> Self {
         let seed = salt.seed();
         Self { seed, sums: None }
@@ -239,7 +241,7 @@ impl Sum {
         };
     }
 
-    pub(crate) fn is_right(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         self.sums.is_some_and(|(claimed, sum)| claimed == sum)
     }
 }
@@ -254,7 +256,7 @@ mod tests {
 
     fn frame(salt: &Salt, seq: u64, body: &[u8]) -> Vec<u8> {
         let mut out = Vec::new();
-        let len = append(&mut out, salt, seq, Kind::Put, true, |out| {
+        let len = append(&mut out, salt, seq, RecordKind::Put, true, |out| {
             out.extend_from_slice(body);
         });
         assert_eq!(len, out.len());
@@ -267,7 +269,7 @@ mod tests {
         let read = parse(&bytes, &salt(1)).unwrap();
         assert_eq!(
             (read.seq, read.kind, read.body),
-            (7, Kind::Put, &b"hello"[..])
+            (7, RecordKind::Put, &b"hello"[..])
         );
         assert!(read.first);
         assert_eq!(read.len, OVERHEAD + 5);
@@ -277,10 +279,16 @@ mod tests {
     fn a_front_makes_a_frame_of_what_is_behind_it() {
         for body in [&b""[..], b"hello", &[7; 3000]] {
             let mut whole = Vec::new();
-            append(&mut whole, &salt(1), 7, Kind::Gap, false, |out| {
+            append(&mut whole, &salt(1), 7, RecordKind::Gap, false, |out| {
                 out.extend_from_slice(body);
             });
-            let front = front(&salt(1), 7, Kind::Gap, body.len(), crc32c::crc32c(body));
+            let front = front(
+                &salt(1),
+                7,
+                RecordKind::Gap,
+                body.len(),
+                crc32c::crc32c(body),
+            );
             assert_eq!([&front, body].concat(), whole);
         }
     }

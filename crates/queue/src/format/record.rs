@@ -9,7 +9,7 @@ use bridge_core::{
     DeadLetterInfo, DeferInfo, Placement, Reason, ReasonCode, Refusal, StoredMessage, Timestamp,
 };
 
-use crate::format::frame::{Frame, Kind};
+use crate::format::frame::{JournalFrame, RecordKind};
 use bridge_core::codec::{Malformed, Reader, put_long, put_short, put_varint};
 
 /// This bit in the number of the reason says that the destination has retained a newer message of
@@ -28,7 +28,7 @@ pub(crate) struct SeqRange {
 
 /// One record, borrowed from its frame. The message stays encoded.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Record<'a> {
+pub(crate) enum JournalRecord<'a> {
     /// A message and its places, from a put or a copy. `seq` is the number of its entries.
     Put {
         seq: u64,
@@ -66,46 +66,46 @@ pub(crate) enum Record<'a> {
     Gap,
 }
 
-impl<'a> Record<'a> {
+impl<'a> JournalRecord<'a> {
     /// Decodes the record in a frame.
-    pub(crate) fn decode(frame: &Frame<'a>) -> Result<Self, Malformed> {
+    pub(crate) fn decode(frame: &JournalFrame<'a>) -> Result<Self, Malformed> {
         let mut reader = Reader::new(frame.body);
         let record = match frame.kind {
-            Kind::Gap => return Ok(Self::Gap),
-            Kind::Put => Self::decode_put(frame.seq, &mut reader)?,
-            Kind::Copy => {
+            RecordKind::Gap => return Ok(Self::Gap),
+            RecordKind::Put => Self::decode_put(frame.seq, &mut reader)?,
+            RecordKind::Copy => {
                 let seq = reader.u64()?;
                 Self::decode_put(seq, &mut reader)?
             }
-            Kind::Settle => Self::Settle {
+            RecordKind::Settle => Self::Settle {
                 binding: binding(&mut reader)?,
                 ranges: decode_ranges(&mut reader)?,
             },
-            Kind::Defer => Self::Defer {
+            RecordKind::Defer => Self::Defer {
                 binding: binding(&mut reader)?,
                 seq: reader.u64()?,
                 info: decode_defer(&mut reader)?,
             },
-            Kind::DeadLetter => Self::DeadLetter {
+            RecordKind::DeadLetter => Self::DeadLetter {
                 binding: binding(&mut reader)?,
                 seq: reader.u64()?,
                 info: decode_dead_letter(&mut reader)?,
             },
-            Kind::Redrive => Self::Redrive {
+            RecordKind::Redrive => Self::Redrive {
                 binding: binding(&mut reader)?,
                 from: reader.u64()?,
                 message: take_rest(&mut reader)?,
             },
-            Kind::Delete => Self::Delete {
+            RecordKind::Delete => Self::Delete {
                 binding: binding(&mut reader)?,
                 seq: reader.u64()?,
             },
-            Kind::Segments => {
+            RecordKind::Segments => {
                 let bounds = decode_seqs(&mut reader)?;
                 let pairs = bounds.chunks_exact(2).filter_map(|pair| pair.first_chunk());
                 Self::Segments(pairs.map(|&[start, end]| start..end).collect())
             }
-            Kind::Retire => Self::Retire(decode_seqs(&mut reader)?),
+            RecordKind::Retire => Self::Retire(decode_seqs(&mut reader)?),
         };
         if reader.is_empty() {
             Ok(record)
@@ -116,7 +116,7 @@ impl<'a> Record<'a> {
 
     fn decode_put(seq: u64, reader: &mut Reader<'a>) -> Result<Self, Malformed> {
         let count = reader.u16()?;
-        let mut seats = Vec::new();
+        let mut entry_locations = Vec::new();
         for _ in 0..count {
             let binding = binding(reader)?;
             let placement = match reader.u8()? {
@@ -125,11 +125,11 @@ impl<'a> Record<'a> {
                 2 => Placement::DeadLetter(decode_dead_letter(reader)?),
                 _ => return Err(Malformed("the view is unknown")),
             };
-            seats.push((binding, placement));
+            entry_locations.push((binding, placement));
         }
         Ok(Self::Put {
             seq,
-            places: seats,
+            places: entry_locations,
             message: take_rest(reader)?,
         })
     }
@@ -177,7 +177,12 @@ pub(crate) fn encode_deferral(out: &mut Vec<u8>, binding: &str, seq: u64, info: 
 }
 
 /// Appends the body of a dead letter.
-pub(crate) fn encode_giving_up(out: &mut Vec<u8>, binding: &str, seq: u64, info: &DeadLetterInfo) {
+pub(crate) fn encode_dead_letter_move(
+    out: &mut Vec<u8>,
+    binding: &str,
+    seq: u64,
+    info: &DeadLetterInfo,
+) {
     encode_delete(out, binding, seq);
     encode_dead_letter(out, info);
 }

@@ -46,21 +46,21 @@ impl Salt {
 
 /// The header of a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Header {
+pub(crate) struct SegmentHeader {
     pub(crate) first_seq: u64,
     pub(crate) salt: Salt,
 }
 
 /// Why a file has no usable header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BadHeader {
+pub(crate) enum HeaderError {
     /// The header is valid, but this code does not know its version.
     Version(u16),
     /// Both copies are damaged.
     Damaged,
 }
 
-impl Header {
+impl SegmentHeader {
     fn encode(&self) -> Vec<u8> {
         let mut out = Vec::with_capacity(HEADER);
         out.extend_from_slice(&MAGIC);
@@ -82,16 +82,16 @@ impl Header {
         area
     }
 
-    fn decode(bytes: &[u8]) -> Result<Self, BadHeader> {
-        let header = bytes.get(..HEADER).ok_or(BadHeader::Damaged)?;
+    fn decode(bytes: &[u8]) -> Result<Self, HeaderError> {
+        let header = bytes.get(..HEADER).ok_or(HeaderError::Damaged)?;
         Self::decode_fields(header)
-            .map_err(|_| BadHeader::Damaged)
+            .map_err(|_| HeaderError::Damaged)
             .flatten()
     }
 
     fn decode_fields(
         header: &[u8],
-    ) -> Result<Result<Self, BadHeader>, bridge_core::codec::Malformed> {
+    ) -> Result<Result<Self, HeaderError>, bridge_core::codec::Malformed> {
         let mut reader = Reader::new(header);
         let magic: [u8; 8] = reader.array()?;
         let version = reader.u16()?;
@@ -100,10 +100,10 @@ impl Header {
         let crc = reader.u32()?;
         let covered = header.get(..HEADER - 4).unwrap_or_default();
         if magic != MAGIC || crc32c::crc32c(covered) != crc {
-            return Ok(Err(BadHeader::Damaged));
+            return Ok(Err(HeaderError::Damaged));
         }
         if version != VERSION {
-            return Ok(Err(BadHeader::Version(version)));
+            return Ok(Err(HeaderError::Version(version)));
         }
         Ok(Ok(Self {
             first_seq,
@@ -113,16 +113,16 @@ impl Header {
 
     /// Reads the header of a segment from the first valid copy. Also returns whether both copies
     /// are valid.
-    pub(crate) fn find(bytes: &[u8]) -> Result<(Self, bool), BadHeader> {
+    pub(crate) fn find(bytes: &[u8]) -> Result<(Self, bool), HeaderError> {
         let first = Self::decode(bytes);
         let second = Self::decode(bytes.get(SECOND_HEADER_AT..).unwrap_or_default());
         match (first, second) {
             (Ok(header), second) => Ok((header, second == Ok(header))),
             (Err(_), Ok(header)) => Ok((header, false)),
-            (Err(BadHeader::Version(version)), _) | (_, Err(BadHeader::Version(version))) => {
-                Err(BadHeader::Version(version))
+            (Err(HeaderError::Version(version)), _) | (_, Err(HeaderError::Version(version))) => {
+                Err(HeaderError::Version(version))
             }
-            (Err(BadHeader::Damaged), Err(BadHeader::Damaged)) => Err(BadHeader::Damaged),
+            (Err(HeaderError::Damaged), Err(HeaderError::Damaged)) => Err(HeaderError::Damaged),
         }
     }
 }
@@ -136,7 +136,7 @@ pub(crate) fn path(folder: &Path, first_seq: u64) -> PathBuf {
 const RENAMING: &str = ".misnamed";
 
 /// A temporary name for renaming the file at `path`, different from all in `taken`.
-pub(crate) fn aside(path: &Path, taken: &BTreeSet<PathBuf>) -> PathBuf {
+pub(crate) fn temporary_path(path: &Path, taken: &BTreeSet<PathBuf>) -> PathBuf {
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let mut name = stem.trim_end_matches(RENAMING).to_owned();
     loop {
@@ -171,29 +171,29 @@ mod tests {
 
     #[test]
     fn a_header_survives_the_loss_of_either_page() {
-        let header = Header {
+        let header = SegmentHeader {
             first_seq: 42,
             salt: Salt::new([7; 16]),
         };
         let area = header.encode_area();
         assert_eq!(area.len(), FRAMES_AT);
-        assert_eq!(Header::find(&area), Ok((header, true)));
+        assert_eq!(SegmentHeader::find(&area), Ok((header, true)));
         for page in [0, SECOND_HEADER_AT] {
             let mut bad = area.clone();
             bad[page..page + 4096].fill(0);
-            assert_eq!(Header::find(&bad), Ok((header, false)));
+            assert_eq!(SegmentHeader::find(&bad), Ok((header, false)));
         }
         for at in (0..HEADER).chain(SECOND_HEADER_AT..SECOND_HEADER_AT + HEADER) {
             let mut bad = area.clone();
             bad[at] ^= 0x10;
-            assert_eq!(Header::find(&bad), Ok((header, false)), "byte {at}");
+            assert_eq!(SegmentHeader::find(&bad), Ok((header, false)), "byte {at}");
         }
-        assert_eq!(Header::find(&[]), Err(BadHeader::Damaged));
+        assert_eq!(SegmentHeader::find(&[]), Err(HeaderError::Damaged));
     }
 
     #[test]
     fn a_newer_format_is_told_from_damage() {
-        let header = Header {
+        let header = SegmentHeader {
             first_seq: 1,
             salt: Salt::new([7; 16]),
         };
@@ -201,7 +201,7 @@ mod tests {
         newer[8..10].copy_from_slice(&9_u16.to_le_bytes());
         let crc = crc32c::crc32c(&newer[..HEADER - 4]);
         newer[HEADER - 4..].copy_from_slice(&crc.to_le_bytes());
-        assert_eq!(Header::find(&newer), Err(BadHeader::Version(9)));
+        assert_eq!(SegmentHeader::find(&newer), Err(HeaderError::Version(9)));
     }
 
     #[test]

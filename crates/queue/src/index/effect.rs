@@ -3,38 +3,39 @@
 
 use bridge_core::BindingKey;
 
-use crate::format::record::{MessageHead, Record, SeqRange};
-use crate::index::run::{Entry, Location};
-use crate::index::{Index, SlotId, Standing};
+use crate::format::record::{JournalRecord, MessageHead, SeqRange};
+use crate::index::entry::{FrameLocation, IndexEntry};
+use crate::index::{EntryView, JournalIndex, SlotId};
 use bridge_core::codec::Malformed;
 
 /// One change to the index. A record causes one or several.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub(crate) enum IndexChange {
     /// A new entry.
     Place {
         slot: SlotId,
-        entry: Entry,
-        standing: Standing,
+        entry: IndexEntry,
+        entry_view: EntryView,
     },
-    /// An entry was copied: it stays in its view, but it and its circumstances have a new location.
+    /// An entry was copied: it stays in its view, but it and its refusal details have a new
+    /// location.
     Copied {
         slot: SlotId,
-        entry: Entry,
-        standing: Standing,
+        entry: IndexEntry,
+        entry_view: EntryView,
     },
-    /// An entry moves forward. Its circumstances are at `info`.
+    /// An entry moves forward. Its refusal details are at `info`.
     Advance {
         slot: SlotId,
         seq: u64,
-        standing: Standing,
-        info: Location,
+        entry_view: EntryView,
+        info: FrameLocation,
     },
-    /// The circumstances of an entry have a new location.
+    /// The refusal details of an entry have a new location.
     InfoMoved {
         slot: SlotId,
         seq: u64,
-        info: Location,
+        info: FrameLocation,
     },
     /// Entries are removed. The record that says so is in `segment`.
     End {
@@ -44,34 +45,34 @@ pub(crate) enum Effect {
     },
 }
 
-impl Effect {
-    pub(crate) fn apply(self, index: &mut Index) {
+impl IndexChange {
+    pub(crate) fn apply(self, index: &mut JournalIndex) {
         match self {
             // The record is in the journal twice only if a crash interrupted its move to another
             // segment.
             Self::Place {
                 slot,
                 entry,
-                standing,
-            } => index.place_new(slot, entry, standing),
+                entry_view,
+            } => index.place_new(slot, entry, entry_view),
             Self::Copied {
                 slot,
                 entry,
-                standing,
+                entry_view,
             } => {
                 let old = index.find(slot, entry.seq);
                 let old = old.map(|(_, old, _)| old.location.segment);
-                index.place(slot, entry, standing, entry.location);
+                index.place(slot, entry, entry_view, entry.location);
                 let new = entry.location.segment;
                 index.segments.add_copy(new, entry.seq, old);
             }
             Self::Advance {
                 slot,
                 seq,
-                standing,
+                entry_view,
                 info,
             } => {
-                index.advance(slot, seq, standing, info);
+                index.advance(slot, seq, entry_view, info);
             }
             Self::InfoMoved { slot, seq, info } => index.move_info(slot, seq, info),
             Self::End {
@@ -80,7 +81,7 @@ impl Effect {
                 segment,
             } => {
                 index.remove_range(slot, range);
-                index.segments.add_ending(segment, range);
+                index.segments.add_tombstone(segment, range);
             }
         }
     }
@@ -88,11 +89,11 @@ impl Effect {
 
 /// The effects of the record at `location`, whose frame has the number `frame_seq`.
 pub(crate) fn effects(
-    index: &mut Index,
+    index: &mut JournalIndex,
     frame_seq: u64,
-    location: Location,
-    record: &Record<'_>,
-) -> Result<Vec<Effect>, Malformed> {
+    location: FrameLocation,
+    record: &JournalRecord<'_>,
+) -> Result<Vec<IndexChange>, Malformed> {
     let mut slot = |name: &str| {
         if let Some(slot) = index.slot(name) {
             return Ok(slot);
@@ -108,13 +109,13 @@ pub(crate) fn effects(
         end: seq,
     };
     Ok(match record {
-        Record::Put {
+        JournalRecord::Put {
             seq,
             places,
             message,
         } => {
             let MessageHead { received, size } = MessageHead::decode(message)?;
-            let entry = Entry {
+            let entry = IndexEntry {
                 seq: *seq,
                 received,
                 location,
@@ -123,75 +124,75 @@ pub(crate) fn effects(
             let mut effects = Vec::with_capacity(places.len());
             for (name, placement) in places {
                 let slot = slot(name)?;
-                let standing = Standing::of(placement);
+                let entry_view = EntryView::of(placement);
                 effects.push(if *seq == frame_seq {
-                    Effect::Place {
+                    IndexChange::Place {
                         slot,
                         entry,
-                        standing,
+                        entry_view,
                     }
                 } else {
-                    Effect::Copied {
+                    IndexChange::Copied {
                         slot,
                         entry,
-                        standing,
+                        entry_view,
                     }
                 });
             }
             effects
         }
-        Record::Settle { binding, ranges } => {
+        JournalRecord::Settle { binding, ranges } => {
             let slot = slot(binding)?;
-            let end = |range: &SeqRange| Effect::End {
+            let end = |range: &SeqRange| IndexChange::End {
                 slot,
                 range: *range,
                 segment,
             };
             ranges.iter().map(end).collect()
         }
-        Record::Defer { binding, seq, .. } => vec![Effect::Advance {
+        JournalRecord::Defer { binding, seq, .. } => vec![IndexChange::Advance {
             slot: slot(binding)?,
             seq: *seq,
-            standing: Standing::Deferred,
+            entry_view: EntryView::Deferred,
             info: location,
         }],
-        Record::DeadLetter { binding, seq, info } => vec![Effect::Advance {
+        JournalRecord::DeadLetter { binding, seq, info } => vec![IndexChange::Advance {
             slot: slot(binding)?,
             seq: *seq,
-            standing: Standing::given_up(info),
+            entry_view: EntryView::given_up(info),
             info: location,
         }],
-        Record::Redrive {
+        JournalRecord::Redrive {
             binding,
             from,
             message,
         } => {
             let MessageHead { received, size } = MessageHead::decode(message)?;
             let slot = slot(binding)?;
-            let entry = Entry {
+            let entry = IndexEntry {
                 seq: frame_seq,
                 received,
                 location,
                 size,
             };
             vec![
-                Effect::End {
+                IndexChange::End {
                     slot,
                     range: one(*from),
                     segment,
                 },
-                Effect::Place {
+                IndexChange::Place {
                     slot,
                     entry,
-                    standing: Standing::Queue,
+                    entry_view: EntryView::Queue,
                 },
             ]
         }
-        Record::Delete { binding, seq } => vec![Effect::End {
+        JournalRecord::Delete { binding, seq } => vec![IndexChange::End {
             slot: slot(binding)?,
             range: one(*seq),
             segment,
         }],
-        Record::Segments(_) | Record::Retire(_) | Record::Gap => Vec::new(),
+        JournalRecord::Segments(_) | JournalRecord::Retire(_) | JournalRecord::Gap => Vec::new(),
     })
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use crate::format::record::SeqRange;
 use crate::format::segment::{FRAMES_AT, Salt};
-use crate::index::run::Location;
+use crate::index::entry::FrameLocation;
 
 /// What the index knows about one segment.
 #[derive(Debug, Clone)]
@@ -25,8 +25,8 @@ pub(crate) struct SegmentState {
     entries: u32,
     /// The length of the frames with these messages. A frame counts once for each entry.
     live_bytes: u64,
-    /// The number of deferred messages and dead letters whose circumstances are in a separate frame
-    /// of this segment.
+    /// The number of deferred messages and dead letters whose refusal details are in a separate
+    /// frame of this segment.
     infos: u32,
     /// Segments that may contain entries which records in this segment remove.
     targets: BTreeSet<u32>,
@@ -69,14 +69,14 @@ impl SegmentState {
 
 /// The totals of several segments.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-struct Sum {
+struct SegmentTotals {
     /// The number of segments that are not needed any more.
     dead: usize,
     frame_bytes: u64,
     live_bytes: u64,
 }
 
-impl Sum {
+impl SegmentTotals {
     fn add(&mut self, segment: &SegmentState) {
         self.dead += usize::from(segment.is_dead());
         self.frame_bytes += segment.frame_bytes();
@@ -92,17 +92,17 @@ impl Sum {
 
 /// All segments in order.
 #[derive(Debug, Default)]
-pub(crate) struct Segments {
+pub(crate) struct SegmentTable {
     all: Vec<SegmentState>,
     /// The totals of all segments except the last. They are kept up to date, because they are
     /// needed after each batch and there may be thousands of segments.
-    closed: Sum,
+    closed: SegmentTotals,
     next_id: u32,
     /// The few segments that contain copies. All others contain only their own numbers.
     with_copies: BTreeSet<u32>,
 }
 
-impl Segments {
+impl SegmentTable {
     /// Adds a segment at the end. Nothing more is written to the older ones.
     pub(crate) fn add(&mut self, first_seq: u64, salt: Salt, bytes: u64) -> u32 {
         self.seal(first_seq);
@@ -149,9 +149,9 @@ impl Segments {
             return Some(change(segment));
         }
         self.closed.subtract(segment);
-        let said = change(segment);
+        let result = change(segment);
         self.closed.add(segment);
-        Some(said)
+        Some(result)
     }
 
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = &SegmentState> {
@@ -175,8 +175,8 @@ impl Segments {
         self.all.split_last().map_or(&[], |(_, closed)| closed)
     }
 
-    fn sum_closed(&self) -> Sum {
-        let mut sum = Sum::default();
+    fn sum_closed(&self) -> SegmentTotals {
+        let mut sum = SegmentTotals::default();
         for segment in self.closed() {
             sum.add(segment);
         }
@@ -187,29 +187,29 @@ impl Segments {
         self.change(id, |segment| segment.bytes = bytes);
     }
 
-    pub(crate) fn add_entry(&mut self, location: Location) {
+    pub(crate) fn add_entry(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.entries += 1;
             segment.live_bytes += u64::from(location.len);
         });
     }
 
-    pub(crate) fn remove_entry(&mut self, location: Location) {
+    pub(crate) fn remove_entry(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.entries = segment.entries.saturating_sub(1);
             segment.live_bytes = segment.live_bytes.saturating_sub(u64::from(location.len));
         });
     }
 
-    /// Records that circumstances are stored in a separate frame at `location`.
-    pub(crate) fn add_info(&mut self, location: Location) {
+    /// Records that refusal details are stored in a separate frame at `location`.
+    pub(crate) fn add_info(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.infos += 1;
             segment.live_bytes += u64::from(location.len);
         });
     }
 
-    pub(crate) fn remove_info(&mut self, location: Location) {
+    pub(crate) fn remove_info(&mut self, location: FrameLocation) {
         self.change(location.segment, |segment| {
             segment.infos = segment.infos.saturating_sub(1);
             segment.live_bytes = segment.live_bytes.saturating_sub(u64::from(location.len));
@@ -217,8 +217,8 @@ impl Segments {
     }
 
     /// Records that a record in the segment `id` removes the entries of `range`.
-    pub(crate) fn add_ending(&mut self, id: u32, range: SeqRange) {
-        let holders: Vec<u32> = self.holders(range, id).collect();
+    pub(crate) fn add_tombstone(&mut self, id: u32, range: SeqRange) {
+        let holders: Vec<u32> = self.segments_containing(range, id).collect();
         self.change(id, |segment| segment.targets.extend(holders));
     }
 
@@ -240,7 +240,11 @@ impl Segments {
     }
 
     /// The segments except `except` that may contain an entry of `range`.
-    pub(crate) fn holders(&self, range: SeqRange, except: u32) -> impl Iterator<Item = u32> {
+    pub(crate) fn segments_containing(
+        &self,
+        range: SeqRange,
+        except: u32,
+    ) -> impl Iterator<Item = u32> {
         let first = self
             .all
             .partition_point(|segment| segment.last_seq.is_some_and(|last| last < range.start));
@@ -277,7 +281,7 @@ impl Segments {
     /// Whether the last segment is not needed any more, and deleting it would free more space than
     /// its successor takes. The successor has a header and a list of all segments with two numbers
     /// each.
-    pub(crate) fn last_is_dead_weight(&self) -> bool {
+    pub(crate) fn last_is_mostly_dead(&self) -> bool {
         let follower = (FRAMES_AT + 16 * self.all.len()) as u64;
         self.last()
             .is_some_and(|last| last.is_dead() && last.frame_bytes() > follower)
@@ -285,12 +289,12 @@ impl Segments {
 
     /// The segment to copy forward first. Returns one only if more bytes are unneeded than needed,
     /// and more than `slack`. So copying never writes more than it frees.
-    pub(crate) fn worth_copying(
+    pub(crate) fn compaction_candidate(
         &self,
         slack: u64,
         but: impl Fn(u32) -> bool,
     ) -> Option<&SegmentState> {
-        let Sum {
+        let SegmentTotals {
             frame_bytes: bytes,
             live_bytes: live,
             ..
@@ -325,7 +329,7 @@ impl Segments {
 mod tests {
     use super::*;
 
-    fn is_dead(table: &Segments, id: u32) -> bool {
+    fn is_dead(table: &SegmentTable, id: u32) -> bool {
         table.dead().iter().any(|(dead, _)| *dead == id)
     }
 
@@ -340,8 +344,8 @@ mod tests {
         }
     }
 
-    const fn at(segment: u32) -> Location {
-        Location {
+    const fn at(segment: u32) -> FrameLocation {
+        FrameLocation {
             segment,
             offset: 0,
             len: 10,
@@ -350,13 +354,13 @@ mod tests {
 
     #[test]
     fn a_segment_that_ends_an_entry_outlives_the_one_that_holds_it() {
-        let mut table = Segments::default();
+        let mut table = SegmentTable::default();
         let a = table.add(1, salt(), 100);
         table.add_entry(at(a));
         table.add_entry(at(a));
         let b = table.add(10, salt(), 100);
         table.remove_entry(at(a));
-        table.add_ending(b, one(3));
+        table.add_tombstone(b, one(3));
         let _active = table.add(20, salt(), 100);
         assert!(!is_dead(&table, a), "one entry is left in it");
         assert!(
@@ -371,13 +375,19 @@ mod tests {
 
     #[test]
     fn an_entry_may_be_in_the_segment_that_it_was_copied_to() {
-        let mut table = Segments::default();
+        let mut table = SegmentTable::default();
         let a = table.add(1, salt(), 100);
         let b = table.add(10, salt(), 100);
         table.add_copy(b, 3, Some(a));
-        assert_eq!(table.holders(one(3), 99).collect::<Vec<_>>(), [a, b]);
+        assert_eq!(
+            table.segments_containing(one(3), 99).collect::<Vec<_>>(),
+            [a, b]
+        );
         let c = table.add(20, salt(), 100);
-        assert_eq!(table.holders(one(25), 99).collect::<Vec<_>>(), [c]);
+        assert_eq!(
+            table.segments_containing(one(25), 99).collect::<Vec<_>>(),
+            [c]
+        );
         assert!(!is_dead(&table, b), "the old segment must be deleted first");
         table.remove(a);
         assert!(is_dead(&table, b));
@@ -385,8 +395,8 @@ mod tests {
 
     #[test]
     fn the_totals_of_closed_segments_stay_up_to_date() {
-        let mut table = Segments::default();
-        let mut random = crate::testing::sim::Random::new(11);
+        let mut table = SegmentTable::default();
+        let mut random = crate::testing::sim::SimRng::new(11);
         for step in 1..4_000_u64 {
             let id = u32::try_from(random.below(1 + u64::from(table.next_id))).unwrap();
             match random.below(24) {
@@ -395,7 +405,7 @@ mod tests {
                 2 => drop(table.copied(id)),
                 3 => table.add_copy(id, random.below(10 * step), None),
                 4 => table.grow(id, 9_000 + random.below(300)),
-                5..8 => table.add_ending(id, one(random.below(10 * step))),
+                5..8 => table.add_tombstone(id, one(random.below(10 * step))),
                 8..12 => table.add_info(at(id)),
                 12..16 => table.remove_info(at(id)),
                 16..20 => table.add_entry(at(id)),

@@ -12,17 +12,19 @@ use bridge_core::{
 
 use crate::OpenError;
 use crate::disk::lock::{Holder, holder};
-use crate::disk::{Access, Disk, Layout, RealDisk};
+use crate::disk::{FileSystem, FolderLayout, OpenMode, RealFileSystem};
 use crate::format::segment::VERSION;
-use crate::index::run::{Location, Seat};
-use crate::index::{SlotId, behind};
+use crate::index::entry::{EntryLocation, FrameLocation};
+use crate::index::{SlotId, seq_after};
 use crate::inspect::{
     BindingInfo, Inspection, QuarantineFile, SegmentInfo, Unreadable, Verification, ViewInfo,
 };
 use crate::open::io_error;
 use crate::open::report::RecoveryReport;
-use crate::open::scan::{Scan, scan};
-use crate::read::fetch::{Address, FetchError, Fetcher, reason_in, received_in, unreadable};
+use crate::open::scan::{RecoveryScan, scan};
+use crate::read::fetch::{
+    FetchError, FrameAddress, FrameFetcher, reason_in, received_in, unreadable,
+};
 
 /// How many times the scan starts again if a running bridge deletes or shortens a segment during
 /// the scan.
@@ -32,11 +34,11 @@ const VIEWS: [View; 3] = [View::Queue, View::Deferred, View::DeadLetters];
 
 /// The content of a journal at one moment.
 pub struct Snapshot {
-    layout: Layout,
-    found: Scan,
+    layout: FolderLayout,
+    found: RecoveryScan,
     holder: Holder,
     quarantine: Vec<QuarantineFile>,
-    fetcher: Fetcher,
+    fetcher: FrameFetcher,
 }
 
 impl fmt::Debug for Snapshot {
@@ -57,7 +59,7 @@ impl Snapshot {
     /// [`OpenError::NewerFormat`] if a newer version wrote the journal. Damaged records are not an
     /// error: see [`Self::report`].
     pub fn of(folder: &Path) -> Result<Self, OpenError> {
-        let layout = Layout::new(folder);
+        let layout = FolderLayout::new(folder);
         let journal = layout.journal();
         // Without this check, a wrong folder would look like an empty journal.
         std::fs::read_dir(&journal).map_err(|source| io_error("look into", &journal, source))?;
@@ -66,7 +68,7 @@ impl Snapshot {
 
     /// Whether the data folder `folder` has a journal.
     pub fn exists(folder: &Path) -> bool {
-        Layout::new(folder).journal().is_dir()
+        FolderLayout::new(folder).journal().is_dir()
     }
 
     /// Reads a data folder that may have no journal, because the messages wait somewhere else.
@@ -76,19 +78,19 @@ impl Snapshot {
     /// Returns [`OpenError::Io`] if a file cannot be read, or [`OpenError::NewerFormat`] if a newer
     /// version wrote the journal.
     pub fn of_any(folder: &Path) -> Result<Self, OpenError> {
-        let layout = Layout::new(folder);
+        let layout = FolderLayout::new(folder);
         // Check this before reading. If a bridge starts after the check, it finds the same data as
         // this scan.
         let holder = holder(&layout.lock());
-        Self::on(Arc::new(RealDisk::default()), folder, holder)
+        Self::on(Arc::new(RealFileSystem::default()), folder, holder)
     }
 
     pub(crate) fn on(
-        disk: Arc<dyn Disk>,
+        disk: Arc<dyn FileSystem>,
         folder: &Path,
         holder: Holder,
     ) -> Result<Self, OpenError> {
-        let layout = Layout::new(folder);
+        let layout = FolderLayout::new(folder);
         let mut attempt = 1;
         let found = loop {
             match scan(&*disk, &layout) {
@@ -102,7 +104,7 @@ impl Snapshot {
         };
         Ok(Self {
             quarantine: quarantine(&*disk, &layout)?,
-            fetcher: Fetcher::new(disk, layout.clone()),
+            fetcher: FrameFetcher::new(disk, layout.clone()),
             layout,
             found,
             holder,
@@ -131,7 +133,7 @@ impl Snapshot {
             bytes: segment.bytes,
             live_bytes: segment.live_bytes(),
         });
-        let mut fetcher = self.fetcher.another();
+        let mut fetcher = self.fetcher.fork();
         let mut bindings: Vec<BindingInfo> = index
             .keys()
             .map(|(slot, key)| {
@@ -208,13 +210,13 @@ impl Snapshot {
         };
         let page = self.found.index.page(slot, view, 0, usize::MAX, u64::MAX);
         for (number, (entry, info)) in page.iter().enumerate() {
-            if let Some(address) = Address::of(&self.found.index, entry.location) {
+            if let Some(address) = FrameAddress::of(&self.found.index, entry.location) {
                 let rest = page.iter().skip(number + 1);
                 self.fetcher
                     .read_ahead(address, rest.map(|(entry, _)| entry.location));
             }
-            let seated = self.fetch(slot, *entry, *info);
-            visit(Seq::new(entry.seq), seated);
+            let stored_entry = self.fetch(slot, *entry, *info);
+            visit(Seq::new(entry.seq), stored_entry);
         }
     }
 
@@ -231,12 +233,12 @@ impl Snapshot {
         };
         loop {
             let index = &self.found.index;
-            let page = index.page(slot, view, behind(after), limit.entries, limit.bytes);
+            let page = index.page(slot, view, seq_after(after), limit.entries, limit.bytes);
             after = page.last().map(|(entry, _)| Seq::new(entry.seq));
-            let seated = self.fetch_all(slot, &page);
+            let stored_entry = self.fetch_all(slot, &page);
             // A running bridge may have moved all of them.
-            if !seated.is_empty() || page.is_empty() {
-                return seated;
+            if !stored_entry.is_empty() || page.is_empty() {
+                return stored_entry;
             }
         }
     }
@@ -254,11 +256,11 @@ impl Snapshot {
             return Vec::new();
         };
         let page = index.dead_letters(slot, which, from, limit.entries, limit.bytes);
-        let mut seated = self.fetch_all(slot, &page);
+        let mut stored_entry = self.fetch_all(slot, &page);
         if matches!(from, ReadFrom::Before(_)) {
-            seated.reverse();
+            stored_entry.reverse();
         }
-        seated
+        stored_entry
     }
 
     pub(super) fn count_dead_letters(&self, binding: &BindingKey, which: &GivenUp) -> u64 {
@@ -282,17 +284,21 @@ impl Snapshot {
         }
     }
 
-    fn fetch_all(&mut self, slot: SlotId, page: &[(Seat, Option<Location>)]) -> Vec<Seated> {
-        let mut seated = Vec::with_capacity(page.len());
+    fn fetch_all(
+        &mut self,
+        slot: SlotId,
+        page: &[(EntryLocation, Option<FrameLocation>)],
+    ) -> Vec<Seated> {
+        let mut stored_entry = Vec::with_capacity(page.len());
         for (number, (entry, info)) in page.iter().enumerate() {
-            if let Some(address) = Address::of(&self.found.index, entry.location) {
+            if let Some(address) = FrameAddress::of(&self.found.index, entry.location) {
                 let rest = page.iter().skip(number + 1);
                 self.fetcher
                     .read_ahead(address, rest.map(|(entry, _)| entry.location));
             }
-            seated.extend(self.fetch(slot, *entry, *info));
+            stored_entry.extend(self.fetch(slot, *entry, *info));
         }
-        seated
+        stored_entry
     }
 
     /// Reads every entry of every view.
@@ -305,8 +311,8 @@ impl Snapshot {
         };
         for binding in self.bindings() {
             for view in VIEWS {
-                self.visit(&binding, view, |seq, seated| {
-                    match seated.map(|seated| seated.message) {
+                self.visit(&binding, view, |seq, stored_entry| {
+                    match stored_entry.map(|stored_entry| stored_entry.message) {
                         Some(Ok(_)) => verification.sound += 1,
                         None => verification.moved += 1,
                         Some(Err(error)) => verification.unreadable.push(Unreadable {
@@ -322,14 +328,14 @@ impl Snapshot {
         verification
     }
 
-    fn views(&self, fetcher: &mut Fetcher, slot: SlotId) -> [ViewInfo; 3] {
+    fn views(&self, fetcher: &mut FrameFetcher, slot: SlotId) -> [ViewInfo; 3] {
         let index = &self.found.index;
         let [queue, deferred, dead] = index.quantities(slot);
         // A redriven message is at the end of the queue, but may be the oldest.
         let queued = index.queued(slot).map(|queued| queued.received).min();
         let mut held = |view, quantity| ViewInfo {
             quantity,
-            oldest: self.oldest_held(fetcher, slot, view),
+            oldest: self.oldest_received(fetcher, slot, view),
         };
         let (deferred, dead) = (
             held(View::Deferred, deferred),
@@ -345,11 +351,16 @@ impl Snapshot {
     /// The time at which the oldest entry of a view was received. This reads the entries from disk,
     /// because the index does not contain this time for deferred messages and dead letters.
     /// Unreadable entries are skipped.
-    fn oldest_held(&self, fetcher: &mut Fetcher, slot: SlotId, view: View) -> Option<Timestamp> {
+    fn oldest_received(
+        &self,
+        fetcher: &mut FrameFetcher,
+        slot: SlotId,
+        view: View,
+    ) -> Option<Timestamp> {
         let index = &self.found.index;
         let page = index.page(slot, view, 0, usize::MAX, u64::MAX);
         let received = page.iter().enumerate().filter_map(|(number, (entry, _))| {
-            let address = Address::of(index, entry.location)?;
+            let address = FrameAddress::of(index, entry.location)?;
             let rest = page.iter().skip(number + 1);
             fetcher.read_ahead(address, rest.map(|(entry, _)| entry.location));
             fetcher.frame(address, received_in).ok()
@@ -359,12 +370,12 @@ impl Snapshot {
 
     /// The earliest first refusal among the deferred messages of a binding. Unreadable entries are
     /// skipped.
-    fn first_refusal(&self, fetcher: &mut Fetcher, slot: SlotId) -> Option<Timestamp> {
+    fn first_refusal(&self, fetcher: &mut FrameFetcher, slot: SlotId) -> Option<Timestamp> {
         let index = &self.found.index;
         let name = index.name(slot);
         let page = index.page(slot, View::Deferred, 0, usize::MAX, u64::MAX);
         let refused = page.iter().filter_map(|(_, info)| {
-            let address = Address::of(index, (*info)?)?;
+            let address = FrameAddress::of(index, (*info)?)?;
             match fetcher.frame(address, |frame| reason_in(frame, &name)) {
                 Ok(Placement::Deferred(info)) => Some(info.first_refusal),
                 Ok(_) | Err(_) => None,
@@ -374,16 +385,21 @@ impl Snapshot {
     }
 
     /// Reads an entry; `None` if a running bridge has just moved it.
-    fn fetch(&mut self, slot: SlotId, entry: Seat, info: Option<Location>) -> Option<Seated> {
+    fn fetch(
+        &mut self,
+        slot: SlotId,
+        entry: EntryLocation,
+        info: Option<FrameLocation>,
+    ) -> Option<Seated> {
         let index = &self.found.index;
-        let message = Address::of(index, entry.location)?;
+        let message = FrameAddress::of(index, entry.location)?;
         let reason = match info {
-            Some(info) => Some(Address::of(index, info)?),
+            Some(info) => Some(FrameAddress::of(index, info)?),
             None => None,
         };
         let name = index.name(slot);
         match self.fetcher.entry(&name, entry.seq, message, reason) {
-            Ok(seated) => Some(seated),
+            Ok(stored_entry) => Some(stored_entry),
             Err(FetchError::Gone) => None,
             Err(error) => {
                 let error = error.into_store_error(&self.layout, entry.seq, Some(message));
@@ -398,7 +414,10 @@ const fn has_changed(kind: io::ErrorKind) -> bool {
     matches!(kind, io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof)
 }
 
-fn quarantine(disk: &dyn Disk, layout: &Layout) -> Result<Vec<QuarantineFile>, OpenError> {
+fn quarantine(
+    disk: &dyn FileSystem,
+    layout: &FolderLayout,
+) -> Result<Vec<QuarantineFile>, OpenError> {
     let folder = layout.quarantine();
     let mut names = disk
         .list(&folder)
@@ -408,7 +427,7 @@ fn quarantine(disk: &dyn Disk, layout: &Layout) -> Result<Vec<QuarantineFile>, O
     for name in names {
         let file = folder.join(name);
         let bytes = disk
-            .open(&file, Access::Read)
+            .open(&file, OpenMode::Read)
             .and_then(|file| file.len())
             .map_err(|source| io_error("look at", &file, source))?;
         files.push(QuarantineFile { file, bytes });

@@ -10,22 +10,22 @@ use std::sync::Arc;
 use tracing::{error, info, warn};
 
 use crate::OpenError;
-use crate::disk::head::Head;
-use crate::disk::{Access, Disk, DiskFile, Layout, is_full};
-use crate::format::frame::{self, Kind};
+use crate::disk::head::HeadFile;
+use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full};
+use crate::format::frame::{self, RecordKind};
 use crate::format::segment::{self, Salt};
 use crate::open::io_error;
 use crate::open::report::{Damage, DamageKind, RecoveryReport};
-use crate::open::scan::{Finding, Remedy, Scan, Unsure};
+use crate::open::scan::{RecoveryScan, RepairAction, ScanFinding, UncommittedTail};
 
 /// Repairs the folder and returns a report.
 pub(crate) fn repair(
-    disk: &dyn Disk,
-    layout: &Layout,
-    scan: &mut Scan,
+    disk: &dyn FileSystem,
+    layout: &FolderLayout,
+    scan: &mut RecoveryScan,
 ) -> Result<RecoveryReport, OpenError> {
     let folder = layout.journal();
-    for path in &scan.leftovers {
+    for path in &scan.retired_files {
         remove(disk, path).map_err(|source| io_error("remove", path, source))?;
     }
     let mut report = RecoveryReport {
@@ -36,9 +36,9 @@ pub(crate) fn repair(
     let mut quarantine = Quarantine::new(disk, layout);
     for finding in scan.findings.drain(..) {
         let place = finding.damage.segment.clone();
-        let damage = remedy(disk, &mut quarantine, finding, &scan.renames)
+        let damage = apply_repair(disk, &mut quarantine, finding, &scan.renames)
             .map_err(|source| io_error("set aside damaged data of", &place, source))?;
-        announce(&damage);
+        log_damage(&damage);
         report.damage.push(damage);
     }
     quarantine
@@ -49,12 +49,12 @@ pub(crate) fn repair(
     // not durable.
     disk.sync_folder(&folder)
         .map_err(|source| io_error("sync", &folder, source))?;
-    if let Some(unsure) = &scan.unsure {
+    if let Some(unsure) = &scan.uncommitted {
         let path = layout.segment(unsure.first_seq);
-        write_again(disk, &path, unsure)
+        rewrite_tail(disk, &path, unsure)
             .map_err(|source| io_error("rewrite the last batch of", &path, source))?;
     }
-    remember(disk, layout, scan, &report);
+    record_losses(disk, layout, scan, &report);
     info!(
         event = "journal_opened",
         folder = %folder.display(),
@@ -67,30 +67,36 @@ pub(crate) fn repair(
 
 /// Writes the missing pieces into the head, so that the next start does not report them as new. If
 /// the head is missing too, this creates a new one.
-fn remember(disk: &dyn Disk, layout: &Layout, scan: &Scan, report: &RecoveryReport) {
+fn record_losses(
+    disk: &dyn FileSystem,
+    layout: &FolderLayout,
+    scan: &RecoveryScan,
+    report: &RecoveryReport,
+) {
     let missing = report
         .damage
         .iter()
         .filter(|damage| damage.lost_records > 0);
-    let told: Vec<u64> = missing.filter_map(|damage| damage.first_lost).collect();
+    let reported: Vec<u64> = missing.filter_map(|damage| damage.first_lost).collect();
     let newest = scan.index.segments.last().map(|segment| segment.first_seq);
     let head = scan.head.clone().unwrap_or_default();
-    let new = Head {
+    let new = HeadFile {
         segment: head.segment.max(newest.unwrap_or_default()),
         next: head.next.max(newest.unwrap_or_default()),
-        told,
+        reported,
     };
-    if Some(&new) != scan.head.as_ref() && (!new.told.is_empty() || newest > Some(head.segment)) {
-        new.write_or_say(disk, layout);
+    if Some(&new) != scan.head.as_ref() && (!new.reported.is_empty() || newest > Some(head.segment))
+    {
+        new.write_or_log(disk, layout);
     }
 }
 
 /// Rewrites data that an earlier process may have left only in the memory of the operating system.
 /// A sync alone is not enough: after a failed sync, the operating system believes that data is
 /// written which is not on the disk.
-fn write_again(disk: &dyn Disk, path: &Path, unsure: &Unsure) -> io::Result<()> {
-    let file = disk.open(path, Access::Write)?;
-    let piece = Piece {
+fn rewrite_tail(disk: &dyn FileSystem, path: &Path, unsure: &UncommittedTail) -> io::Result<()> {
+    let file = disk.open(path, OpenMode::Write)?;
+    let piece = DamagedRange {
         file: file.clone(),
         range: unsure.range.clone(),
     };
@@ -105,7 +111,7 @@ fn write_again(disk: &dyn Disk, path: &Path, unsure: &Unsure) -> io::Result<()> 
 /// Renames the files in two steps, because two files may have each other's names: first all get a
 /// temporary name, then their final one.
 fn rename_all(
-    disk: &dyn Disk,
+    disk: &dyn FileSystem,
     folder: &Path,
     renames: &[(PathBuf, PathBuf)],
 ) -> Result<(), OpenError> {
@@ -118,7 +124,7 @@ fn rename_all(
     let mut taken: BTreeSet<PathBuf> = names.iter().map(|name| folder.join(name)).collect();
     let mut moves = Vec::with_capacity(renames.len());
     for (from, to) in renames {
-        let aside = segment::aside(from, &taken);
+        let aside = segment::temporary_path(from, &taken);
         disk.rename(from, &aside)
             .map_err(|source| io_error("rename", from, source))?;
         taken.insert(aside.clone());
@@ -131,7 +137,7 @@ fn rename_all(
     Ok(())
 }
 
-fn remove(disk: &dyn Disk, path: &Path) -> io::Result<()> {
+fn remove(disk: &dyn FileSystem, path: &Path) -> io::Result<()> {
     match disk.remove(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -140,8 +146,8 @@ fn remove(disk: &dyn Disk, path: &Path) -> io::Result<()> {
 
 /// The folder for damaged bytes. Its content is listed only once.
 struct Quarantine<'a> {
-    disk: &'a dyn Disk,
-    layout: &'a Layout,
+    disk: &'a dyn FileSystem,
+    layout: &'a FolderLayout,
     folder: PathBuf,
     /// The names in the folder, if already listed.
     names: Option<BTreeSet<String>>,
@@ -150,7 +156,7 @@ struct Quarantine<'a> {
 }
 
 impl<'a> Quarantine<'a> {
-    fn new(disk: &'a dyn Disk, layout: &'a Layout) -> Self {
+    fn new(disk: &'a dyn FileSystem, layout: &'a FolderLayout) -> Self {
         Self {
             disk,
             layout,
@@ -192,11 +198,11 @@ impl<'a> Quarantine<'a> {
 
     /// Copies bytes into the quarantine under a name. Returns whether they were already there, and
     /// whether they are there now.
-    fn keep(&mut self, name: &str, piece: &Piece) -> io::Result<(bool, bool)> {
+    fn keep(&mut self, name: &str, piece: &DamagedRange) -> io::Result<(bool, bool)> {
         if self.names()?.contains(name) {
             return Ok((true, true));
         }
-        match set_aside(self.disk, &self.folder, &self.folder.join(name), piece) {
+        match copy_to_quarantine(self.disk, &self.folder, &self.folder.join(name), piece) {
             Ok(()) => {
                 self.names()?.insert(name.to_owned());
                 Ok((false, true))
@@ -217,14 +223,14 @@ impl<'a> Quarantine<'a> {
     }
 }
 
-fn remedy(
-    disk: &dyn Disk,
+fn apply_repair(
+    disk: &dyn FileSystem,
     quarantine: &mut Quarantine<'_>,
-    finding: Finding,
+    finding: ScanFinding,
     renames: &[(PathBuf, PathBuf)],
 ) -> io::Result<Damage> {
-    let Finding { mut damage, remedy } = finding;
-    if remedy == Remedy::None {
+    let ScanFinding { mut damage, remedy } = finding;
+    if remedy == RepairAction::None {
         return Ok(damage);
     }
     // Use the final name of the segment, so that the next start recognises the same damage.
@@ -233,22 +239,22 @@ fn remedy(
         .map_or(&damage.segment, |(_, to)| to)
         .file_stem()
         .map_or_else(String::new, |stem| stem.to_string_lossy().into_owned());
-    if remedy == Remedy::MoveAway {
+    if remedy == RepairAction::MoveAway {
         damage.quarantine = Some(quarantine.take(&damage.segment, &stem)?);
         return Ok(damage);
     }
-    let piece = Piece::of(disk, &damage)?;
+    let piece = DamagedRange::of(disk, &damage)?;
     let crc = piece.checksum()?;
     let name = format!("{stem}-{}-{}-{crc:08x}.bad", damage.offset, damage.bytes);
     let (known, kept) = quarantine.keep(&name, &piece)?;
     damage.known |= known;
-    if let Remedy::Fill { seq, salt } = remedy {
+    if let RepairAction::Fill { seq, salt } = remedy {
         fill(disk, &damage, seq, &salt)?;
     }
     // Bytes that may contain durable records are cut off only if a copy exists.
-    if remedy == Remedy::Cut && (kept || damage.lost_records == 0) {
-        let file = disk.open(&damage.segment, Access::Write)?;
-        file.cut(damage.offset)?;
+    if remedy == RepairAction::Truncate && (kept || damage.lost_records == 0) {
+        let file = disk.open(&damage.segment, OpenMode::Write)?;
+        file.truncate(damage.offset)?;
         file.sync()?;
     }
     damage.quarantine = kept.then(|| quarantine.folder.join(name));
@@ -257,14 +263,14 @@ fn remedy(
 
 /// A range of damaged bytes. It is read in pieces, because the file may be huge. A hole at the end
 /// is left out.
-struct Piece {
+struct DamagedRange {
     file: Arc<dyn DiskFile>,
     range: Range<u64>,
 }
 
-impl Piece {
-    fn of(disk: &dyn Disk, damage: &Damage) -> io::Result<Self> {
-        let file = disk.open(&damage.segment, Access::Read)?;
+impl DamagedRange {
+    fn of(disk: &dyn FileSystem, damage: &Damage) -> io::Result<Self> {
+        let file = disk.open(&damage.segment, OpenMode::Read)?;
         let end = damage.offset.saturating_add(damage.bytes);
         let data = file.data_end(end)?.max(damage.offset);
         Ok(Self {
@@ -300,25 +306,30 @@ impl Piece {
 
 /// Turns damaged bytes into a `Gap` record by writing a frame header in front of them. If there are
 /// too few bytes for that, they stay unchanged.
-fn fill(disk: &dyn Disk, damage: &Damage, seq: u64, salt: &Salt) -> io::Result<()> {
+fn fill(disk: &dyn FileSystem, damage: &Damage, seq: u64, salt: &Salt) -> io::Result<()> {
     const FRONT: u64 = frame::OVERHEAD as u64;
     let Some(len) = damage.bytes.checked_sub(FRONT) else {
         return Ok(());
     };
-    let file = disk.open(&damage.segment, Access::Write)?;
+    let file = disk.open(&damage.segment, OpenMode::Write)?;
     let start = damage.offset + FRONT;
-    let body = Piece {
+    let body = DamagedRange {
         file: file.clone(),
         range: start..start + len,
     };
     let len = usize::try_from(len).map_err(io::Error::other)?;
-    let front = frame::front(salt, seq, Kind::Gap, len, body.checksum()?);
+    let front = frame::front(salt, seq, RecordKind::Gap, len, body.checksum()?);
     file.write_at(&front, damage.offset)?;
     file.sync()
 }
 
 /// Write a draft first and rename it, so that a file with the final name is always complete.
-fn set_aside(disk: &dyn Disk, folder: &Path, place: &Path, piece: &Piece) -> io::Result<()> {
+fn copy_to_quarantine(
+    disk: &dyn FileSystem,
+    folder: &Path,
+    place: &Path,
+    piece: &DamagedRange,
+) -> io::Result<()> {
     let draft = place.with_extension("draft");
     remove(disk, &draft)?;
     let file = disk.create(&draft)?;
@@ -328,7 +339,7 @@ fn set_aside(disk: &dyn Disk, folder: &Path, place: &Path, piece: &Piece) -> io:
     disk.sync_folder(folder)
 }
 
-fn announce(damage: &Damage) {
+fn log_damage(damage: &Damage) {
     match damage.kind {
         DamageKind::TornTail | DamageKind::Abandoned => info!(
             event = "journal_tail_dropped",
@@ -362,7 +373,7 @@ fn announce(damage: &Damage) {
             event = "journal_damaged",
             damage = %damage,
             lost_records = damage.lost_records,
-            looks_like = looks(damage),
+            looks_like = describe_records(damage),
             "the journal is damaged; unreadable data was set aside and the rest is used; \
              check the disk"
         ),
@@ -370,7 +381,7 @@ fn announce(damage: &Damage) {
 }
 
 /// Describes the first few records that the damaged bytes may have contained.
-fn looks(damage: &Damage) -> Option<String> {
+fn describe_records(damage: &Damage) -> Option<String> {
     let first = damage.remains.iter().take(4);
     let looks: Vec<String> = first.map(ToString::to_string).collect();
     (!looks.is_empty()).then(|| looks.join(", "))

@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use crate::open::remnant::Remnant;
+use crate::open::salvage::DamagedRecord;
 
 /// What the journal found when it was opened.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -30,7 +30,7 @@ impl RecoveryReport {
     }
 
     /// The minimum number of lost records that are reported for the first time. Records of a torn
-    /// batch do not count, because nobody was told that they were stored.
+    /// batch do not count, because their writes were never acknowledged.
     pub fn lost_records(&self) -> u64 {
         self.damage
             .iter()
@@ -58,7 +58,7 @@ pub struct Damage {
     /// Whether more records may be missing: nothing is left that says how many there were.
     pub uncertain: bool,
     /// What the damaged bytes may have been.
-    pub remains: Vec<Remnant>,
+    pub remains: Vec<DamagedRecord>,
     /// The file in the quarantine, if the bytes were set aside.
     pub quarantine: Option<PathBuf>,
     /// Whether an earlier start has already reported this damage. The bytes stay in their segment

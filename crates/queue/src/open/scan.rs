@@ -6,51 +6,51 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use crate::OpenError;
-use crate::disk::head::Head;
-use crate::disk::{Disk, Layout};
-use crate::format::frame::{self, Frame};
-use crate::format::record::Record;
+use crate::disk::head::HeadFile;
+use crate::disk::{FileSystem, FolderLayout};
+use crate::format::frame::{self, JournalFrame};
+use crate::format::record::JournalRecord;
 use crate::format::segment::{FRAMES_AT, Salt};
-use crate::index::Index;
+use crate::index::JournalIndex;
 use crate::index::effect::effects;
-use crate::index::run::Location;
+use crate::index::entry::FrameLocation;
 use crate::open::io_error;
-use crate::open::remnant::remains;
 use crate::open::report::{Damage, DamageKind};
-use crate::read::walk::{Step, walk};
-use crate::read::window::Window;
+use crate::open::salvage::salvage;
+use crate::read::walk::{WalkItem, walk};
+use crate::read::window::SegmentBuffer;
 
 mod files;
-use files::{SegmentFile, leave_names, open_all};
+use files::{SegmentFile, cancel_renames, open_all};
 
 /// At most this many damaged bytes are searched for remains of records.
-const LOOKED_AT: usize = 16 << 20;
+const MAX_SALVAGE_BYTES: usize = 16 << 20;
 
 /// The result of a scan.
 #[derive(Debug, Default)]
-pub(crate) struct Scan {
-    pub(crate) index: Index,
+pub(crate) struct RecoveryScan {
+    pub(crate) index: JournalIndex,
     /// The number of the next record.
     pub(crate) next_seq: u64,
     pub(crate) records: u64,
     /// The end of the last segment, if more may be written there.
-    pub(crate) tail: Option<Tail>,
+    pub(crate) tail: Option<SegmentTail>,
     /// Data that may be only in the memory of the operating system.
-    pub(crate) unsure: Option<Unsure>,
-    pub(crate) findings: Vec<Finding>,
+    pub(crate) uncommitted: Option<UncommittedTail>,
+    pub(crate) findings: Vec<ScanFinding>,
     /// Files of retired segments that have not been deleted yet.
-    pub(crate) leftovers: Vec<PathBuf>,
+    pub(crate) retired_files: Vec<PathBuf>,
     /// The first number of each retired segment, according to the records.
     retired: BTreeSet<u64>,
     /// Files whose name differs from the number in their header, with their right name.
     pub(crate) renames: Vec<(PathBuf, PathBuf)>,
     /// The head of the journal.
-    pub(crate) head: Option<Head>,
+    pub(crate) head: Option<HeadFile>,
 }
 
 /// The end of the last segment.
 #[derive(Debug, Clone)]
-pub(crate) struct Tail {
+pub(crate) struct SegmentTail {
     pub(crate) first_seq: u64,
     pub(crate) salt: Salt,
     pub(crate) len: u64,
@@ -59,26 +59,26 @@ pub(crate) struct Tail {
 /// The last batch of the last segment, unless the head says that it is durable. All earlier batches
 /// are durable, because the journal writes a batch only after the one before is durable.
 #[derive(Debug, Clone)]
-pub(crate) struct Unsure {
+pub(crate) struct UncommittedTail {
     pub(crate) first_seq: u64,
     pub(crate) range: Range<u64>,
 }
 
 /// A piece of damage and its repair.
 #[derive(Debug)]
-pub(crate) struct Finding {
+pub(crate) struct ScanFinding {
     pub(crate) damage: Damage,
-    pub(crate) remedy: Remedy,
+    pub(crate) remedy: RepairAction,
 }
 
 /// How to repair a piece of damage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Remedy {
+pub(crate) enum RepairAction {
     None,
     /// Copy the bytes to the quarantine.
-    SetAside,
+    Quarantine,
     /// Copy the bytes to the quarantine and cut the file before them.
-    Cut,
+    Truncate,
     /// Copy the bytes to the quarantine and put a `Gap` record with the number `seq` in their
     /// place.
     Fill {
@@ -91,7 +91,7 @@ pub(crate) enum Remedy {
 
 /// What is known about the end of a segment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum End {
+enum SegmentEnd {
     /// The segment ends before this number, according to a later segment.
     Known(u64),
     /// The next segment begins with this number, but this segment may end earlier.
@@ -100,7 +100,7 @@ enum End {
     Open,
 }
 
-impl End {
+impl SegmentEnd {
     const fn limit(self) -> u64 {
         match self {
             Self::Known(limit) | Self::Before(limit) => limit,
@@ -111,15 +111,18 @@ impl End {
 
 /// The first number of each segment that should exist, and the number before which it ends, if
 /// known.
-type Listed = BTreeMap<u64, Option<u64>>;
+type SegmentList = BTreeMap<u64, Option<u64>>;
 
 /// Reads the journal under `layout`.
-pub(crate) fn scan(disk: &dyn Disk, layout: &Layout) -> Result<Scan, OpenError> {
-    let mut scan = Scan {
+pub(crate) fn scan(
+    disk: &dyn FileSystem,
+    layout: &FolderLayout,
+) -> Result<RecoveryScan, OpenError> {
+    let mut scan = RecoveryScan {
         next_seq: 1,
-        ..Scan::default()
+        ..RecoveryScan::default()
     };
-    let head = Head::read(disk, layout);
+    let head = HeadFile::read(disk, layout);
     // The numbers of lost records are not used again.
     scan.next_seq = head.as_ref().map_or(1, |head| head.next.max(1));
     let mut files = open_all(disk, layout, head.as_ref(), &mut scan)?;
@@ -128,7 +131,7 @@ pub(crate) fn scan(disk: &dyn Disk, layout: &Layout) -> Result<Scan, OpenError> 
     if let Some(listed) = &listed {
         let is_listed = |file: &SegmentFile| listed.contains_key(&file.header.first_seq);
         unlisted.extend(files.extract_if(.., |file| !is_listed(file)));
-        leave_names(&mut scan, &unlisted);
+        cancel_renames(&mut scan, &unlisted);
         report_missing(layout, &files, listed, &mut scan);
     }
     let starts: Vec<u64> = files.iter().map(|file| file.header.first_seq).collect();
@@ -140,22 +143,22 @@ pub(crate) fn scan(disk: &dyn Disk, layout: &Layout) -> Result<Scan, OpenError> 
         let newest = head.as_ref().map(|head| head.segment);
         let newest = newest.filter(|newest| *newest > file.header.first_seq);
         let end = match (end, starts.get(number + 1).copied().or(newest)) {
-            (Some(end), _) => End::Known(end),
-            (None, Some(next)) => End::Before(next),
-            (None, None) => End::Open,
+            (Some(end), _) => SegmentEnd::Known(end),
+            (None, Some(next)) => SegmentEnd::Before(next),
+            (None, None) => SegmentEnd::Open,
         };
         let sure = head.as_ref().map_or(0, |head| head.next);
         read_segment(disk, file, end, sure, &mut scan)?;
     }
-    scan.part_with(unlisted);
-    look_into_headless(disk, &mut scan)?;
+    scan.handle_unlisted(unlisted);
+    scan_headerless(disk, &mut scan)?;
     if let Some(head) = head {
-        miss_newest(layout, &files, &head, &mut scan);
+        report_newest_missing(layout, &files, &head, &mut scan);
         for finding in &mut scan.findings {
             let damage = &mut finding.damage;
             damage.known |= damage
                 .first_lost
-                .is_some_and(|first| head.told.contains(&first));
+                .is_some_and(|first| head.reported.contains(&first));
         }
         scan.head = Some(head);
     }
@@ -164,23 +167,28 @@ pub(crate) fn scan(disk: &dyn Disk, layout: &Layout) -> Result<Scan, OpenError> 
 
 /// Returns the segments that should exist, from the newest readable list: the segments in that
 /// list, the segment that contains it, and all later ones, without those that were retired since.
-fn newest_list(disk: &dyn Disk, files: &[SegmentFile]) -> Result<Option<Listed>, OpenError> {
+fn newest_list(
+    disk: &dyn FileSystem,
+    files: &[SegmentFile],
+) -> Result<Option<SegmentList>, OpenError> {
     let mut retired = Vec::new();
-    let mut newer = Listed::new();
+    let mut newer = SegmentList::new();
     let mut next = None;
     for file in files.iter().rev() {
         let failed = |source| io_error("read", &file.path, source);
-        let mut window = Window::open(disk, &file.path).map_err(failed)?;
+        let mut window = SegmentBuffer::open(disk, &file.path).map_err(failed)?;
         let mut list = None;
         walk(
             &mut window,
             &file.header,
             next.unwrap_or(u64::MAX),
             |step| {
-                let Step::Frame(_, frame) = step else { return };
-                match Record::decode(&frame) {
-                    Ok(Record::Segments(ranges)) => list = Some(ranges),
-                    Ok(Record::Retire(seqs)) => retired.extend(seqs),
+                let WalkItem::Frame(_, frame) = step else {
+                    return;
+                };
+                match JournalRecord::decode(&frame) {
+                    Ok(JournalRecord::Segments(ranges)) => list = Some(ranges),
+                    Ok(JournalRecord::Retire(seqs)) => retired.extend(seqs),
                     _ => {}
                 }
             },
@@ -199,7 +207,12 @@ fn newest_list(disk: &dyn Disk, files: &[SegmentFile]) -> Result<Option<Listed>,
     Ok(None)
 }
 
-fn report_missing(layout: &Layout, files: &[SegmentFile], listed: &Listed, scan: &mut Scan) {
+fn report_missing(
+    layout: &FolderLayout,
+    files: &[SegmentFile],
+    listed: &SegmentList,
+    scan: &mut RecoveryScan,
+) {
     let there: BTreeSet<u64> = files.iter().map(|file| file.header.first_seq).collect();
     for (first_seq, end) in listed {
         if there.contains(first_seq) {
@@ -207,13 +220,18 @@ fn report_missing(layout: &Layout, files: &[SegmentFile], listed: &Listed, scan:
         }
         let path = layout.segment(*first_seq);
         let lost = end.map_or(0, |end| end.saturating_sub(*first_seq));
-        scan.miss(&path, *first_seq, lost, end.is_none());
+        scan.report_missing_segment(&path, *first_seq, lost, end.is_none());
     }
 }
 
 /// Reports the newest segment as missing if the head names it and it does not exist. No list can
 /// name it, because its own list is lost with it.
-fn miss_newest(layout: &Layout, files: &[SegmentFile], head: &Head, scan: &mut Scan) {
+fn report_newest_missing(
+    layout: &FolderLayout,
+    files: &[SegmentFile],
+    head: &HeadFile,
+    scan: &mut RecoveryScan,
+) {
     if files
         .iter()
         .any(|file| file.header.first_seq >= head.segment)
@@ -222,31 +240,31 @@ fn miss_newest(layout: &Layout, files: &[SegmentFile], head: &Head, scan: &mut S
     }
     let lost = head.next.saturating_sub(head.segment);
     // Other segments may be lost too, and no list of them is left.
-    scan.miss(&layout.segment(head.segment), head.segment, lost, true);
+    scan.report_missing_segment(&layout.segment(head.segment), head.segment, lost, true);
 }
 
 /// Guesses what the segments with a damaged header contained.
-fn look_into_headless(disk: &dyn Disk, scan: &mut Scan) -> Result<(), OpenError> {
+fn scan_headerless(disk: &dyn FileSystem, scan: &mut RecoveryScan) -> Result<(), OpenError> {
     let findings = scan.findings.iter_mut().map(|finding| &mut finding.damage);
     for damage in findings.filter(|damage| damage.kind == DamageKind::Header) {
         let failed = |source| io_error("read", &damage.segment, source);
-        let mut window = Window::open(disk, &damage.segment).map_err(failed)?;
+        let mut window = SegmentBuffer::open(disk, &damage.segment).map_err(failed)?;
         let first = damage.first_lost.unwrap_or_default();
-        let frames = window.get(FRAMES_AT, LOOKED_AT).map_err(failed)?;
-        damage.remains = remains(frames, first..first.saturating_add(frames.len() as u64));
+        let frames = window.get(FRAMES_AT, MAX_SALVAGE_BYTES).map_err(failed)?;
+        damage.remains = salvage(frames, first..first.saturating_add(frames.len() as u64));
     }
     Ok(())
 }
 
 fn read_segment(
-    disk: &dyn Disk,
+    disk: &dyn FileSystem,
     file: &SegmentFile,
-    bound: End,
+    bound: SegmentEnd,
     sure: u64,
-    scan: &mut Scan,
+    scan: &mut RecoveryScan,
 ) -> Result<(), OpenError> {
     let failed = |source| io_error("read", &file.path, source);
-    let mut window = Window::open(disk, &file.path).map_err(failed)?;
+    let mut window = SegmentBuffer::open(disk, &file.path).map_err(failed)?;
     let header = &file.header;
     // A running bridge may have written more since the file was opened.
     let file_len = file.len.max(window.len() as u64);
@@ -260,7 +278,7 @@ fn read_segment(
     let mut last_batch = 0;
     let mut tail = None;
     let end = walk(&mut window, header, bound.limit(), |step| match step {
-        Step::Frame(at, frame) => {
+        WalkItem::Frame(at, frame) => {
             scan.records += 1;
             if frame.first {
                 last_batch = at;
@@ -268,80 +286,88 @@ fn read_segment(
             if scan.apply(id, at, &frame).is_err() {
                 let range = at as u64..(at + frame.len) as u64;
                 let damage = Damage::found(DamageKind::Unreadable, path, range);
-                scan.find(damage.losing(frame.seq, 1, false), Remedy::SetAside);
+                scan.add_finding(damage.losing(frame.seq, 1, false), RepairAction::Quarantine);
             }
         }
-        Step::Bad(range, seq, lost) => holes.push((range, seq, lost)),
-        Step::Void(at) => {
+        WalkItem::Bad(range, seq, lost) => holes.push((range, seq, lost)),
+        WalkItem::Void(at) => {
             clean_end = None;
             let range = at as u64..file_len;
-            scan.find(
+            scan.add_finding(
                 Damage::found(DamageKind::Abandoned, path, range),
-                Remedy::None,
+                RepairAction::None,
             );
         }
-        Step::BadTail(at, expected) => tail = Some((at, expected)),
+        WalkItem::BadTail(at, expected) => tail = Some((at, expected)),
     })
     .map_err(failed)?;
     if let Some((at, expected)) = tail {
         let range = at as u64..file_len;
         let possible = (range.end - range.start).div_ceil(frame::OVERHEAD as u64);
         whole = false;
-        clean_end = (bound == End::Open).then_some(at as u64);
+        clean_end = (bound == SegmentEnd::Open).then_some(at as u64);
         let (kind, lost, remedy) = match bound {
             // The head says that these records were complete.
-            End::Open if expected < sure => (DamageKind::Records, sure - expected, Remedy::Cut),
-            End::Open => (DamageKind::TornTail, 0, Remedy::Cut),
-            End::Known(limit) | End::Before(limit) if limit <= expected => {
-                (DamageKind::Abandoned, 0, Remedy::None)
+            SegmentEnd::Open if expected < sure => {
+                (DamageKind::Records, sure - expected, RepairAction::Truncate)
             }
-            End::Known(limit) => (DamageKind::Records, limit - expected, Remedy::SetAside),
-            End::Before(limit) => {
+            SegmentEnd::Open => (DamageKind::TornTail, 0, RepairAction::Truncate),
+            SegmentEnd::Known(limit) | SegmentEnd::Before(limit) if limit <= expected => {
+                (DamageKind::Abandoned, 0, RepairAction::None)
+            }
+            SegmentEnd::Known(limit) => (
+                DamageKind::Records,
+                limit - expected,
+                RepairAction::Quarantine,
+            ),
+            SegmentEnd::Before(limit) => {
                 let lost = (limit - expected).min(possible);
-                (DamageKind::Records, lost, Remedy::SetAside)
+                (DamageKind::Records, lost, RepairAction::Quarantine)
             }
         };
         let damage = Damage {
-            remains: remains(
-                window.get(at, LOOKED_AT).map_err(failed)?,
+            remains: salvage(
+                window.get(at, MAX_SALVAGE_BYTES).map_err(failed)?,
                 expected..u64::MAX,
             ),
             ..Damage::found(kind, path, range)
         };
-        let uncertain = matches!(bound, End::Before(_));
-        scan.find(damage.losing(expected, lost, uncertain), remedy);
+        let uncertain = matches!(bound, SegmentEnd::Before(_));
+        scan.add_finding(damage.losing(expected, lost, uncertain), remedy);
     }
     for (range, seq, lost) in holes {
-        let torn =
-            bound == End::Open && range.start > last_batch && !range.is_empty() && seq >= sure;
-        let bytes = window.get(range.start, range.len().min(LOOKED_AT));
-        let looks = remains(bytes.map_err(failed)?, seq..seq + lost);
+        let torn = bound == SegmentEnd::Open
+            && range.start > last_batch
+            && !range.is_empty()
+            && seq >= sure;
+        let bytes = window.get(range.start, range.len().min(MAX_SALVAGE_BYTES));
+        let looks = salvage(bytes.map_err(failed)?, seq..seq + lost);
         let range = range.start as u64..range.end as u64;
         let (kind, remedy) = if torn {
             let salt = header.salt;
-            (DamageKind::TornBatch, Remedy::Fill { seq, salt })
+            (DamageKind::TornBatch, RepairAction::Fill { seq, salt })
         } else {
-            (DamageKind::Records, Remedy::SetAside)
+            (DamageKind::Records, RepairAction::Quarantine)
         };
         let damage = Damage {
             remains: looks,
             ..Damage::found(kind, path, range)
         };
-        scan.find(damage.losing(seq, lost, false), remedy);
+        scan.add_finding(damage.losing(seq, lost, false), remedy);
     }
     scan.next_seq = scan.next_seq.max(end);
     match bound {
-        End::Known(limit) => {
+        SegmentEnd::Known(limit) => {
             if whole && end < limit {
                 // Somebody has cut the file between two frames.
-                cut_off(path, file_len, end..limit, scan);
+                report_truncated(path, file_len, end..limit, scan);
             }
             scan.index.segments.seal(limit);
         }
-        End::Before(_) => scan.index.segments.seal(end),
-        End::Open => {
+        SegmentEnd::Before(_) => scan.index.segments.seal(end),
+        SegmentEnd::Open => {
             if whole && end < sure {
-                cut_off(path, file_len, end..sure, scan);
+                report_truncated(path, file_len, end..sure, scan);
             }
             // The header was written together with the first batch.
             let start = if last_batch > FRAMES_AT {
@@ -349,14 +375,14 @@ fn read_segment(
             } else {
                 0
             };
-            let unsure = clean_end.filter(|_| end > sure);
-            scan.unsure = unsure.map(|len| Unsure {
+            let uncommitted = clean_end.filter(|_| end > sure);
+            scan.uncommitted = uncommitted.map(|len| UncommittedTail {
                 first_seq: header.first_seq,
                 range: start as u64..len,
             });
             // Do not continue this segment if a lost segment may have used the following numbers.
             let goes_on = scan.next_seq == end;
-            scan.tail = clean_end.filter(|_| goes_on).map(|len| Tail {
+            scan.tail = clean_end.filter(|_| goes_on).map(|len| SegmentTail {
                 first_seq: header.first_seq,
                 salt: header.salt,
                 len,
@@ -371,35 +397,38 @@ fn read_segment(
 }
 
 /// Reports that a segment of `len` bytes ends before records that it contained.
-fn cut_off(path: &Path, len: u64, missing: Range<u64>, scan: &mut Scan) {
+fn report_truncated(path: &Path, len: u64, missing: Range<u64>, scan: &mut RecoveryScan) {
     let lost = missing.end.saturating_sub(missing.start);
     let damage = Damage::found(DamageKind::Records, path, len..len);
-    scan.find(damage.losing(missing.start, lost, false), Remedy::None);
+    scan.add_finding(
+        damage.losing(missing.start, lost, false),
+        RepairAction::None,
+    );
 }
 
-impl Scan {
+impl RecoveryScan {
     /// Handles the segments that no list names. If a record says that a segment was retired, it is
     /// deleted. Otherwise the segment may come from somewhere else and may be the only copy, so it
     /// is set aside.
-    fn part_with(&mut self, unlisted: Vec<SegmentFile>) {
+    fn handle_unlisted(&mut self, unlisted: Vec<SegmentFile>) {
         for SegmentFile { path, len, header } in unlisted {
             if self.retired.contains(&header.first_seq) {
-                self.leftovers.push(path);
+                self.retired_files.push(path);
             } else {
                 let damage = Damage::found(DamageKind::Stray, &path, 0..len);
-                self.find(damage, Remedy::MoveAway);
+                self.add_finding(damage, RepairAction::MoveAway);
             }
         }
     }
 
-    fn apply(&mut self, id: u32, at: usize, frame: &Frame<'_>) -> Result<(), ()> {
-        let location = Location {
+    fn apply(&mut self, id: u32, at: usize, frame: &JournalFrame<'_>) -> Result<(), ()> {
+        let location = FrameLocation {
             segment: id,
             offset: u32::try_from(at).map_err(drop)?,
             len: u32::try_from(frame.len).map_err(drop)?,
         };
-        let record = Record::decode(frame).map_err(drop)?;
-        if let Record::Retire(seqs) = &record {
+        let record = JournalRecord::decode(frame).map_err(drop)?;
+        if let JournalRecord::Retire(seqs) = &record {
             self.retired.extend(seqs);
         }
         let effects = effects(&mut self.index, frame.seq, location, &record).map_err(drop)?;
@@ -409,13 +438,13 @@ impl Scan {
         Ok(())
     }
 
-    fn find(&mut self, damage: Damage, remedy: Remedy) {
-        self.findings.push(Finding { damage, remedy });
+    fn add_finding(&mut self, damage: Damage, remedy: RepairAction) {
+        self.findings.push(ScanFinding { damage, remedy });
     }
 
     /// Reports that the segment at `path` is missing. If a damaged header was already reported for
     /// this segment, this adds what was lost.
-    fn miss(&mut self, path: &Path, first: u64, lost: u64, uncertain: bool) {
+    fn report_missing_segment(&mut self, path: &Path, first: u64, lost: u64, uncertain: bool) {
         let lost = lost.max(1);
         let found = self.findings.iter_mut().map(|finding| &mut finding.damage);
         match found.into_iter().find(|damage| damage.segment == path) {
@@ -423,9 +452,9 @@ impl Scan {
                 let damage_then = std::mem::replace(damage, Damage::found(damage.kind, path, 0..0));
                 *damage = damage_then.losing(first, lost, uncertain);
             }
-            None => self.find(
+            None => self.add_finding(
                 Damage::found(DamageKind::Missing, path, 0..0).losing(first, lost, uncertain),
-                Remedy::None,
+                RepairAction::None,
             ),
         }
     }

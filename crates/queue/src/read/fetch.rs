@@ -5,29 +5,29 @@ use std::sync::Arc;
 
 use bridge_core::{Placement, Seated, Seq, StoreError, StoredMessage, Timestamp};
 
-use crate::disk::{Access, Disk, DiskFile, Layout};
+use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode};
 use crate::format::frame;
-use crate::format::record::{MessageHead, Record, decode_message};
+use crate::format::record::{JournalRecord, MessageHead, decode_message};
 use crate::format::segment::Salt;
-use crate::index::Index;
-use crate::index::run::Location;
+use crate::index::JournalIndex;
+use crate::index::entry::FrameLocation;
 
 /// The number of files that stay open for reading.
 const OPEN_FILES: usize = 16;
 /// Frames within this many bytes are read at once.
-const SPAN: u32 = 256 << 10;
+const READ_AHEAD_BYTES: u32 = 256 << 10;
 
 /// A location with the data that is needed to read it without the index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Address {
-    pub(crate) location: Location,
+pub(crate) struct FrameAddress {
+    pub(crate) location: FrameLocation,
     first_seq: u64,
     salt: Salt,
 }
 
-impl Address {
+impl FrameAddress {
     /// Returns `None` if the segment does not exist any more.
-    pub(crate) fn of(index: &Index, location: Location) -> Option<Self> {
+    pub(crate) fn of(index: &JournalIndex, location: FrameLocation) -> Option<Self> {
         let segment = index.segments.get(location.segment)?;
         Some(Self {
             location,
@@ -49,9 +49,9 @@ pub(crate) enum FetchError {
 impl FetchError {
     pub(crate) fn into_store_error(
         self,
-        layout: &Layout,
+        layout: &FolderLayout,
         seq: u64,
-        address: Option<Address>,
+        address: Option<FrameAddress>,
     ) -> StoreError {
         let place = address.map_or_else(
             || layout.journal(),
@@ -74,24 +74,24 @@ impl FetchError {
 
 /// Reads frames and keeps a few files open.
 #[derive(Debug)]
-pub(crate) struct Fetcher {
-    disk: Arc<dyn Disk>,
-    layout: Layout,
+pub(crate) struct FrameFetcher {
+    disk: Arc<dyn FileSystem>,
+    layout: FolderLayout,
     /// The open files by segment, the most recently used last.
     open: Vec<(u32, Arc<dyn DiskFile>)>,
-    span: Option<Span>,
+    span: Option<ReadAheadBuffer>,
 }
 
 /// Bytes that were read at once.
 #[derive(Debug)]
-struct Span {
+struct ReadAheadBuffer {
     segment: u32,
     offset: u32,
     bytes: Vec<u8>,
 }
 
-impl Fetcher {
-    pub(crate) fn new(disk: Arc<dyn Disk>, layout: Layout) -> Self {
+impl FrameFetcher {
+    pub(crate) fn new(disk: Arc<dyn FileSystem>, layout: FolderLayout) -> Self {
         Self {
             disk,
             layout,
@@ -101,15 +101,19 @@ impl Fetcher {
     }
 
     /// A second fetcher for the same journal.
-    pub(crate) fn another(&self) -> Self {
+    pub(crate) fn fork(&self) -> Self {
         Self::new(self.disk.clone(), self.layout.clone())
     }
 
     /// Reads `first` and the frames close after it at once. `rest` are the locations that are
     /// fetched next.
-    pub(crate) fn read_ahead(&mut self, first: Address, rest: impl Iterator<Item = Location>) {
+    pub(crate) fn read_ahead(
+        &mut self,
+        first: FrameAddress,
+        rest: impl Iterator<Item = FrameLocation>,
+    ) {
         let start = first.location;
-        let end_of = |location: Location| location.offset.checked_add(location.len);
+        let end_of = |location: FrameLocation| location.offset.checked_add(location.len);
         let covered = self
             .span
             .as_ref()
@@ -120,7 +124,7 @@ impl Fetcher {
         for next in rest {
             let near = next.segment == start.segment && next.offset >= end;
             let Some(next_end) =
-                end_of(next).filter(|next_end| near && next_end - start.offset <= SPAN)
+                end_of(next).filter(|next_end| near && next_end - start.offset <= READ_AHEAD_BYTES)
             else {
                 break;
             };
@@ -137,7 +141,7 @@ impl Fetcher {
                 .map_err(FetchError::Io)
         });
         if read.is_ok() {
-            self.span = Some(Span {
+            self.span = Some(ReadAheadBuffer {
                 segment: start.segment,
                 offset: start.offset,
                 bytes,
@@ -146,15 +150,15 @@ impl Fetcher {
     }
 
     /// Drops the bytes that were read ahead, because they may be out of date after a write.
-    pub(crate) fn forget(&mut self) {
+    pub(crate) fn clear_read_ahead(&mut self) {
         self.span = None;
     }
 
     /// Reads the frame at `address` and passes it to `read`.
     pub(crate) fn frame<T>(
         &mut self,
-        address: Address,
-        read: impl Fn(&frame::Frame<'_>) -> Option<T>,
+        address: FrameAddress,
+        read: impl Fn(&frame::JournalFrame<'_>) -> Option<T>,
     ) -> Result<T, FetchError> {
         let sound = |bytes: &[u8]| {
             let frame = frame::parse(bytes, &address.salt)?;
@@ -177,13 +181,13 @@ impl Fetcher {
         }
     }
 
-    /// Reads one entry of `binding`, with its circumstances if it has any.
+    /// Reads one entry of `binding`, with its refusal details if it has any.
     pub(crate) fn entry(
         &mut self,
         binding: &str,
         seq: u64,
-        message: Address,
-        reason: Option<Address>,
+        message: FrameAddress,
+        reason: Option<FrameAddress>,
     ) -> Result<Seated, FetchError> {
         let message = self.frame(message, message_in)?;
         let reason = reason
@@ -203,7 +207,7 @@ impl Fetcher {
         })
     }
 
-    fn file(&mut self, address: &Address) -> Result<Arc<dyn DiskFile>, FetchError> {
+    fn file(&mut self, address: &FrameAddress) -> Result<Arc<dyn DiskFile>, FetchError> {
         let id = address.location.segment;
         if let Some(at) = self.open.iter().position(|(open, _)| *open == id) {
             let entry = self.open.remove(at);
@@ -212,7 +216,7 @@ impl Fetcher {
             return Ok(file);
         }
         let path = self.layout.segment(address.first_seq);
-        let file = self.disk.open(&path, Access::Read).map_err(|error| {
+        let file = self.disk.open(&path, OpenMode::Read).map_err(|error| {
             if error.kind() == io::ErrorKind::NotFound {
                 FetchError::Gone
             } else {
@@ -232,8 +236,8 @@ impl Fetcher {
     }
 }
 
-impl Span {
-    fn slice(&self, location: Location) -> Option<&[u8]> {
+impl ReadAheadBuffer {
+    fn slice(&self, location: FrameLocation) -> Option<&[u8]> {
         let start = location.offset.checked_sub(self.offset)?;
         let start = usize::try_from(start).ok()?;
         let end = start.checked_add(usize::try_from(location.len).ok()?)?;
@@ -242,9 +246,9 @@ impl Span {
 }
 
 /// The message in a frame.
-pub(crate) fn message_in(frame: &frame::Frame<'_>) -> Option<StoredMessage> {
-    match Record::decode(frame).ok()? {
-        Record::Put { message, .. } | Record::Redrive { message, .. } => {
+pub(crate) fn message_in(frame: &frame::JournalFrame<'_>) -> Option<StoredMessage> {
+    match JournalRecord::decode(frame).ok()? {
+        JournalRecord::Put { message, .. } | JournalRecord::Redrive { message, .. } => {
             decode_message(message).ok()
         }
         _ => None,
@@ -252,21 +256,21 @@ pub(crate) fn message_in(frame: &frame::Frame<'_>) -> Option<StoredMessage> {
 }
 
 /// When the message in a frame was received.
-pub(crate) fn received_in(frame: &frame::Frame<'_>) -> Option<Timestamp> {
-    match Record::decode(frame).ok()? {
-        Record::Put { message, .. } | Record::Redrive { message, .. } => {
+pub(crate) fn received_in(frame: &frame::JournalFrame<'_>) -> Option<Timestamp> {
+    match JournalRecord::decode(frame).ok()? {
+        JournalRecord::Put { message, .. } | JournalRecord::Redrive { message, .. } => {
             Some(MessageHead::decode(message).ok()?.received)
         }
         _ => None,
     }
 }
 
-/// The circumstances of the entry of `binding`, if the frame contains them.
-pub(crate) fn reason_in(frame: &frame::Frame<'_>, binding: &str) -> Option<Placement> {
-    match Record::decode(frame).ok()? {
-        Record::Defer { info, .. } => Some(Placement::Deferred(info)),
-        Record::DeadLetter { info, .. } => Some(Placement::DeadLetter(info)),
-        Record::Put { places, .. } => {
+/// The refusal details of the entry of `binding`, if the frame contains them.
+pub(crate) fn reason_in(frame: &frame::JournalFrame<'_>, binding: &str) -> Option<Placement> {
+    match JournalRecord::decode(frame).ok()? {
+        JournalRecord::Defer { info, .. } => Some(Placement::Deferred(info)),
+        JournalRecord::DeadLetter { info, .. } => Some(Placement::DeadLetter(info)),
+        JournalRecord::Put { places, .. } => {
             let (_, placement) = places.into_iter().find(|(name, _)| *name == binding)?;
             (placement != Placement::Queue).then_some(placement)
         }

@@ -3,17 +3,17 @@
 use std::io;
 use std::ops::Range;
 
-use crate::format::frame::{self, Frame, Kind};
-use crate::format::segment::{FRAMES_AT, Header};
-use crate::read::window::Window;
+use crate::format::frame::{self, JournalFrame, RecordKind};
+use crate::format::segment::{FRAMES_AT, SegmentHeader};
+use crate::read::window::SegmentBuffer;
 
 /// A valid frame whose number is further ahead than this does not belong here.
 const MAX_GAP: u64 = 1 << 32;
 
 /// What the walk finds.
-pub(crate) enum Step<'a> {
+pub(crate) enum WalkItem<'a> {
     /// A valid frame and its offset.
-    Frame(usize, Frame<'a>),
+    Frame(usize, JournalFrame<'a>),
     /// Bytes that are not a frame, followed by valid frames. Then the number of the frame that
     /// should begin there, and how many frames are missing.
     Bad(Range<usize>, u64, u64),
@@ -27,10 +27,10 @@ pub(crate) enum Step<'a> {
 /// Walks over the frames of a segment that ends before the number `limit`. Returns the number after
 /// the last valid frame.
 pub(crate) fn walk(
-    window: &mut Window,
-    header: &Header,
+    window: &mut SegmentBuffer,
+    header: &SegmentHeader,
     limit: u64,
-    mut visit: impl FnMut(Step<'_>),
+    mut visit: impl FnMut(WalkItem<'_>),
 ) -> io::Result<u64> {
     let mut expected = header.first_seq;
     let mut budget = frame::resync_budget(window.len());
@@ -41,20 +41,20 @@ pub(crate) fn walk(
         let first = expected - u64::from(gap);
         match window.parse(at, &header.salt)? {
             Some(frame) if frame.seq >= limit && frame.seq >= first => {
-                visit(Step::Void(at));
+                visit(WalkItem::Void(at));
                 return Ok(expected);
             }
             Some(frame)
                 if frame.seq == expected
                     || (gap && (first..expected.saturating_add(MAX_GAP)).contains(&frame.seq)) =>
             {
-                visit(Step::Frame(at, frame));
+                visit(WalkItem::Frame(at, frame));
                 at += frame.len;
                 expected = frame.seq + 1;
-                gap = frame.kind == Kind::Gap;
+                gap = frame.kind == RecordKind::Gap;
             }
             Some(frame) if (expected..expected.saturating_add(MAX_GAP)).contains(&frame.seq) => {
-                visit(Step::Bad(at..at, expected, frame.seq - expected));
+                visit(WalkItem::Bad(at..at, expected, frame.seq - expected));
                 expected = frame.seq;
             }
             _ => {
@@ -63,10 +63,10 @@ pub(crate) fn walk(
                 let seqs = expected..expected.saturating_add(MAX_GAP).min(limit);
                 let found = window.resync(at + 1, &header.salt, &seqs, &mut budget)?;
                 let Some((found, seq)) = found else {
-                    visit(Step::BadTail(at, expected));
+                    visit(WalkItem::BadTail(at, expected));
                     return Ok(expected);
                 };
-                visit(Step::Bad(at..found, expected, seq - expected));
+                visit(WalkItem::Bad(at..found, expected, seq - expected));
                 at = found;
                 expected = seq;
             }

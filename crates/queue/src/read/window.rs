@@ -6,8 +6,8 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::disk::{Access, Disk, DiskFile};
-use crate::format::frame::{self, Frame, OVERHEAD, PREFIX};
+use crate::disk::{DiskFile, FileSystem, OpenMode};
+use crate::format::frame::{self, JournalFrame, OVERHEAD, PREFIX};
 use crate::format::segment::Salt;
 
 /// The largest segment that can contain the largest message. Anything after that is ignored.
@@ -17,7 +17,7 @@ const CHUNK: usize = 1 << 20;
 
 /// The file of a segment, and the part of it that was read last.
 #[derive(Debug)]
-pub(crate) struct Window {
+pub(crate) struct SegmentBuffer {
     file: Arc<dyn DiskFile>,
     /// The number of bytes of the file that are used.
     len: usize,
@@ -26,9 +26,9 @@ pub(crate) struct Window {
     base: usize,
 }
 
-impl Window {
-    pub(crate) fn open(disk: &dyn Disk, path: &Path) -> io::Result<Self> {
-        let file = disk.open(path, Access::Read)?;
+impl SegmentBuffer {
+    pub(crate) fn open(disk: &dyn FileSystem, path: &Path) -> io::Result<Self> {
+        let file = disk.open(path, OpenMode::Read)?;
         // Include a little of the hole after the data, so that the hole is noticed.
         let data = file.data_end(MAX_FILE)?.saturating_add(OVERHEAD as u64);
         let len = file.len()?.min(data).min(MAX_FILE);
@@ -55,7 +55,7 @@ impl Window {
     }
 
     /// Returns the bytes from `at` that are already in memory, at least as many as a frame needs.
-    fn some(&mut self, at: usize) -> io::Result<&[u8]> {
+    fn buffered(&mut self, at: usize) -> io::Result<&[u8]> {
         self.load(at, OVERHEAD.min(self.len.saturating_sub(at)))?;
         let from = at.saturating_sub(self.base);
         Ok(self.bytes.get(from..).unwrap_or_default())
@@ -76,23 +76,23 @@ impl Window {
     }
 
     /// The frame at `at`, if it is complete and valid.
-    pub(crate) fn parse(&mut self, at: usize, salt: &Salt) -> io::Result<Option<Frame<'_>>> {
+    pub(crate) fn parse(&mut self, at: usize, salt: &Salt) -> io::Result<Option<JournalFrame<'_>>> {
         let rest = self.len.saturating_sub(at);
         let claimed = frame::claimed_len(self.get(at, PREFIX)?);
         let Some(total) = claimed.filter(|total| *total <= rest) else {
             return Ok(None);
         };
         // Check a long frame before loading it: its length may be garbage.
-        if total > CHUNK && !self.is_sound(at, total, salt)? {
+        if total > CHUNK && !self.has_valid_checksum(at, total, salt)? {
             return Ok(None);
         }
         Ok(frame::parse(self.get(at, total)?, salt))
     }
 
     /// Whether the checksum of a long frame is right. The frame is read in pieces.
-    fn is_sound(&self, at: usize, total: usize, salt: &Salt) -> io::Result<bool> {
+    fn has_valid_checksum(&self, at: usize, total: usize, salt: &Salt) -> io::Result<bool> {
         let mut piece = vec![0; CHUNK.min(total)];
-        let mut sum = frame::Sum::new(salt);
+        let mut sum = frame::FrameChecksum::new(salt);
         let mut done = 0;
         while done < total {
             let count = piece.len().min(total - done);
@@ -101,7 +101,7 @@ impl Window {
             sum.add(part);
             done += count;
         }
-        Ok(sum.is_right())
+        Ok(sum.is_valid())
     }
 
     /// Searches from the offset `from` for the next valid frame with a number in `seqs`. Returns
@@ -119,11 +119,11 @@ impl Window {
         let mut at = from;
         loop {
             let rest = self.len.saturating_sub(at);
-            let here = self.some(at)?;
+            let here = self.buffered(at)?;
             if here.len() < OVERHEAD {
                 return Ok(None);
             }
-            let Some((skipped, total)) = frame::next_likely(here, rest, seqs) else {
+            let Some((skipped, total)) = frame::next_candidate(here, rest, seqs) else {
                 at += here.len() - OVERHEAD + 1;
                 continue;
             };
@@ -143,7 +143,7 @@ impl Window {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::frame::{Kind, resync_budget};
+    use crate::format::frame::{RecordKind, resync_budget};
     use crate::testing::sim::SimDisk;
 
     fn frame(salt: u8, seq: u64, body: &[u8]) -> Vec<u8> {
@@ -152,7 +152,7 @@ mod tests {
             &mut out,
             &Salt::new([salt; 16]),
             seq,
-            Kind::Put,
+            RecordKind::Put,
             true,
             |out| {
                 out.extend_from_slice(body);
@@ -161,10 +161,10 @@ mod tests {
         out
     }
 
-    fn window(bytes: Vec<u8>) -> Window {
+    fn window(bytes: Vec<u8>) -> SegmentBuffer {
         let (disk, path) = (SimDisk::default(), Path::new("/data/file"));
         disk.put(path, bytes);
-        Window::open(&disk, path).unwrap()
+        SegmentBuffer::open(&disk, path).unwrap()
     }
 
     #[test]
@@ -207,7 +207,7 @@ mod tests {
             bytes.extend_from_slice(&(512_u32 << 10).to_le_bytes());
             bytes.extend_from_slice(&[0; 4]);
             bytes.extend_from_slice(&5_u64.to_le_bytes());
-            bytes.push(Kind::Put as u8);
+            bytes.push(RecordKind::Put as u8);
         }
         let mut budget = 4 << 20;
         let salt = Salt::new([3; 16]);

@@ -13,17 +13,17 @@ use bridge_core::{
     Timestamp, Topic, View,
 };
 
-use crate::disk::head::Head;
-use crate::disk::{Disk, Layout};
-use crate::format::frame::{self, Kind};
-use crate::format::segment::{Header, Salt};
+use crate::disk::head::HeadFile;
+use crate::disk::{FileSystem, FolderLayout};
+use crate::format::frame::{self, RecordKind};
+use crate::format::segment::{Salt, SegmentHeader};
 use crate::testing::sim::SimDisk;
 use crate::{Holder, Journal, JournalOptions, OpenError, Snapshot};
 
 /// Creates a folder from `input`, opens it, stores a message, and reads it again.
 pub fn open(input: &[u8]) {
     let disk = folder_of(input);
-    let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+    let shared: Arc<dyn FileSystem> = Arc::new(disk.clone());
     let root = root();
     match Snapshot::on(shared.clone(), &root, Holder::Nobody) {
         Err(OpenError::NewerFormat { .. }) => return,
@@ -87,9 +87,9 @@ fn probe() -> Arc<StoredMessage> {
 }
 
 /// Reads values from the bytes of a fuzzer. After the end, all values are zero.
-struct Input<'a>(&'a [u8]);
+struct FuzzInput<'a>(&'a [u8]);
 
-impl<'a> Input<'a> {
+impl<'a> FuzzInput<'a> {
     fn byte(&mut self) -> u8 {
         let (first, rest) = self.0.split_first().unwrap_or((&0, &[]));
         self.0 = rest;
@@ -109,8 +109,8 @@ impl<'a> Input<'a> {
 
 fn folder_of(input: &[u8]) -> SimDisk {
     let disk = SimDisk::default();
-    let layout = Layout::new(&root());
-    let mut input = Input(input);
+    let layout = FolderLayout::new(&root());
+    let mut input = FuzzInput(input);
     let mut last = Vec::new();
     for _ in 0..32 {
         if input.0.is_empty() {
@@ -130,10 +130,10 @@ fn folder_of(input: &[u8]) -> SimDisk {
                 last.truncate(keep);
             }
             _ => {
-                let head = Head {
+                let head = HeadFile {
                     segment: input.short() as u64,
                     next: input.short() as u64,
-                    told: vec![input.short() as u64],
+                    reported: vec![input.short() as u64],
                 };
                 disk.put(&layout.head(), head.encode());
                 continue;
@@ -144,7 +144,7 @@ fn folder_of(input: &[u8]) -> SimDisk {
     disk
 }
 
-fn place_of(layout: &Layout, place: u8) -> PathBuf {
+fn place_of(layout: &FolderLayout, place: u8) -> PathBuf {
     let first_seq = u64::from(place >> 3) * 16 + 1;
     let segment = layout.segment(first_seq);
     match place & 7 {
@@ -157,16 +157,16 @@ fn place_of(layout: &Layout, place: u8) -> PathBuf {
 }
 
 /// A segment with a valid header and valid checksums.
-fn segment(input: &mut Input<'_>, first_seq: u64) -> Vec<u8> {
+fn segment(input: &mut FuzzInput<'_>, first_seq: u64) -> Vec<u8> {
     let salt = Salt::new([7; 16]);
-    let mut bytes = Header { first_seq, salt }.encode_area();
+    let mut bytes = SegmentHeader { first_seq, salt }.encode_area();
     let mut seq = first_seq;
     for _ in 0..input.byte() {
         if input.0.is_empty() {
             break;
         }
         let kind = input.byte();
-        let (named, _) = Kind::ALL[usize::from(kind & 0x7f) % Kind::ALL.len()];
+        let (named, _) = RecordKind::ALL[usize::from(kind & 0x7f) % RecordKind::ALL.len()];
         seq = seq.saturating_add(u64::from(input.byte() >> 6));
         let len = input.short();
         let body = input.bytes(len).to_vec();
@@ -186,7 +186,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
         reserve_bytes: 1 << 10,
         ..JournalOptions::default()
     };
-    let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+    let shared: Arc<dyn FileSystem> = Arc::new(disk.clone());
     let (journal, _) = Journal::open_on(shared, &root(), options).expect("an empty folder");
     for number in 0..40_u8 {
         let key = |binding| BindingKey::new(name("route"), name(binding));
@@ -204,7 +204,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
     journal.close();
     let mut whole = Vec::new();
     let mut seeds = Vec::new();
-    let layout = Layout::new(&root());
+    let layout = FolderLayout::new(&root());
     for (path, bytes) in disk.files() {
         if path.parent() != Some(Path::new(&layout.journal())) {
             continue;
@@ -218,11 +218,13 @@ pub fn seeds() -> Vec<Vec<u8>> {
         whole.extend_from_slice(&seed);
         seeds.push(seed);
         // The frames of this segment again, as hostile records with valid checksums.
-        if let Ok((header, _)) = Header::find(&bytes) {
+        if let Ok((header, _)) = SegmentHeader::find(&bytes) {
             let mut framed = vec![1, place << 3 | 4, 255];
             let mut at = crate::format::segment::FRAMES_AT;
             while let Some(frame) = bytes.get(at..).and_then(|b| frame::parse(b, &header.salt)) {
-                let kind = Kind::ALL.iter().position(|(kind, _)| *kind == frame.kind);
+                let kind = RecordKind::ALL
+                    .iter()
+                    .position(|(kind, _)| *kind == frame.kind);
                 framed.push(kind.unwrap_or_default() as u8 | if frame.first { 0x80 } else { 0 });
                 framed.push(0);
                 framed
@@ -242,7 +244,7 @@ mod tests {
     use std::time::{Duration, Instant};
 
     use super::*;
-    use crate::testing::sim::Random;
+    use crate::testing::sim::SimRng;
 
     fn quickly(input: &[u8]) {
         let start = Instant::now();
@@ -254,7 +256,7 @@ mod tests {
     #[test]
     fn i25_folders_of_hostile_files_open_quickly_and_without_a_panic() {
         let seeds = seeds();
-        let mut random = Random::new(25);
+        let mut random = SimRng::new(25);
         for seed in &seeds {
             quickly(seed);
         }
@@ -284,7 +286,7 @@ mod tests {
 
     #[test]
     fn i25_noise_behind_right_checksums_opens_without_a_panic() {
-        let mut random = Random::new(26);
+        let mut random = SimRng::new(26);
         for _ in 0..800 {
             let mut input = Vec::new();
             for _ in 0..=random.below(4) {

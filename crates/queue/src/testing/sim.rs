@@ -7,21 +7,21 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use crate::disk::{Access, Disk, DiskFile, Lock};
+use crate::disk::{DiskFile, FileSystem, LockGuard, OpenMode};
 
 mod file;
 mod random;
 mod replay;
-pub(crate) use random::Random;
-pub(crate) use replay::Op;
+pub(crate) use random::SimRng;
+pub(crate) use replay::DiskOp;
 #[cfg(test)]
-pub(crate) use replay::{Cut, Replay};
+pub(crate) use replay::{DiskReplay, PowerCutMode};
 
 const PAGE: usize = 4096;
 const SECTOR: usize = 512;
 
 #[derive(Debug, Clone)]
-enum Write {
+enum UnsyncedWrite {
     Bytes(usize, Vec<u8>),
     Cut(usize),
 }
@@ -29,26 +29,26 @@ enum Write {
 #[derive(Debug, Clone, Default)]
 struct Inode {
     /// The content that a process sees.
-    seen: Vec<u8>,
+    cached: Vec<u8>,
     /// The content that surely survives a power cut.
-    safe: Vec<u8>,
+    durable: Vec<u8>,
     /// The writes since the last sync.
-    unsafe_writes: Vec<Write>,
+    unsynced_writes: Vec<UnsyncedWrite>,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Naming {
+pub(crate) enum DirectoryOp {
     Create(PathBuf, usize),
     Remove(PathBuf),
     Rename(PathBuf, PathBuf),
 }
 
 #[derive(Debug, Default)]
-struct Sim {
+struct SimDiskState {
     inodes: Vec<Inode>,
     names: BTreeMap<PathBuf, usize>,
-    safe_names: BTreeMap<PathBuf, usize>,
-    unsafe_namings: Vec<Naming>,
+    durable_names: BTreeMap<PathBuf, usize>,
+    unsynced_directory_ops: Vec<DirectoryOp>,
     folders: BTreeSet<PathBuf>,
     /// The number of power cuts. A file that was open during one cannot be used any more.
     cuts: u64,
@@ -67,10 +67,10 @@ struct Sim {
     /// The new content of a file after it is opened next.
     grown: Option<(PathBuf, Vec<u8>)>,
     /// A function that runs when a file is opened next.
-    meanwhile: Option<(PathBuf, Meanwhile)>,
-    random: Random,
+    on_open: Option<(PathBuf, OpenHook)>,
+    random: SimRng,
     /// The operations, if they are recorded.
-    recorded: Option<Vec<Op>>,
+    recorded: Option<Vec<DiskOp>>,
     /// Whether syncs are slow.
     slow: bool,
     /// If set, syncs wait, and this many are let through.
@@ -88,9 +88,9 @@ pub enum Fatal {
 }
 
 /// A function that runs during an operation of somebody else.
-struct Meanwhile(Box<dyn FnOnce() + Send>);
+struct OpenHook(Box<dyn FnOnce() + Send>);
 
-impl fmt::Debug for Meanwhile {
+impl fmt::Debug for OpenHook {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Meanwhile")
     }
@@ -101,7 +101,7 @@ impl fmt::Debug for Meanwhile {
 /// Written data stays when the process ends. After [`SimDisk::cut_power`], each page that was not
 /// durable is there, missing or incomplete, depending on the seed of the disk.
 #[derive(Debug, Clone, Default)]
-pub struct SimDisk(Arc<Mutex<Sim>>);
+pub struct SimDisk(Arc<Mutex<SimDiskState>>);
 
 #[derive(Debug)]
 struct SimFile {
@@ -116,15 +116,15 @@ fn off() -> io::Error {
     io::Error::other("the power is off")
 }
 
-fn apply(names: &mut BTreeMap<PathBuf, usize>, naming: &Naming) {
+fn apply(names: &mut BTreeMap<PathBuf, usize>, naming: &DirectoryOp) {
     match naming {
-        Naming::Create(path, inode) => {
+        DirectoryOp::Create(path, inode) => {
             names.insert(path.clone(), *inode);
         }
-        Naming::Remove(path) => {
+        DirectoryOp::Remove(path) => {
             names.remove(path);
         }
-        Naming::Rename(from, to) => {
+        DirectoryOp::Rename(from, to) => {
             if let Some(inode) = names.remove(from) {
                 names.insert(to.clone(), inode);
             }
@@ -142,19 +142,19 @@ fn write(bytes: &mut Vec<u8>, at: usize, new: &[u8]) {
 impl Inode {
     /// A possible content of the disk after a power cut: each page that was not synced is there,
     /// missing or incomplete.
-    fn image(&self, random: &mut Random) -> Vec<u8> {
-        if self.unsafe_writes.is_empty() {
-            return self.safe.clone();
+    fn image(&self, random: &mut SimRng) -> Vec<u8> {
+        if self.unsynced_writes.is_empty() {
+            return self.durable.clone();
         }
-        let mut image = self.safe.clone();
-        for operation in &self.unsafe_writes {
+        let mut image = self.durable.clone();
+        for operation in &self.unsynced_writes {
             match operation {
-                Write::Cut(len) => {
+                UnsyncedWrite::Cut(len) => {
                     if random.one_in(2) {
                         image.resize(*len, 0);
                     }
                 }
-                Write::Bytes(at, bytes) => {
+                UnsyncedWrite::Bytes(at, bytes) => {
                     let mut from = 0;
                     while from < bytes.len() {
                         let to = bytes.len().min(((at + from) / PAGE + 1) * PAGE - at);
@@ -177,16 +177,16 @@ impl Inode {
     }
 
     fn sync(&mut self) {
-        for operation in std::mem::take(&mut self.unsafe_writes) {
+        for operation in std::mem::take(&mut self.unsynced_writes) {
             match operation {
-                Write::Cut(len) => self.safe.resize(len, 0),
-                Write::Bytes(at, bytes) => write(&mut self.safe, at, &bytes),
+                UnsyncedWrite::Cut(len) => self.durable.resize(len, 0),
+                UnsyncedWrite::Bytes(at, bytes) => write(&mut self.durable, at, &bytes),
             }
         }
     }
 }
 
-impl Sim {
+impl SimDiskState {
     /// Counts an operation. Fails if the power is off.
     fn operate(&mut self) -> io::Result<()> {
         self.operations += 1;
@@ -213,34 +213,36 @@ impl Sim {
         let used: usize = self
             .names
             .values()
-            .map(|id| self.inodes[*id].seen.len())
+            .map(|id| self.inodes[*id].cached.len())
             .sum();
         self.capacity
             .map_or(u64::MAX, |capacity| capacity.saturating_sub(used as u64))
     }
 
-    fn note(&mut self, op: impl FnOnce() -> Op) {
+    fn note(&mut self, op: impl FnOnce() -> DiskOp) {
         if let Some(recorded) = &mut self.recorded {
             recorded.push(op());
         }
     }
 
-    fn name(&mut self, naming: Naming) {
-        self.note(|| Op::Name(naming.clone()));
+    fn name(&mut self, naming: DirectoryOp) {
+        self.note(|| DiskOp::Name(naming.clone()));
         apply(&mut self.names, &naming);
-        self.unsafe_namings.push(naming);
+        self.unsynced_directory_ops.push(naming);
     }
 
     fn sync_names(&mut self, folder: &Path) {
-        let namings = std::mem::take(&mut self.unsafe_namings);
+        let namings = std::mem::take(&mut self.unsynced_directory_ops);
         let (here, elsewhere): (Vec<_>, Vec<_>) = namings.into_iter().partition(|naming| {
-            let (Naming::Create(path, _) | Naming::Remove(path) | Naming::Rename(_, path)) = naming;
+            let (DirectoryOp::Create(path, _)
+            | DirectoryOp::Remove(path)
+            | DirectoryOp::Rename(_, path)) = naming;
             path.parent() == Some(folder)
         });
         for naming in here {
-            apply(&mut self.safe_names, &naming);
+            apply(&mut self.durable_names, &naming);
         }
-        self.unsafe_namings = elsewhere;
+        self.unsynced_directory_ops = elsewhere;
     }
 
     fn find(&self, path: &Path) -> io::Result<usize> {
@@ -250,19 +252,19 @@ impl Sim {
 }
 
 impl SimDisk {
-    fn sim(&self) -> MutexGuard<'_, Sim> {
+    fn sim(&self) -> MutexGuard<'_, SimDiskState> {
         self.0.lock().unwrap()
     }
 
     /// An empty disk whose random decisions depend on `seed`.
     pub fn new(seed: u64) -> Self {
         let disk = Self::default();
-        disk.sim().random = Random::new(seed);
+        disk.sim().random = SimRng::new(seed);
         disk
     }
 
     /// Makes syncs slow, so that other things can happen during them.
-    pub(crate) fn be_slow(&self) {
+    pub(crate) fn slow_down_syncs(&self) {
         self.sim().slow = true;
     }
 
@@ -292,7 +294,7 @@ impl SimDisk {
     }
 
     /// Waits until a sync may continue, and returns the disk.
-    fn passed(&self) -> MutexGuard<'_, Sim> {
+    fn passed(&self) -> MutexGuard<'_, SimDiskState> {
         let mut sim = self.sim();
         if sim.slow {
             drop(sim);
@@ -397,14 +399,18 @@ impl SimDisk {
         };
         let names = sim.names.iter();
         let old: Vec<(PathBuf, usize)> = names
-            .filter(|(path, inode)| !sim.inodes[**inode].seen.is_empty() && is_old(path, **inode))
+            .filter(|(path, inode)| !sim.inodes[**inode].cached.is_empty() && is_old(path, **inode))
             .map(|(path, inode)| (path.clone(), *inode))
             .collect();
         let choice = sim.random.below(old.len() as u64) as usize;
         let (path, inode) = old.get(choice)?.clone();
-        let len = sim.inodes[inode].seen.len();
+        let len = sim.inodes[inode].cached.len();
         let bit = sim.random.below(8 * len as u64) as usize;
-        let Inode { seen, safe, .. } = &mut sim.inodes[inode];
+        let Inode {
+            cached: seen,
+            durable: safe,
+            ..
+        } = &mut sim.inodes[inode];
         for bytes in [seen, safe] {
             if let Some(byte) = bytes.get_mut(bit / 8) {
                 *byte ^= 1 << (bit % 8);
@@ -419,7 +425,7 @@ impl SimDisk {
         let seed = self.sim().random.below(u64::MAX);
         let after = std::mem::take(&mut *self.after_power_cut(seed).sim());
         let mut sim = self.sim();
-        *sim = Sim {
+        *sim = SimDiskState {
             cuts: sim.cuts + 1,
             capacity: sim.capacity,
             random: sim.random.clone(),
@@ -447,22 +453,22 @@ impl SimDisk {
     }
 
     /// Runs `what` just before the file is opened next.
-    pub(crate) fn meanwhile(&self, path: &Path, what: impl FnOnce() + Send + 'static) {
-        self.sim().meanwhile = Some((path.to_owned(), Meanwhile(Box::new(what))));
+    pub(crate) fn on_open(&self, path: &Path, what: impl FnOnce() + Send + 'static) {
+        self.sim().on_open = Some((path.to_owned(), OpenHook(Box::new(what))));
     }
 
     /// A copy of the disk as it could be after a power cut.
     pub(crate) fn after_power_cut(&self, seed: u64) -> Self {
-        let mut random = Random::new(seed);
+        let mut random = SimRng::new(seed);
         let sim = self.sim();
-        let mut names = sim.safe_names.clone();
-        let kept = random.below(sim.unsafe_namings.len() as u64 + 1) as usize;
-        for naming in &sim.unsafe_namings[..kept] {
+        let mut names = sim.durable_names.clone();
+        let kept = random.below(sim.unsynced_directory_ops.len() as u64 + 1) as usize;
+        for naming in &sim.unsynced_directory_ops[..kept] {
             apply(&mut names, naming);
         }
-        let mut after = Sim {
+        let mut after = SimDiskState {
             folders: sim.folders.clone(),
-            ..Sim::default()
+            ..SimDiskState::default()
         };
         for (path, inode) in names {
             let bytes = sim.inodes[inode].image(&mut random);
@@ -474,9 +480,9 @@ impl SimDisk {
     /// A separate disk with the current content of this one.
     pub(crate) fn copy(&self) -> Self {
         let sim = self.sim();
-        let mut copy = Sim::default();
+        let mut copy = SimDiskState::default();
         for (path, inode) in &sim.names {
-            copy.add(path.clone(), sim.inodes[*inode].seen.clone());
+            copy.add(path.clone(), sim.inodes[*inode].cached.clone());
         }
         Self(Arc::new(Mutex::new(copy)))
     }
@@ -486,7 +492,7 @@ impl SimDisk {
         let sim = self.sim();
         let names = sim.names.iter();
         names
-            .map(|(path, inode)| (path.clone(), sim.inodes[*inode].seen.clone()))
+            .map(|(path, inode)| (path.clone(), sim.inodes[*inode].cached.clone()))
             .collect()
     }
 
@@ -498,22 +504,22 @@ impl SimDisk {
     pub(crate) fn take(&self, path: &Path) {
         let mut sim = self.sim();
         sim.names.remove(path);
-        sim.safe_names.remove(path);
+        sim.durable_names.remove(path);
     }
 }
 
-impl Sim {
+impl SimDiskState {
     fn add(&mut self, path: PathBuf, bytes: Vec<u8>) {
         let inode = self.inodes.len();
         self.inodes.push(Inode {
-            seen: bytes.clone(),
-            safe: bytes,
-            unsafe_writes: Vec::new(),
+            cached: bytes.clone(),
+            durable: bytes,
+            unsynced_writes: Vec::new(),
         });
         let folders = path.ancestors().skip(1);
         self.folders.extend(folders.map(Path::to_owned));
         self.names.insert(path.clone(), inode);
-        self.safe_names.insert(path, inode);
+        self.durable_names.insert(path, inode);
     }
 
     fn is_segment(&self, inode: usize) -> bool {
@@ -527,7 +533,7 @@ impl Sim {
     }
 }
 
-impl Disk for SimDisk {
+impl FileSystem for SimDisk {
     fn create_folder(&self, folder: &Path) -> io::Result<()> {
         let mut sim = self.sim();
         if sim.folders.contains(folder) {
@@ -564,14 +570,14 @@ impl Disk for SimDisk {
         }
         let inode = sim.inodes.len();
         sim.inodes.push(Inode::default());
-        sim.name(Naming::Create(path.to_owned(), inode));
+        sim.name(DirectoryOp::Create(path.to_owned(), inode));
         drop(sim);
-        self.open(path, Access::Write)
+        self.open(path, OpenMode::Write)
     }
 
-    fn open(&self, path: &Path, _: Access) -> io::Result<Arc<dyn DiskFile>> {
-        let meanwhile = self.sim().meanwhile.take_if(|(other, _)| other == path);
-        if let Some((_, Meanwhile(what))) = meanwhile {
+    fn open(&self, path: &Path, _: OpenMode) -> io::Result<Arc<dyn DiskFile>> {
+        let on_open = self.sim().on_open.take_if(|(other, _)| other == path);
+        if let Some((_, OpenHook(what))) = on_open {
             what();
         }
         let mut sim = self.sim();
@@ -597,7 +603,7 @@ impl Disk for SimDisk {
             sim.failing_removes -= 1;
             return Err(io::Error::other("no removal"));
         }
-        sim.name(Naming::Remove(path.to_owned()));
+        sim.name(DirectoryOp::Remove(path.to_owned()));
         Ok(())
     }
 
@@ -606,7 +612,7 @@ impl Disk for SimDisk {
         sim.operate()?;
         sim.find(from)?;
         sim.must_have_folder_of(to)?;
-        sim.name(Naming::Rename(from.to_owned(), to.to_owned()));
+        sim.name(DirectoryOp::Rename(from.to_owned(), to.to_owned()));
         Ok(())
     }
 
@@ -618,18 +624,18 @@ impl Disk for SimDisk {
             sim.failing_folder_syncs -= 1;
             return Err(io::Error::other("a failing disk"));
         }
-        sim.note(|| Op::SyncFolder(folder.to_owned()));
+        sim.note(|| DiskOp::SyncFolder(folder.to_owned()));
         sim.sync_names(folder);
         Ok(())
     }
 
     /// There is only one process, so the lock is always free.
-    fn lock(&self, _: &Path) -> io::Result<Box<dyn Lock>> {
-        Ok(Box::new(Unlocked))
+    fn lock(&self, _: &Path) -> io::Result<Box<dyn LockGuard>> {
+        Ok(Box::new(NoLock))
     }
 }
 
 #[derive(Debug)]
-struct Unlocked;
+struct NoLock;
 
-impl Lock for Unlocked {}
+impl LockGuard for NoLock {}

@@ -35,13 +35,13 @@ use std::task::{Wake, Waker};
 use std::time::Duration;
 
 use crate::open::open;
-use crate::read::Reader;
+use crate::read::JournalReader;
 pub use crate::testing::sim::{Fatal, SimDisk};
 pub use crate::write::Rest;
-use crate::write::active::Append;
-use crate::write::batch::Batch;
-use crate::write::pipe::Pipe;
-use crate::write::{ClosedAtEnd, Writer};
+use crate::write::active::AppendResult;
+use crate::write::batch::WriteBatch;
+use crate::write::pipeline::WritePipeline;
+use crate::write::{CloseGuard, JournalWriter};
 use crate::{Journal, JournalOptions, OpenError, RecoveryReport};
 
 /// The work of the threads of a journal. The caller does it with [`Steps::step`]. Dropping this
@@ -49,12 +49,12 @@ use crate::{Journal, JournalOptions, OpenError, RecoveryReport};
 #[derive(Debug)]
 pub struct Steps {
     /// `None` when the journal is closed.
-    closed: Option<ClosedAtEnd>,
-    writer: Writer,
-    reader: Reader,
+    closed: Option<CloseGuard>,
+    writer: JournalWriter,
+    reader: JournalReader,
     /// The batch that is written but not durable yet.
-    at_disk: Option<Batch>,
-    alarm: Arc<Alarm>,
+    at_disk: Option<WriteBatch>,
+    alarm: Arc<DriverWaker>,
 }
 
 impl Journal {
@@ -71,10 +71,10 @@ impl Journal {
     ) -> Result<(Self, Steps, RecoveryReport), OpenError> {
         let (opened, lock, report) = open(Arc::new(disk.clone()), folder, options)?;
         let shared = opened.shared.clone();
-        let alarm = Arc::new(Alarm(Mutex::new(Waker::noop().clone())));
+        let alarm = Arc::new(DriverWaker(Mutex::new(Waker::noop().clone())));
         shared.wake_for_all(&alarm.clone().into());
-        let writer = Writer::new(opened, Pipe::default());
-        let closed = Some(ClosedAtEnd(shared.clone()));
+        let writer = JournalWriter::new(opened, WritePipeline::default());
+        let closed = Some(CloseGuard(shared.clone()));
         let (journal, reader) = Self::new(shared, lock);
         let steps = Steps {
             closed,
@@ -99,7 +99,7 @@ impl Steps {
         if self.closed.is_none() {
             return Rest::ForGood;
         }
-        let rest = self.writer.turn(now);
+        let rest = self.writer.step(now);
         self.reader.catch_up();
         if rest == Rest::ForGood {
             self.closed = None;
@@ -118,8 +118,8 @@ impl Steps {
     /// nor `step`.
     pub fn land(&mut self) {
         if let Some(batch) = self.at_disk.take() {
-            let synced = batch.sink.sync();
-            self.writer.pipe.lock().land(batch, synced);
+            let synced = batch.appender.sync();
+            self.writer.pipeline.lock().complete(batch, synced);
             self.occupy_disk();
         }
     }
@@ -129,14 +129,14 @@ impl Steps {
     fn occupy_disk(&mut self) -> bool {
         let mut landed = false;
         while self.at_disk.is_none() {
-            let Some(batch) = self.writer.pipe.lock().take_next() else {
+            let Some(batch) = self.writer.pipeline.lock().take_next() else {
                 break;
             };
-            let written = batch.sink.write(&batch.draft.bytes, batch.draft.base);
-            if matches!(written, Append::Done) && !batch.draft.bytes.is_empty() {
+            let written = batch.appender.write(&batch.draft.bytes, batch.draft.base);
+            if matches!(written, AppendResult::Done) && !batch.draft.bytes.is_empty() {
                 self.at_disk = Some(batch);
             } else {
-                self.writer.pipe.lock().land(batch, written);
+                self.writer.pipeline.lock().complete(batch, written);
                 landed = true;
             }
         }
@@ -146,9 +146,9 @@ impl Steps {
 
 /// Wakes the caller of [`Steps::step`].
 #[derive(Debug)]
-struct Alarm(Mutex<Waker>);
+struct DriverWaker(Mutex<Waker>);
 
-impl Wake for Alarm {
+impl Wake for DriverWaker {
     fn wake(self: Arc<Self>) {
         let waker = self
             .0

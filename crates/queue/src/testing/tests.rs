@@ -11,13 +11,13 @@ mod damage;
 mod faults;
 mod format;
 mod missing;
-mod pipe;
+mod pipeline;
 mod random;
 mod space;
 mod steps;
 mod strays;
 mod sweep;
-mod unsure;
+mod uncommitted_tail;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -31,8 +31,8 @@ use bridge_core::{
 };
 use futures_executor::block_on;
 
-use crate::disk::Layout;
-use crate::disk::head::Head;
+use crate::disk::FolderLayout;
+use crate::disk::head::HeadFile;
 use crate::testing::sim::SimDisk;
 use crate::{Journal, JournalOptions, OpenError, RecoveryReport};
 
@@ -134,8 +134,8 @@ fn read(journal: &Journal, binding: usize, view: View) -> Vec<Seated> {
     block_on(journal.read(&key(binding), view, None, ALL)).unwrap()
 }
 
-fn number(seated: &Seated) -> u64 {
-    number_of(seated.message.as_ref().unwrap().id)
+fn number(stored_entry: &Seated) -> u64 {
+    number_of(stored_entry.message.as_ref().unwrap().id)
 }
 
 /// The numbers of the messages in a view, in order.
@@ -147,8 +147,8 @@ fn numbers(journal: &Journal, binding: usize, view: View) -> Vec<u64> {
 /// else to do. After this, its syncs do not disturb a test that counts them.
 fn until_noted(disk: &SimDisk) {
     let newest = || segments(disk).into_keys().next_back();
-    let layout = Layout::new(&folder());
-    let noted = || Head::read(disk, &layout).map(|head| layout.segment(head.segment));
+    let layout = FolderLayout::new(&folder());
+    let noted = || HeadFile::read(disk, &layout).map(|head| layout.segment(head.segment));
     let end = std::time::Instant::now() + Duration::from_secs(20);
     while newest() != noted() {
         assert!(std::time::Instant::now() < end, "the head was not updated");

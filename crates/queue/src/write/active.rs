@@ -7,26 +7,26 @@ use std::sync::Arc;
 
 use bridge_core::StoreError;
 
-use crate::disk::{Access, Disk, DiskFile, Layout, is_full};
-use crate::format::frame::{self, Kind};
+use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode, is_full};
+use crate::format::frame::{self, RecordKind};
 use crate::format::record::encode_seqs;
-use crate::format::segment::{Header, Salt};
-use crate::open::scan::Tail;
+use crate::format::segment::{Salt, SegmentHeader};
+use crate::open::scan::SegmentTail;
 
 /// The result of an append.
 #[derive(Debug)]
-pub(crate) enum Append {
+pub(crate) enum AppendResult {
     Done,
     /// The file was cut back to its old length and can still be used.
-    CutBack(StoreError),
+    Truncated(StoreError),
     /// The end of the file is unknown and must not be trusted: a new segment has to begin.
     Sealed(StoreError),
 }
 
 /// The segment that is being written.
 #[derive(Debug)]
-pub(crate) struct Active {
-    pub(crate) sink: Arc<Sink>,
+pub(crate) struct ActiveSegment {
+    pub(crate) appender: Arc<SegmentAppender>,
     pub(crate) salt: Salt,
     /// The position of the next batch, after those that are still being written.
     pub(crate) len: u64,
@@ -35,33 +35,33 @@ pub(crate) struct Active {
 /// The file of a segment, for appending. Its owner appends one batch after the other, and never
 /// appends after a failed one.
 #[derive(Debug)]
-pub(crate) struct Sink {
+pub(crate) struct SegmentAppender {
     file: Arc<dyn DiskFile>,
-    layout: Layout,
+    layout: FolderLayout,
     first_seq: u64,
 }
 
 /// The next segment. Its beginning is durable, but its file has a temporary name. So it can be
 /// written while the disk still handles the last batch of the segment before.
 #[derive(Debug)]
-pub(crate) struct Next {
+pub(crate) struct PreparedSegment {
     file: Arc<dyn DiskFile>,
-    header: Header,
+    header: SegmentHeader,
     /// The list of the older segments in it.
     older: Vec<u64>,
     len: u64,
 }
 
-impl Next {
+impl PreparedSegment {
     /// Writes the beginning of a segment. Its first frame has the number `first_seq` and lists the
     /// `older` segments.
     pub(crate) fn prepare(
-        disk: &dyn Disk,
-        layout: &Layout,
+        disk: &dyn FileSystem,
+        layout: &FolderLayout,
         first_seq: u64,
         older: Vec<u64>,
     ) -> io::Result<Self> {
-        let header = Header {
+        let header = SegmentHeader {
             first_seq,
             salt: Salt::random(),
         };
@@ -70,7 +70,7 @@ impl Next {
             &mut bytes,
             &header.salt,
             first_seq,
-            Kind::Segments,
+            RecordKind::Segments,
             true,
             |out| {
                 encode_seqs(out, &older);
@@ -101,8 +101,12 @@ impl Next {
     }
 
     /// Gives the file the name of a segment, and makes this durable.
-    pub(crate) fn begin(self, disk: &dyn Disk, layout: &Layout) -> io::Result<Active> {
-        let Header { first_seq, salt } = self.header;
+    pub(crate) fn begin(
+        self,
+        disk: &dyn FileSystem,
+        layout: &FolderLayout,
+    ) -> io::Result<ActiveSegment> {
+        let SegmentHeader { first_seq, salt } = self.header;
         let path = layout.segment(first_seq);
         disk.rename(&layout.next(), &path)?;
         if let Err(error) = disk.sync_folder(&layout.journal()) {
@@ -110,28 +114,32 @@ impl Next {
             let _ = disk.remove(&path);
             return Err(error);
         }
-        Ok(Active {
-            sink: Sink::new(self.file, layout, first_seq),
+        Ok(ActiveSegment {
+            appender: SegmentAppender::new(self.file, layout, first_seq),
             salt,
             len: self.len,
         })
     }
 }
 
-impl Active {
+impl ActiveSegment {
     /// Continues the last segment of a journal that was read and repaired.
-    pub(crate) fn resume(disk: &dyn Disk, layout: &Layout, tail: &Tail) -> io::Result<Self> {
-        let file = disk.open(&layout.segment(tail.first_seq), Access::Write)?;
+    pub(crate) fn resume(
+        disk: &dyn FileSystem,
+        layout: &FolderLayout,
+        tail: &SegmentTail,
+    ) -> io::Result<Self> {
+        let file = disk.open(&layout.segment(tail.first_seq), OpenMode::Write)?;
         Ok(Self {
-            sink: Sink::new(file, layout, tail.first_seq),
+            appender: SegmentAppender::new(file, layout, tail.first_seq),
             salt: tail.salt,
             len: tail.len,
         })
     }
 }
 
-impl Sink {
-    fn new(file: Arc<dyn DiskFile>, layout: &Layout, first_seq: u64) -> Arc<Self> {
+impl SegmentAppender {
+    fn new(file: Arc<dyn DiskFile>, layout: &FolderLayout, first_seq: u64) -> Arc<Self> {
         Arc::new(Self {
             file,
             layout: layout.clone(),
@@ -140,41 +148,41 @@ impl Sink {
     }
 
     /// Writes a batch at `end`, which is the end of the file, and makes it durable.
-    pub(crate) fn append(&self, bytes: &[u8], end: u64) -> Append {
+    pub(crate) fn append(&self, bytes: &[u8], end: u64) -> AppendResult {
         if bytes.is_empty() {
-            return Append::Done;
+            return AppendResult::Done;
         }
         match self.write(bytes, end) {
-            Append::Done => self.sync(),
+            AppendResult::Done => self.sync(),
             failed => failed,
         }
     }
 
     /// Writes a batch at `end`, which is the end of the file. The batch is not durable yet.
-    pub(crate) fn write(&self, bytes: &[u8], end: u64) -> Append {
+    pub(crate) fn write(&self, bytes: &[u8], end: u64) -> AppendResult {
         let Err(error) = self.file.write_at(bytes, end) else {
-            return Append::Done;
+            return AppendResult::Done;
         };
         let error = store_error(&self.layout, self.first_seq, "write", &error);
-        match self.file.cut(end) {
-            Ok(()) => Append::CutBack(error),
-            Err(_) => Append::Sealed(error),
+        match self.file.truncate(end) {
+            Ok(()) => AppendResult::Truncated(error),
+            Err(_) => AppendResult::Sealed(error),
         }
     }
 
     /// Makes the written data durable.
-    pub(crate) fn sync(&self) -> Append {
+    pub(crate) fn sync(&self) -> AppendResult {
         let Err(error) = self.file.sync() else {
-            return Append::Done;
+            return AppendResult::Done;
         };
         // Do not retry the sync: the operating system may have dropped the data and marked it as
         // clean, and would then report success.
-        Append::Sealed(store_error(&self.layout, self.first_seq, "sync", &error))
+        AppendResult::Sealed(store_error(&self.layout, self.first_seq, "sync", &error))
     }
 }
 
 pub(super) fn store_error(
-    layout: &Layout,
+    layout: &FolderLayout,
     first_seq: u64,
     action: &'static str,
     error: &io::Error,
@@ -184,7 +192,7 @@ pub(super) fn store_error(
 
 /// Converts an error of the file at `place` into an answer for the callers.
 pub(crate) fn error_at(
-    layout: &Layout,
+    layout: &FolderLayout,
     place: &Path,
     action: &'static str,
     error: &io::Error,
@@ -200,7 +208,7 @@ pub(crate) fn error_at(
 }
 
 /// The error for a full disk.
-fn full(layout: &Layout) -> StoreError {
+fn full(layout: &FolderLayout) -> StoreError {
     StoreError::Full {
         place: layout.root().display().to_string(),
     }

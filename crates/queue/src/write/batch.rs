@@ -6,46 +6,46 @@ use std::sync::Arc;
 
 use bridge_core::StoreError;
 
-use crate::read::fetch::Fetcher;
-use crate::shared::{Change, Put, Request, Settles, Shared, State};
-use crate::write::active::{Append, Sink, error_at};
-use crate::write::answers::split;
-use crate::write::draft::{Draft, Outcome};
-use crate::write::{NotWritten, Rest, Writer};
+use crate::read::fetch::FrameFetcher;
+use crate::shared::{JournalShared, JournalState, MoveKind, PutRequest, Settles, WriteRequest};
+use crate::write::active::{AppendResult, SegmentAppender, error_at};
+use crate::write::completion::split;
+use crate::write::draft::{BatchBuffer, WriteOutcome};
+use crate::write::{FailedWrite, JournalWriter, Rest};
 
 /// How many messages are drafted before the writer checks again whether the disk is free.
-const STRIDE: usize = 16;
+const DRAFT_CHUNK: usize = 16;
 
 /// Requests with their drafted frames, and the file for these.
 #[derive(Debug)]
-pub(crate) struct Batch {
-    pub(crate) requests: Vec<Request>,
-    pub(crate) outcomes: Vec<Outcome>,
+pub(crate) struct WriteBatch {
+    pub(crate) requests: Vec<WriteRequest>,
+    pub(crate) outcomes: Vec<WriteOutcome>,
     pub(crate) settles: Settles,
-    pub(crate) draft: Draft,
-    pub(crate) sink: Arc<Sink>,
+    pub(crate) draft: BatchBuffer,
+    pub(crate) appender: Arc<SegmentAppender>,
 }
 
-impl Batch {
-    pub(crate) const fn new(draft: Draft, sink: Arc<Sink>) -> Self {
+impl WriteBatch {
+    pub(crate) const fn new(draft: BatchBuffer, appender: Arc<SegmentAppender>) -> Self {
         Self {
             requests: Vec::new(),
             outcomes: Vec::new(),
             settles: Vec::new(),
             draft,
-            sink,
+            appender,
         }
     }
 
-    fn settle(&mut self, shared: &Shared, settles: Settles) {
+    fn settle(&mut self, shared: &JournalShared, settles: Settles) {
         for (slot, seqs) in &settles {
             self.draft.settle(shared, *slot, seqs.clone());
         }
         self.settles.extend(settles);
     }
 
-    fn add(&mut self, shared: &Shared, fetcher: &mut Fetcher, request: Request) {
-        if let Request::Flush(_) = &request {
+    fn add(&mut self, shared: &JournalShared, fetcher: &mut FrameFetcher, request: WriteRequest) {
+        if let WriteRequest::Flush(_) = &request {
             let settles = shared.lock().take_settles();
             self.settle(shared, settles);
         }
@@ -55,17 +55,17 @@ impl Batch {
     }
 
     /// Writes the batch and makes it durable.
-    pub(crate) fn append(&self) -> Append {
-        self.sink.append(&self.draft.bytes, self.draft.base)
+    pub(crate) fn append(&self) -> AppendResult {
+        self.appender.append(&self.draft.bytes, self.draft.base)
     }
 }
 
-impl Writer {
+impl JournalWriter {
     /// Writes all new requests and the pending settles. Nothing else may be in progress.
-    pub(super) fn serve(&mut self) {
+    pub(super) fn write_pending(&mut self) {
         let mut requests = self.take_fitting(0, 0, usize::MAX, |_| true);
         let settles = self.shared.lock().take_settles();
-        if requests.iter().any(Request::takes_space)
+        if requests.iter().any(WriteRequest::takes_space)
             && let Err(error) = self.reserve.take()
         {
             let place = self.reserve.path();
@@ -74,18 +74,18 @@ impl Writer {
             self.fail(refused, &error);
             requests = rest;
         }
-        match self.compose(requests, settles) {
+        match self.draft_all(requests, settles) {
             Ok(batch) => self.send(batch),
             Err(not_drafted) => self.not_written(not_drafted),
         }
     }
 
     /// Drafts requests and settles. Nothing else may be in progress.
-    pub(super) fn compose(
+    pub(super) fn draft_all(
         &mut self,
-        requests: Vec<Request>,
+        requests: Vec<WriteRequest>,
         settles: Settles,
-    ) -> Result<Batch, NotWritten> {
+    ) -> Result<WriteBatch, FailedWrite> {
         let mut batch = match self.batch() {
             Ok(batch) => batch,
             Err(error) => return Err((requests, settles, error)),
@@ -97,33 +97,33 @@ impl Writer {
         Ok(batch)
     }
 
-    /// Drafts messages while the disk is busy, and sends them when the disk is free. If tidying
+    /// Drafts messages while the disk is busy, and sends them when the disk is free. If compaction
     /// needs the disk, nothing is drafted.
-    pub(super) fn feed(&mut self, tidies: bool) -> Rest {
-        while !tidies && self.may_feed() && self.feed_some() {}
-        let ready = self.pipe.lock().take_ready();
+    pub(super) fn draft_while_busy(&mut self, tidies: bool) -> Rest {
+        while !tidies && self.may_draft_next() && self.draft_chunk() {}
+        let ready = self.pipeline.lock().take_ready();
         match ready {
             Some(batch) => {
                 self.send(batch);
                 Rest::No
             }
-            None if self.work_ahead() => Rest::No,
+            None if self.background_step() => Rest::No,
             None => Rest::Until(None),
         }
     }
 
     /// Whether the next request may be drafted now. If a new segment or the reserved space is
     /// needed first, the request waits until the disk is free.
-    fn may_feed(&self) -> bool {
-        self.work.front().is_some_and(Request::is_independent)
+    fn may_draft_next(&self) -> bool {
+        self.work.front().is_some_and(WriteRequest::is_independent)
             && self.reserve.is_held()
             && !self.wants_segment()
     }
 
     /// Drafts some messages into the open batch if they fit. Returns whether any request was taken.
-    fn feed_some(&mut self) -> bool {
-        let pipe = self.pipe.inner();
-        let mut stages = pipe.lock();
+    fn draft_chunk(&mut self) -> bool {
+        let pipeline = self.pipeline.inner();
+        let mut stages = pipeline.lock();
         let batch = match stages.open.take() {
             Some(batch) => batch,
             None => match self.batch() {
@@ -139,11 +139,11 @@ impl Writer {
         let batch = stages.open.insert(batch);
         let (records, bytes) = (batch.requests.len(), batch.draft.bytes.len());
         let waiting = self.work.len();
-        let taken = self.take_fitting(records, bytes, STRIDE, Request::is_independent);
+        let taken = self.take_fitting(records, bytes, DRAFT_CHUNK, WriteRequest::is_independent);
         for request in taken {
             batch.add(&self.shared, &mut self.fetcher, request);
         }
-        self.expect_behind(&batch.draft);
+        self.advance_past(&batch.draft);
         self.work.len() < waiting
     }
 
@@ -155,8 +155,8 @@ impl Writer {
         records: usize,
         bytes: usize,
         count: usize,
-        may: impl Fn(&Request) -> bool,
-    ) -> Vec<Request> {
+        may: impl Fn(&WriteRequest) -> bool,
+    ) -> Vec<WriteRequest> {
         let options = &self.shared.options;
         let mut room = options.batch_bytes.saturating_sub(bytes) as u64;
         let count = count.min(options.batch_records.saturating_sub(records));
@@ -171,7 +171,7 @@ impl Writer {
             }
             room = room.saturating_sub(size);
             match self.work.pop_front() {
-                Some(Request::Put(put)) if state.is_behind(&put.places) => {
+                Some(WriteRequest::Put(put)) if state.is_behind(&put.places) => {
                     state.put_failed(&put);
                     behind.push(put);
                 }
@@ -185,48 +185,48 @@ impl Writer {
     }
 
     /// Creates an empty batch at the end of the current segment.
-    fn batch(&mut self) -> Result<Batch, StoreError> {
+    fn batch(&mut self) -> Result<WriteBatch, StoreError> {
         let draft = self.draft()?;
         let active = self.active.as_ref().ok_or(StoreError::Closed)?;
-        Ok(Batch::new(draft, active.sink.clone()))
+        Ok(WriteBatch::new(draft, active.appender.clone()))
     }
 
     /// Makes a batch durable. If there is more to draft, the other thread does it.
-    fn send(&mut self, batch: Batch) {
-        self.expect_behind(&batch.draft);
+    fn send(&mut self, batch: WriteBatch) {
+        self.advance_past(&batch.draft);
         let more = !self.work.is_empty() || !self.shared.lock().requests.is_empty();
-        if more || !self.pipe.has_thread() {
-            self.pipe.hand_over(batch);
+        if more || !self.pipeline.has_thread() {
+            self.pipeline.submit(batch);
         } else {
             let appended = batch.append();
-            self.land(batch, appended);
+            self.complete_batch(batch, appended);
         }
     }
 }
 
 /// Refuses puts that were made after a failed one.
-fn refuse(behind: Vec<Put>) {
+fn refuse(behind: Vec<PutRequest>) {
     for put in behind {
         // The caller may have stopped waiting.
         let _ = put.answer.send(Err(StoreError::Behind));
     }
 }
 
-impl Request {
+impl WriteRequest {
     /// Whether the request does not depend on requests that are still in progress.
     const fn is_independent(&self) -> bool {
         matches!(self, Self::Put(_) | Self::Flush(_))
     }
 
     /// About how many bytes the request takes in a batch.
-    fn size(&self, state: &State) -> u64 {
+    fn size(&self, state: &JournalState) -> u64 {
         match self {
             Self::Put(put) => put.message.message.size(),
             // A redrive writes the whole message again.
             Self::Move {
                 slot,
                 seq,
-                change: Change::Redrive(_),
+                change: MoveKind::Redrive(_),
                 ..
             } => state.index.size_of_dead_letter(*slot, *seq),
             _ => 0,

@@ -5,21 +5,21 @@ use std::collections::HashMap;
 
 use bridge_core::{Moved, Seq, StoreError, View};
 
-use crate::format::frame::{self, Kind};
+use crate::format::frame::{self, RecordKind};
 use crate::format::record::{
-    MessageHead, SeqRange, encode_deferral, encode_delete, encode_giving_up, encode_message,
+    MessageHead, SeqRange, encode_dead_letter_move, encode_deferral, encode_delete, encode_message,
     encode_places, encode_redrive, encode_settle, ranges_of,
 };
 use crate::format::segment::Salt;
-use crate::index::effect::Effect;
-use crate::index::run::{Entry, Location};
-use crate::index::{SlotId, Standing};
-use crate::read::fetch::{Address, FetchError, Fetcher, message_in};
-use crate::shared::{Change, Put, Request, Shared};
+use crate::index::effect::IndexChange;
+use crate::index::entry::{FrameLocation, IndexEntry};
+use crate::index::{EntryView, SlotId};
+use crate::read::fetch::{FetchError, FrameAddress, FrameFetcher, message_in};
+use crate::shared::{JournalShared, MoveKind, PutRequest, WriteRequest};
 
 /// The answer to a request when its batch is durable.
 #[derive(Debug)]
-pub(crate) enum Outcome {
+pub(crate) enum WriteOutcome {
     Put(Seq),
     Moved(Result<Moved, StoreError>),
     /// No result: a flush only waits, and a settle has no answer.
@@ -28,9 +28,9 @@ pub(crate) enum Outcome {
 
 /// Frames that will be appended to one segment, and their effects.
 #[derive(Debug)]
-pub(crate) struct Draft {
+pub(crate) struct BatchBuffer {
     pub(crate) bytes: Vec<u8>,
-    pub(crate) effects: Vec<Effect>,
+    pub(crate) effects: Vec<IndexChange>,
     pub(crate) next_seq: u64,
     /// The number of the first record.
     pub(crate) first_seq: u64,
@@ -42,7 +42,7 @@ pub(crate) struct Draft {
     moved: HashMap<(SlotId, u64), Option<View>>,
 }
 
-impl Draft {
+impl BatchBuffer {
     /// Creates an empty draft for the segment `segment`, which is `base` bytes long.
     pub(crate) fn new(segment: u32, salt: Salt, base: u64, next_seq: u64, buffer: Vec<u8>) -> Self {
         Self {
@@ -65,16 +65,16 @@ impl Draft {
     /// Appends a frame. Returns its number and its location.
     pub(crate) fn append(
         &mut self,
-        kind: Kind,
+        kind: RecordKind,
         write: impl FnOnce(&mut Vec<u8>),
-    ) -> (u64, Location) {
+    ) -> (u64, FrameLocation) {
         let seq = self.next_seq;
         let offset = self.end();
         let first = self.bytes.is_empty();
         let len = frame::append(&mut self.bytes, &self.salt, seq, kind, first, write);
         self.next_seq += 1;
         // Segments and messages are limited to 1 GiB each.
-        let location = Location {
+        let location = FrameLocation {
             segment: self.segment,
             offset: u32::try_from(offset).unwrap_or(u32::MAX),
             len: u32::try_from(len).unwrap_or(u32::MAX),
@@ -82,11 +82,12 @@ impl Draft {
         (seq, location)
     }
 
-    pub(crate) fn settle(&mut self, shared: &Shared, slot: SlotId, seqs: Vec<u64>) {
+    pub(crate) fn settle(&mut self, shared: &JournalShared, slot: SlotId, seqs: Vec<u64>) {
         let ranges = ranges_of(seqs);
         let name = shared.lock().index.name(slot);
-        let (_, location) = self.append(Kind::Settle, |out| encode_settle(out, &name, &ranges));
-        let end = |range| Effect::End {
+        let (_, location) =
+            self.append(RecordKind::Settle, |out| encode_settle(out, &name, &ranges));
+        let end = |range| IndexChange::End {
             slot,
             range,
             segment: location.segment,
@@ -96,16 +97,16 @@ impl Draft {
 
     pub(crate) fn request(
         &mut self,
-        shared: &Shared,
-        fetcher: &mut Fetcher,
-        request: &Request,
-    ) -> Outcome {
+        shared: &JournalShared,
+        fetcher: &mut FrameFetcher,
+        request: &WriteRequest,
+    ) -> WriteOutcome {
         match request {
-            Request::Put(put) => Outcome::Put(self.put(put)),
-            Request::Move {
+            WriteRequest::Put(put) => WriteOutcome::Put(self.put(put)),
+            WriteRequest::Move {
                 slot, seq, change, ..
-            } => Outcome::Moved(self.change(shared, fetcher, *slot, *seq, change)),
-            Request::Settle { slot, seq } => {
+            } => WriteOutcome::Moved(self.change(shared, fetcher, *slot, *seq, change)),
+            WriteRequest::Settle { slot, seq } => {
                 if matches!(
                     self.view_of(shared, *slot, *seq),
                     Some(View::Queue | View::Deferred)
@@ -113,30 +114,30 @@ impl Draft {
                     self.settle(shared, *slot, vec![*seq]);
                     self.moved.insert((*slot, *seq), None);
                 }
-                Outcome::Nothing
+                WriteOutcome::Nothing
             }
-            Request::Flush(_) => Outcome::Nothing,
+            WriteRequest::Flush(_) => WriteOutcome::Nothing,
         }
     }
 
-    pub(crate) fn put(&mut self, put: &Put) -> Seq {
-        let (seq, location) = self.append(Kind::Put, |out| {
+    pub(crate) fn put(&mut self, put: &PutRequest) -> Seq {
+        let (seq, location) = self.append(RecordKind::Put, |out| {
             let places = put.places.iter();
             encode_places(out, places.map(|place| (&*place.name, &place.placement)));
             encode_message(out, &put.message);
         });
         let MessageHead { received, size } = MessageHead::of(&put.message);
-        let entry = Entry {
+        let entry = IndexEntry {
             seq,
             received,
             location,
             size,
         };
         for place in &put.places {
-            self.effects.push(Effect::Place {
+            self.effects.push(IndexChange::Place {
                 slot: place.slot,
                 entry,
-                standing: Standing::of(&place.placement),
+                entry_view: EntryView::of(&place.placement),
             });
         }
         Seq::new(seq)
@@ -144,18 +145,18 @@ impl Draft {
 
     fn change(
         &mut self,
-        shared: &Shared,
-        fetcher: &mut Fetcher,
+        shared: &JournalShared,
+        fetcher: &mut FrameFetcher,
         slot: SlotId,
         seq: u64,
-        change: &Change,
+        change: &MoveKind,
     ) -> Result<Moved, StoreError> {
         let from = self.view_of(shared, slot, seq);
         let may = match change {
-            Change::Defer(_) | Change::DeadLetter(_) => {
+            MoveKind::Defer(_) | MoveKind::DeadLetter(_) => {
                 matches!(from, Some(View::Queue | View::Deferred))
             }
-            Change::Redrive(_) | Change::Delete => from == Some(View::DeadLetters),
+            MoveKind::Redrive(_) | MoveKind::Delete => from == Some(View::DeadLetters),
         };
         if !may {
             return Ok(Moved::NotThere);
@@ -164,41 +165,41 @@ impl Draft {
         let mut new_seq = seq;
         let mut now = None;
         match change {
-            Change::Defer(info) => {
-                let (_, at) = self.append(Kind::Defer, |out| {
+            MoveKind::Defer(info) => {
+                let (_, at) = self.append(RecordKind::Defer, |out| {
                     encode_deferral(out, &name, seq, info);
                 });
                 now = Some(View::Deferred);
-                self.advance(slot, seq, Standing::Deferred, at);
+                self.advance(slot, seq, EntryView::Deferred, at);
             }
-            Change::DeadLetter(info) => {
-                let (_, at) = self.append(Kind::DeadLetter, |out| {
-                    encode_giving_up(out, &name, seq, info);
+            MoveKind::DeadLetter(info) => {
+                let (_, at) = self.append(RecordKind::DeadLetter, |out| {
+                    encode_dead_letter_move(out, &name, seq, info);
                 });
                 now = Some(View::DeadLetters);
-                self.advance(slot, seq, Standing::given_up(info), at);
+                self.advance(slot, seq, EntryView::given_up(info), at);
             }
-            Change::Delete => {
-                let (_, at) = self.append(Kind::Delete, |out| encode_delete(out, &name, seq));
+            MoveKind::Delete => {
+                let (_, at) = self.append(RecordKind::Delete, |out| encode_delete(out, &name, seq));
                 self.gone(slot, seq, at);
             }
-            Change::Redrive(id) => {
+            MoveKind::Redrive(id) => {
                 let message = fetch(shared, fetcher, slot, seq)?.redriven(*id);
-                let (redriven, at) = self.append(Kind::Redrive, |out| {
+                let (redriven, at) = self.append(RecordKind::Redrive, |out| {
                     encode_redrive(out, &name, seq, &message);
                 });
                 self.gone(slot, seq, at);
                 let MessageHead { received, size } = MessageHead::of(&message);
-                let entry = Entry {
+                let entry = IndexEntry {
                     seq: redriven,
                     received,
                     location: at,
                     size,
                 };
-                self.effects.push(Effect::Place {
+                self.effects.push(IndexChange::Place {
                     slot,
                     entry,
-                    standing: Standing::Queue,
+                    entry_view: EntryView::Queue,
                 });
                 new_seq = redriven;
             }
@@ -209,17 +210,17 @@ impl Draft {
         })
     }
 
-    fn advance(&mut self, slot: SlotId, seq: u64, standing: Standing, info: Location) {
-        self.effects.push(Effect::Advance {
+    fn advance(&mut self, slot: SlotId, seq: u64, entry_view: EntryView, info: FrameLocation) {
+        self.effects.push(IndexChange::Advance {
             slot,
             seq,
-            standing,
+            entry_view,
             info,
         });
     }
 
-    fn gone(&mut self, slot: SlotId, seq: u64, at: Location) {
-        self.effects.push(Effect::End {
+    fn gone(&mut self, slot: SlotId, seq: u64, at: FrameLocation) {
+        self.effects.push(IndexChange::End {
             slot,
             range: SeqRange {
                 start: seq,
@@ -229,7 +230,7 @@ impl Draft {
         });
     }
 
-    fn view_of(&self, shared: &Shared, slot: SlotId, seq: u64) -> Option<View> {
+    fn view_of(&self, shared: &JournalShared, slot: SlotId, seq: u64) -> Option<View> {
         let moved = self.moved.get(&(slot, seq)).copied();
         moved.unwrap_or_else(|| shared.lock().index.view_of(slot, seq))
     }
@@ -237,17 +238,17 @@ impl Draft {
 
 /// Reads the message of an entry. Only the writer itself could remove this entry in the meantime.
 fn fetch(
-    shared: &Shared,
-    fetcher: &mut Fetcher,
+    shared: &JournalShared,
+    fetcher: &mut FrameFetcher,
     slot: SlotId,
     seq: u64,
 ) -> Result<bridge_core::StoredMessage, StoreError> {
     let address = {
         let state = shared.lock();
         let found = state.index.find(slot, seq);
-        found.and_then(|(_, entry, _)| Address::of(&state.index, entry.location))
+        found.and_then(|(_, entry, _)| FrameAddress::of(&state.index, entry.location))
     };
-    fetcher.forget();
+    fetcher.clear_read_ahead();
     match address {
         Some(found) => fetcher.frame(found, message_in),
         None => Err(FetchError::Gone),

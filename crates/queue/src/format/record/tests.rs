@@ -106,8 +106,8 @@ fn deferral(info: &DeadLetterInfo) -> DeferInfo {
     }
 }
 
-fn frame(kind: Kind, body: &[u8]) -> Frame<'_> {
-    Frame {
+fn frame(kind: RecordKind, body: &[u8]) -> JournalFrame<'_> {
+    JournalFrame {
         seq: 77,
         kind,
         first: false,
@@ -138,8 +138,8 @@ proptest! {
         }
         encode_places(&mut out, places.iter().map(|(key, placement)| (*key, placement)));
         encode_message(&mut out, &message);
-        let kind = if copy { Kind::Copy } else { Kind::Put };
-        let Record::Put { seq, places: read, message: bytes } = Record::decode(&frame(kind, &out)).unwrap() else {
+        let kind = if copy { RecordKind::Copy } else { RecordKind::Put };
+        let JournalRecord::Put { seq, places: read, message: bytes } = JournalRecord::decode(&frame(kind, &out)).unwrap() else {
             panic!("another record");
         };
         prop_assert_eq!(seq, if copy { 5 } else { 77 });
@@ -152,24 +152,24 @@ proptest! {
         let mut out = Vec::new();
         encode_deferral(&mut out, "r/b", seq, &deferral(&info));
         prop_assert_eq!(
-            Record::decode(&frame(Kind::Defer, &out)),
-            Ok(Record::Defer { binding: "r/b", seq, info: deferral(&info) })
+            JournalRecord::decode(&frame(RecordKind::Defer, &out)),
+            Ok(JournalRecord::Defer { binding: "r/b", seq, info: deferral(&info) })
         );
         out.clear();
-        encode_giving_up(&mut out, "r/b", seq, &info);
+        encode_dead_letter_move(&mut out, "r/b", seq, &info);
         prop_assert_eq!(
-            Record::decode(&frame(Kind::DeadLetter, &out)),
-            Ok(Record::DeadLetter { binding: "r/b", seq, info })
+            JournalRecord::decode(&frame(RecordKind::DeadLetter, &out)),
+            Ok(JournalRecord::DeadLetter { binding: "r/b", seq, info })
         );
         out.clear();
         encode_delete(&mut out, "r/b", seq);
         prop_assert_eq!(
-            Record::decode(&frame(Kind::Delete, &out)),
-            Ok(Record::Delete { binding: "r/b", seq })
+            JournalRecord::decode(&frame(RecordKind::Delete, &out)),
+            Ok(JournalRecord::Delete { binding: "r/b", seq })
         );
         out.clear();
         encode_redrive(&mut out, "r/b", seq, &message);
-        let Ok(Record::Redrive { from, message: bytes, .. }) = Record::decode(&frame(Kind::Redrive, &out)) else {
+        let Ok(JournalRecord::Redrive { from, message: bytes, .. }) = JournalRecord::decode(&frame(RecordKind::Redrive, &out)) else {
             panic!("another record");
         };
         prop_assert_eq!(from, seq);
@@ -182,8 +182,8 @@ proptest! {
         let mut out = Vec::new();
         encode_settle(&mut out, "r/b", &ranges);
         prop_assert_eq!(
-            Record::decode(&frame(Kind::Settle, &out)),
-            Ok(Record::Settle { binding: "r/b", ranges: ranges.clone() })
+            JournalRecord::decode(&frame(RecordKind::Settle, &out)),
+            Ok(JournalRecord::Settle { binding: "r/b", ranges: ranges.clone() })
         );
         let held: Vec<u64> = ranges.iter().flat_map(|range| range.start..=range.end).collect();
         prop_assert_eq!(held, seqs.into_iter().collect::<Vec<_>>());
@@ -191,8 +191,8 @@ proptest! {
 
     #[test]
     fn no_bytes_make_the_decoder_panic(kind in 1_u8..11, body in prop::collection::vec(any::<u8>(), 0..80)) {
-        let kind = Kind::from_u8(kind).unwrap();
-        if let Ok(Record::Put { message, .. }) = Record::decode(&frame(kind, &body)) {
+        let kind = RecordKind::from_u8(kind).unwrap();
+        if let Ok(JournalRecord::Put { message, .. }) = JournalRecord::decode(&frame(kind, &body)) {
             let _ = decode_message(message);
         }
         let _ = decode_message(&body);

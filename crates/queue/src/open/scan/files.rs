@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use super::{Remedy, Scan};
+use super::{RecoveryScan, RepairAction};
 use crate::OpenError;
-use crate::disk::head::Head;
-use crate::disk::{Access, Disk, Layout};
+use crate::disk::head::HeadFile;
+use crate::disk::{FileSystem, FolderLayout, OpenMode};
 use crate::format::frame;
-use crate::format::segment::{self, BadHeader, FRAMES_AT, Header};
+use crate::format::segment::{self, FRAMES_AT, HeaderError, SegmentHeader};
 use crate::open::io_error;
 use crate::open::report::{Damage, DamageKind};
 
@@ -18,15 +18,15 @@ use crate::open::report::{Damage, DamageKind};
 pub(super) struct SegmentFile {
     pub(super) path: PathBuf,
     pub(super) len: u64,
-    pub(super) header: Header,
+    pub(super) header: SegmentHeader,
 }
 
 /// Opens all segment files and sorts them by the numbers in their headers.
 pub(super) fn open_all(
-    disk: &dyn Disk,
-    layout: &Layout,
-    head: Option<&Head>,
-    scan: &mut Scan,
+    disk: &dyn FileSystem,
+    layout: &FolderLayout,
+    head: Option<&HeadFile>,
+    scan: &mut RecoveryScan,
 ) -> Result<Vec<SegmentFile>, OpenError> {
     let folder = layout.journal();
     let entries = disk
@@ -45,12 +45,12 @@ pub(super) fn open_all(
         let young = last == Some(first_seq)
             && is_torn_creation(len, older)
             && head.is_none_or(|head| head.segment < first_seq);
-        let header = match Header::find(&bytes) {
+        let header = match SegmentHeader::find(&bytes) {
             // Nothing else was written to this file yet.
             Ok((header, both)) if young && !(both && has_list(&bytes, &header)) => {
-                scan.find(
+                scan.add_finding(
                     Damage::found(DamageKind::TornTail, &path, 0..len),
-                    Remedy::MoveAway,
+                    RepairAction::MoveAway,
                 );
                 scan.next_seq = scan.next_seq.max(first_seq);
                 continue;
@@ -58,33 +58,33 @@ pub(super) fn open_all(
             Ok((header, both)) => {
                 if !both {
                     let range = 0..FRAMES_AT as u64;
-                    scan.find(
+                    scan.add_finding(
                         Damage::found(DamageKind::HeaderCopy, &path, range),
-                        Remedy::None,
+                        RepairAction::None,
                     );
                 }
                 header
             }
-            Err(BadHeader::Version(found)) => {
+            Err(HeaderError::Version(found)) => {
                 return Err(OpenError::NewerFormat {
                     place: path,
                     found,
                     known: segment::VERSION,
                 });
             }
-            Err(BadHeader::Damaged) if young => {
-                scan.find(
+            Err(HeaderError::Damaged) if young => {
+                scan.add_finding(
                     Damage::found(DamageKind::TornTail, &path, 0..len),
-                    Remedy::MoveAway,
+                    RepairAction::MoveAway,
                 );
                 scan.next_seq = scan.next_seq.max(first_seq);
                 continue;
             }
-            Err(BadHeader::Damaged) => {
+            Err(HeaderError::Damaged) => {
                 // At least the list of segments is lost, which is the first record of every
                 // segment.
                 let damage = Damage::found(DamageKind::Header, &path, 0..len);
-                scan.find(damage.losing(first_seq, 1, true), Remedy::MoveAway);
+                scan.add_finding(damage.losing(first_seq, 1, true), RepairAction::MoveAway);
                 // Do not reuse the numbers that this segment may have used.
                 let used = len / frame::OVERHEAD as u64;
                 scan.next_seq = scan.next_seq.max(first_seq.saturating_add(used));
@@ -93,36 +93,36 @@ pub(super) fn open_all(
         };
         let right = segment::path(&folder, header.first_seq);
         if right != path {
-            scan.find(
+            scan.add_finding(
                 Damage::found(DamageKind::Misnamed, &path, 0..0),
-                Remedy::None,
+                RepairAction::None,
             );
             scan.renames.push((path.clone(), right));
         }
         files.push(SegmentFile { path, len, header });
     }
     files.sort_by_key(|file| file.header.first_seq);
-    set_duplicates_aside(&mut files, scan);
+    quarantine_duplicates(&mut files, scan);
     Ok(files)
 }
 
 /// Two files have the same header if somebody has copied a file. The one with the right name is
 /// used; the others are set aside.
-fn set_duplicates_aside(files: &mut Vec<SegmentFile>, scan: &mut Scan) {
+fn quarantine_duplicates(files: &mut Vec<SegmentFile>, scan: &mut RecoveryScan) {
     let mut seen = BTreeSet::new();
     let misnamed: BTreeSet<&PathBuf> = scan.renames.iter().map(|(from, _)| from).collect();
     files.sort_by_key(|file| (file.header.first_seq, misnamed.contains(&file.path)));
     let doubles = files.extract_if(.., |file| !seen.insert(file.header.first_seq));
     let doubles: Vec<SegmentFile> = doubles.collect();
-    leave_names(scan, &doubles);
+    cancel_renames(scan, &doubles);
     for double in doubles {
         let damage = Damage::found(DamageKind::Misnamed, &double.path, 0..double.len);
-        scan.find(damage, Remedy::MoveAway);
+        scan.add_finding(damage, RepairAction::MoveAway);
     }
 }
 
 /// Removes `files` from the list of renames, because they are moved away.
-pub(super) fn leave_names(scan: &mut Scan, files: &[SegmentFile]) {
+pub(super) fn cancel_renames(scan: &mut RecoveryScan, files: &[SegmentFile]) {
     let paths: BTreeSet<&PathBuf> = files.iter().map(|file| &file.path).collect();
     scan.renames.retain(|(from, _)| !paths.contains(from));
     scan.findings.retain(|finding| {
@@ -140,15 +140,19 @@ fn is_torn_creation(len: u64, older: usize) -> bool {
 }
 
 /// Whether the first frame, which is the list of segments, is complete.
-fn has_list(head: &[u8], header: &Header) -> bool {
+fn has_list(head: &[u8], header: &SegmentHeader) -> bool {
     let frames = head.get(FRAMES_AT..).unwrap_or_default();
     frame::parse(frames, &header.salt).is_some()
 }
 
 /// Reads the length of a segment and its first bytes, up to the end of the list of segments.
-fn read_head(disk: &dyn Disk, path: &Path, older: usize) -> Result<(u64, Vec<u8>), OpenError> {
+fn read_head(
+    disk: &dyn FileSystem,
+    path: &Path,
+    older: usize,
+) -> Result<(u64, Vec<u8>), OpenError> {
     let read = || -> io::Result<(u64, Vec<u8>)> {
-        let file = disk.open(path, Access::Read)?;
+        let file = disk.open(path, OpenMode::Read)?;
         let len = file.len()?;
         let wanted = usize::try_from(len).unwrap_or(usize::MAX);
         let mut head = vec![0; wanted.min(FRAMES_AT + frame::OVERHEAD + 4 + 16 * older)];

@@ -3,16 +3,19 @@
 use std::io;
 use std::sync::MutexGuard;
 
-use super::{Fatal, Op, Random, Sim, SimFile, Write, off, write};
+use super::{DiskOp, Fatal, SimDiskState, SimFile, SimRng, UnsyncedWrite, off, write};
 use crate::disk::DiskFile;
 
 impl SimFile {
     /// The disk, or an error if the power was cut since this file was opened.
-    fn sim(&self) -> io::Result<MutexGuard<'_, Sim>> {
+    fn sim(&self) -> io::Result<MutexGuard<'_, SimDiskState>> {
         self.still_open(self.disk.sim())
     }
 
-    fn still_open<'a>(&self, sim: MutexGuard<'a, Sim>) -> io::Result<MutexGuard<'a, Sim>> {
+    fn still_open<'a>(
+        &self,
+        sim: MutexGuard<'a, SimDiskState>,
+    ) -> io::Result<MutexGuard<'a, SimDiskState>> {
         if sim.cuts == self.cuts {
             Ok(sim)
         } else {
@@ -23,7 +26,7 @@ impl SimFile {
 
 impl DiskFile for SimFile {
     fn len(&self) -> io::Result<u64> {
-        Ok(self.sim()?.inodes[self.inode].seen.len() as u64)
+        Ok(self.sim()?.inodes[self.inode].cached.len() as u64)
     }
 
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
@@ -34,7 +37,7 @@ impl DiskFile for SimFile {
         if sim.unreadable.as_ref() == Some(&self.path) {
             return Err(io::Error::other("a bad sector"));
         }
-        let seen = &sim.inodes[self.inode].seen;
+        let seen = &sim.inodes[self.inode].cached;
         let from = offset as usize;
         let bytes = seen
             .get(from..from + buffer.len())
@@ -55,16 +58,18 @@ impl DiskFile for SimFile {
             return Err(io::Error::other("a failing disk"));
         }
         let at = offset as usize;
-        let end = sim.inodes[self.inode].seen.len();
+        let end = sim.inodes[self.inode].cached.len();
         assert!(at <= end, "a hole between {end} and {at}");
-        let grows = (at + bytes.len()).saturating_sub(sim.inodes[self.inode].seen.len()) as u64;
+        let grows = (at + bytes.len()).saturating_sub(sim.inodes[self.inode].cached.len()) as u64;
         let short = grows.saturating_sub(sim.room()) as usize;
         // If the power fails during a write, any part of it may be written.
         let written = &bytes[..bytes.len() - short];
-        sim.note(|| Op::Write(self.inode, at, written.to_vec()));
+        sim.note(|| DiskOp::Write(self.inode, at, written.to_vec()));
         let inode = &mut sim.inodes[self.inode];
-        write(&mut inode.seen, at, written);
-        inode.unsafe_writes.push(Write::Bytes(at, written.to_vec()));
+        write(&mut inode.cached, at, written);
+        inode
+            .unsynced_writes
+            .push(UnsyncedWrite::Bytes(at, written.to_vec()));
         powered?;
         if short > 0 {
             return Err(io::ErrorKind::StorageFull.into());
@@ -72,17 +77,17 @@ impl DiskFile for SimFile {
         Ok(())
     }
 
-    fn cut(&self, len: u64) -> io::Result<()> {
+    fn truncate(&self, len: u64) -> io::Result<()> {
         let mut sim = self.sim()?;
         sim.operate()?;
         if sim.failing_cuts > 0 {
             sim.failing_cuts -= 1;
             return Err(io::Error::other("no cut"));
         }
-        sim.note(|| Op::Cut(self.inode, len as usize));
+        sim.note(|| DiskOp::Cut(self.inode, len as usize));
         let inode = &mut sim.inodes[self.inode];
-        inode.seen.resize(len as usize, 0);
-        inode.unsafe_writes.push(Write::Cut(len as usize));
+        inode.cached.resize(len as usize, 0);
+        inode.unsynced_writes.push(UnsyncedWrite::Cut(len as usize));
         Ok(())
     }
 
@@ -102,14 +107,14 @@ impl DiskFile for SimFile {
             *well -= 1;
         } else if *failing > 0 {
             *failing -= 1;
-            let mut random = Random::new(sim.random.below(u64::MAX));
+            let mut random = SimRng::new(sim.random.below(u64::MAX));
             let inode = &mut sim.inodes[self.inode];
             // The pages are marked as clean: a later sync reports success without writing them.
-            inode.safe = inode.image(&mut random);
-            inode.unsafe_writes.clear();
+            inode.durable = inode.image(&mut random);
+            inode.unsynced_writes.clear();
             return Err(io::Error::other("a failing disk"));
         }
-        sim.note(|| Op::Sync(self.inode));
+        sim.note(|| DiskOp::Sync(self.inode));
         sim.inodes[self.inode].sync();
         Ok(())
     }

@@ -2,9 +2,9 @@
 
 /// A random number generator. The same seed gives the same numbers.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Random(u64);
+pub(crate) struct SimRng(u64);
 
-impl Random {
+impl SimRng {
     pub(crate) const fn new(seed: u64) -> Self {
         Self(seed)
     }

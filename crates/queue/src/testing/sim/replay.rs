@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 
-use super::{Inode, Naming, Random, Sim, SimDisk, Write, apply, write};
+use super::{DirectoryOp, Inode, SimDisk, SimDiskState, SimRng, UnsyncedWrite, apply, write};
 
 /// One recorded operation that changed the disk.
 #[derive(Debug, Clone)]
-pub(crate) enum Op {
-    Name(Naming),
+pub(crate) enum DiskOp {
+    Name(DirectoryOp),
     SyncFolder(PathBuf),
     Write(usize, usize, Vec<u8>),
     Cut(usize, usize),
@@ -17,7 +17,7 @@ pub(crate) enum Op {
 
 /// Which part of the data that was not durable survives a power cut.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Cut {
+pub(crate) enum PowerCutMode {
     Nothing,
     Everything,
     /// Each page is there, missing or incomplete, depending on the seed.
@@ -26,58 +26,62 @@ pub(crate) enum Cut {
 
 /// A disk on which recorded operations are repeated.
 #[derive(Debug, Default)]
-pub(crate) struct Replay(Sim);
+pub(crate) struct DiskReplay(SimDiskState);
 
-impl Replay {
+impl DiskReplay {
     /// Repeats one operation.
-    pub(crate) fn perform(&mut self, op: &Op) {
+    pub(crate) fn perform(&mut self, op: &DiskOp) {
         let sim = &mut self.0;
         match op {
-            Op::Name(naming) => {
-                if let Naming::Create(_, inode) = naming {
+            DiskOp::Name(naming) => {
+                if let DirectoryOp::Create(_, inode) = naming {
                     assert_eq!(*inode, sim.inodes.len());
                     sim.inodes.push(Inode::default());
                 }
                 sim.name(naming.clone());
             }
-            Op::SyncFolder(folder) => sim.sync_names(folder),
-            Op::Write(inode, at, bytes) => {
+            DiskOp::SyncFolder(folder) => sim.sync_names(folder),
+            DiskOp::Write(inode, at, bytes) => {
                 let inode = &mut sim.inodes[*inode];
-                write(&mut inode.seen, *at, bytes);
-                inode.unsafe_writes.push(Write::Bytes(*at, bytes.clone()));
+                write(&mut inode.cached, *at, bytes);
+                inode
+                    .unsynced_writes
+                    .push(UnsyncedWrite::Bytes(*at, bytes.clone()));
             }
-            Op::Cut(inode, len) => {
+            DiskOp::Cut(inode, len) => {
                 let inode = &mut sim.inodes[*inode];
-                inode.seen.resize(*len, 0);
-                inode.unsafe_writes.push(Write::Cut(*len));
+                inode.cached.resize(*len, 0);
+                inode.unsynced_writes.push(UnsyncedWrite::Cut(*len));
             }
-            Op::Sync(inode) => sim.inodes[*inode].sync(),
+            DiskOp::Sync(inode) => sim.inodes[*inode].sync(),
         }
     }
 
     /// The disk after a power cut at this point.
-    pub(crate) fn after(&self, cut: Cut) -> SimDisk {
+    pub(crate) fn after(&self, cut: PowerCutMode) -> SimDisk {
         let sim = &self.0;
-        let mut random = Random::new(match cut {
-            Cut::Torn(seed) => seed,
+        let mut random = SimRng::new(match cut {
+            PowerCutMode::Torn(seed) => seed,
             _ => 0,
         });
         let kept = match cut {
-            Cut::Nothing => 0,
-            Cut::Everything => sim.unsafe_namings.len(),
-            Cut::Torn(_) => random.below(sim.unsafe_namings.len() as u64 + 1) as usize,
+            PowerCutMode::Nothing => 0,
+            PowerCutMode::Everything => sim.unsynced_directory_ops.len(),
+            PowerCutMode::Torn(_) => {
+                random.below(sim.unsynced_directory_ops.len() as u64 + 1) as usize
+            }
         };
-        let mut names = sim.safe_names.clone();
-        for naming in &sim.unsafe_namings[..kept] {
+        let mut names = sim.durable_names.clone();
+        for naming in &sim.unsynced_directory_ops[..kept] {
             apply(&mut names, naming);
         }
-        let mut after = Sim::default();
+        let mut after = SimDiskState::default();
         for (path, inode) in names {
             let inode = &sim.inodes[inode];
             let bytes = match cut {
-                Cut::Nothing => inode.safe.clone(),
-                Cut::Everything => inode.seen.clone(),
-                Cut::Torn(_) => inode.image(&mut random),
+                PowerCutMode::Nothing => inode.durable.clone(),
+                PowerCutMode::Everything => inode.cached.clone(),
+                PowerCutMode::Torn(_) => inode.image(&mut random),
             };
             after.add(path, bytes);
         }
@@ -97,7 +101,7 @@ impl SimDisk {
     }
 
     /// Ends the recording and returns it.
-    pub(crate) fn recording(&self) -> Vec<Op> {
+    pub(crate) fn recording(&self) -> Vec<DiskOp> {
         self.sim().recorded.take().unwrap_or_default()
     }
 }

@@ -4,7 +4,7 @@
 use super::*;
 use crate::DamageKind;
 use crate::format::frame;
-use crate::format::segment::{FRAMES_AT, Header, SECOND_HEADER_AT, VERSION};
+use crate::format::segment::{FRAMES_AT, SECOND_HEADER_AT, SegmentHeader, VERSION};
 
 /// A journal with one segment and ten messages, and the ranges of its frames. The first frame is
 /// the list of segments, and then there is one for each message.
@@ -16,7 +16,7 @@ fn ten() -> (SimDisk, PathBuf, Vec<u8>, Vec<std::ops::Range<usize>>) {
     }
     drop(journal);
     let (path, bytes) = segments(&disk).pop_first().unwrap();
-    let (header, _) = Header::find(&bytes).unwrap();
+    let (header, _) = SegmentHeader::find(&bytes).unwrap();
     let mut frames = Vec::new();
     let mut at = FRAMES_AT;
     while let Some(frame) = frame::parse(&bytes[at..], &header.salt) {
@@ -65,7 +65,7 @@ fn i14_truncated_at_every_byte_of_its_last_frames_it_loses_just_those() {
 fn i14_a_tail_that_a_crash_tore_is_no_loss() {
     let (disk, path, bytes, frames) = ten();
     // Without the head, this looks as if the journal had not been closed.
-    disk.take(&crate::disk::Layout::new(&folder()).head());
+    disk.take(&crate::disk::FolderLayout::new(&folder()).head());
     for len in frames[8].start..bytes.len() {
         let (_, report) = reopened(&disk, &path, bytes[..len].to_vec());
         let torn = frames
@@ -195,7 +195,7 @@ fn a_payload_that_holds_a_frame_is_no_frame() {
         &mut theirs,
         &crate::format::segment::Salt::new([5; 16]),
         13,
-        frame::Kind::Put,
+        frame::RecordKind::Put,
         false,
         |out| out.extend_from_slice(b"evil"),
     );
@@ -258,7 +258,7 @@ fn swapped_segments_are_read_in_their_order_and_named_right_again() {
 fn a_segment_that_was_cut_off_between_two_records_is_noticed() {
     let (disk, files, total) = several();
     let (path, bytes) = &files[1];
-    let (header, _) = Header::find(bytes).unwrap();
+    let (header, _) = SegmentHeader::find(bytes).unwrap();
     let list = frame::parse(&bytes[FRAMES_AT..], &header.salt).unwrap().len;
     let first = frame::parse(&bytes[FRAMES_AT + list..], &header.salt)
         .unwrap()
@@ -302,7 +302,7 @@ fn a_newer_format_is_refused_and_left_alone() {
 #[test]
 fn hostile_folders_open_without_a_panic() {
     let (disk, path, bytes, frames) = ten();
-    let mut random = crate::testing::sim::Random::new(7);
+    let mut random = crate::testing::sim::SimRng::new(7);
     for _ in 0..400 {
         let disk = disk.copy();
         let mut bad = bytes.clone();
@@ -362,7 +362,7 @@ fn verifying_finds_what_is_damaged_and_changes_nothing() {
 #[test]
 fn i25_a_batch_that_is_being_written_while_someone_looks_is_a_torn_tail() {
     let (disk, path, bytes, frames) = ten();
-    disk.take(&crate::disk::Layout::new(&folder()).head());
+    disk.take(&crate::disk::FolderLayout::new(&folder()).head());
     disk.put(&path, bytes[..frames[4].end].to_vec());
     // When the frames are read, the next records are there except for the end of the last one.
     let torn = frames[9].end - 3;
@@ -386,8 +386,8 @@ fn i25_a_batch_that_is_being_written_while_someone_looks_is_a_torn_tail() {
 #[test]
 fn i14_a_gap_in_which_no_record_is_missing_hides_nothing_later() {
     let (disk, path, bytes, frames) = ten();
-    disk.take(&crate::disk::Layout::new(&folder()).head());
-    let (header, _) = Header::find(&bytes).unwrap();
+    disk.take(&crate::disk::FolderLayout::new(&folder()).head());
+    let (header, _) = SegmentHeader::find(&bytes).unwrap();
     let mut torn = bytes[..frames[8].end].to_vec();
     torn.extend_from_slice(&[0xAA; 100]);
     for range in &frames[9..] {
@@ -417,9 +417,9 @@ fn a_hole_too_small_for_what_is_missing_hides_nothing_later() {
         put(&journal, number);
     }
     drop(journal);
-    disk.take(&crate::disk::Layout::new(&folder()).head());
+    disk.take(&crate::disk::FolderLayout::new(&folder()).head());
     let (path, bytes) = segments(&disk).pop_first().unwrap();
-    let (header, _) = Header::find(&bytes).unwrap();
+    let (header, _) = SegmentHeader::find(&bytes).unwrap();
     let mut at = FRAMES_AT;
     let mut starts = Vec::new();
     while let Some(frame) = frame::parse(&bytes[at..], &header.salt) {

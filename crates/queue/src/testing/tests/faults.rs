@@ -3,7 +3,7 @@
 use bridge_core::{Move, Moved};
 
 use super::*;
-use crate::testing::sim::{Cut, Replay};
+use crate::testing::sim::{DiskReplay, PowerCutMode};
 
 /// Stores messages until the disk is full. Returns the stored ones.
 fn fill(disk: &SimDisk, journal: &Journal, room: u64) -> Vec<(u64, Seq)> {
@@ -90,7 +90,7 @@ fn i14_a_disk_that_one_segment_fills_drains_too() {
     drop(journal);
 
     // Wherever the power fails during this, settled messages do not come back.
-    let mut replay = Replay::default();
+    let mut replay = DiskReplay::default();
     let operations = disk.recording();
     assert!(operations.len() > settled);
     for (number, operation) in operations.iter().enumerate() {
@@ -98,7 +98,11 @@ fn i14_a_disk_that_one_segment_fills_drains_too() {
         if number + 1 < settled {
             continue;
         }
-        for cut in [Cut::Nothing, Cut::Everything, Cut::Torn(number as u64)] {
+        for cut in [
+            PowerCutMode::Nothing,
+            PowerCutMode::Everything,
+            PowerCutMode::Torn(number as u64),
+        ] {
             let (journal, report) = open(&replay.after(cut));
             let what = format!("operation {number}, {cut:?}");
             assert_eq!(report.lost_records(), 0, "{what}");
@@ -207,12 +211,14 @@ fn an_entry_that_cannot_be_read_blocks_nothing_else() {
     disk.make_unreadable(Some(second.clone()));
     let page = read(&journal, 0, View::Queue);
     assert_eq!(page.len() as u64, total);
-    let bad = page.iter().filter(|seated| seated.message.is_err());
+    let bad = page
+        .iter()
+        .filter(|stored_entry| stored_entry.message.is_err());
     let bad: Vec<_> = bad.collect();
     assert!(!bad.is_empty() && (bad.len() as u64) < total);
-    for seated in bad {
-        let Err(StoreError::Io { place, .. }) = &seated.message else {
-            panic!("{:?}", seated.message);
+    for stored_entry in bad {
+        let Err(StoreError::Io { place, .. }) = &stored_entry.message else {
+            panic!("{:?}", stored_entry.message);
         };
         assert_eq!(Path::new(place), second);
     }

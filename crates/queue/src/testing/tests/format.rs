@@ -4,10 +4,12 @@ use std::collections::BTreeMap;
 
 use bridge_core::DeferInfo;
 
-use crate::disk::head::Head;
-use crate::format::frame::{self, FIRST_OF_BATCH, Kind};
+use crate::disk::head::HeadFile;
+use crate::format::frame::{self, FIRST_OF_BATCH, RecordKind};
 use crate::format::record::encode_deferral;
-use crate::format::segment::{FRAMES_AT, HEADER, Header, MAGIC, SECOND_HEADER_AT, Salt, VERSION};
+use crate::format::segment::{
+    FRAMES_AT, HEADER, MAGIC, SECOND_HEADER_AT, Salt, SegmentHeader, VERSION,
+};
 
 const CHAPTER: &str = include_str!("../../../../../docs/src/journal-format.md");
 
@@ -50,7 +52,7 @@ fn the_chapter_says_where_a_segments_parts_begin() {
 #[test]
 fn the_chapter_says_how_a_header_is_laid_out() {
     let fields = fields("## A segment");
-    let header = Header {
+    let header = SegmentHeader {
         first_seq: 0x0102_0304,
         salt: Salt::new([0xAB; 16]),
     };
@@ -74,7 +76,7 @@ fn the_chapter_says_how_a_frame_is_laid_out() {
     let fields = fields("## A frame");
     let salt = Salt::new([1; 16]);
     let mut bytes = Vec::new();
-    frame::append(&mut bytes, &salt, 77, Kind::Settle, true, |out| {
+    frame::append(&mut bytes, &salt, 77, RecordKind::Settle, true, |out| {
         out.extend_from_slice(b"body");
     });
     let field = |name: &str| {
@@ -86,7 +88,7 @@ fn the_chapter_says_how_a_frame_is_laid_out() {
     crc = crc32c::crc32c_append(crc, &bytes[fields["seq"].0..]);
     assert_eq!(field("crc"), crc.to_le_bytes());
     assert_eq!(field("seq"), 77_u64.to_le_bytes());
-    assert_eq!(field("kind"), [Kind::Settle as u8 | FIRST_OF_BATCH]);
+    assert_eq!(field("kind"), [RecordKind::Settle as u8 | FIRST_OF_BATCH]);
     assert_eq!(&bytes[fields["body"].0..], b"body");
     assert_eq!(frame::OVERHEAD, fields["body"].0);
 }
@@ -94,10 +96,10 @@ fn the_chapter_says_how_a_frame_is_laid_out() {
 #[test]
 fn the_chapter_says_how_the_head_is_laid_out() {
     let fields = fields("## The head");
-    let head = Head {
+    let head = HeadFile {
         segment: 0x0102,
         next: 0x0304,
-        told: vec![5, 6],
+        reported: vec![5, 6],
     };
     let bytes = head.encode();
     let field = |name: &str| {
@@ -120,7 +122,7 @@ fn the_chapter_names_every_kind() {
         .iter()
         .map(|row| (row[0].parse().unwrap(), row[1].to_owned()))
         .collect();
-    let known: Vec<(u8, String)> = Kind::ALL
+    let known: Vec<(u8, String)> = RecordKind::ALL
         .into_iter()
         .map(|(kind, name)| (kind as u8, name.to_owned()))
         .collect();

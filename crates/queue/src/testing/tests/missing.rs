@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::DamageKind;
-use crate::disk::Layout;
+use crate::disk::FolderLayout;
 
 /// A closed journal with four segments that are all needed, and the number of its messages.
 fn four() -> (SimDisk, Vec<(PathBuf, Vec<u8>)>, u64) {
@@ -22,8 +22,8 @@ fn four() -> (SimDisk, Vec<(PathBuf, Vec<u8>)>, u64) {
     )
 }
 
-fn head(disk: &SimDisk) -> crate::disk::head::Head {
-    crate::disk::head::Head::read(disk, &Layout::new(&folder())).unwrap()
+fn head(disk: &SimDisk) -> crate::disk::head::HeadFile {
+    crate::disk::head::HeadFile::read(disk, &FolderLayout::new(&folder())).unwrap()
 }
 
 /// Opens the folder twice. Only the first start reports the missing records, and no number is used
@@ -78,7 +78,7 @@ fn i14_a_journal_of_which_nothing_is_left_is_missed() {
 #[test]
 fn i14_segments_of_random_bytes_are_counted() {
     let (disk, files, total) = four();
-    let mut random = crate::testing::sim::Random::new(3);
+    let mut random = crate::testing::sim::SimRng::new(3);
     let mut noise = |len: usize| {
         (0..len)
             .map(|_| random.below(256) as u8)
@@ -177,7 +177,7 @@ fn a_segment_of_which_nothing_was_needed_is_not_missed() {
 #[test]
 fn a_journal_without_a_head_opens_and_gets_one() {
     let (disk, files, total) = four();
-    disk.take(&Layout::new(&folder()).head());
+    disk.take(&FolderLayout::new(&folder()).head());
     let (journal, report) = open(&disk);
     assert_eq!(report.damage, []);
     assert_eq!(numbers(&journal, 0, View::Queue).len() as u64, total);

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bridge_core::{GivenUp, Move, Moved, Pending, Quantity, ReadFrom};
 
 use super::*;
-use crate::testing::sim::Random;
+use crate::testing::sim::SimRng;
 
 pub(super) const BINDINGS: usize = 3;
 
@@ -43,7 +43,7 @@ enum Asked {
 
 impl Model {
     /// Sends several requests at once and waits for the answers.
-    pub(super) fn burst(&mut self, journal: &Journal, random: &mut Random) {
+    pub(super) fn burst(&mut self, journal: &Journal, random: &mut SimRng) {
         self.burst_and(journal, random, || {});
     }
 
@@ -51,7 +51,7 @@ impl Model {
     pub(super) fn burst_and(
         &mut self,
         journal: &Journal,
-        random: &mut Random,
+        random: &mut SimRng,
         mut work: impl FnMut(),
     ) {
         self.asked_together.clear();
@@ -91,7 +91,7 @@ impl Model {
         }
     }
 
-    fn ask_put(&mut self, journal: &Journal, random: &mut Random) -> Asked {
+    fn ask_put(&mut self, journal: &Journal, random: &mut SimRng) -> Asked {
         let number = self.next;
         self.next += 1;
         let mut to = Vec::new();
@@ -121,7 +121,7 @@ impl Model {
     /// A random message that is certainly in one of `views`.
     fn some(
         &self,
-        random: &mut Random,
+        random: &mut SimRng,
         busy: &mut BTreeSet<(usize, u64)>,
         views: &[u8],
     ) -> Option<(usize, u64)> {
@@ -143,7 +143,7 @@ impl Model {
     fn settle(
         &mut self,
         journal: &Journal,
-        random: &mut Random,
+        random: &mut SimRng,
         busy: &mut BTreeSet<(usize, u64)>,
     ) {
         for _ in 0..3 {
@@ -159,7 +159,7 @@ impl Model {
     fn ask_move(
         &mut self,
         journal: &Journal,
-        random: &mut Random,
+        random: &mut SimRng,
         busy: &mut BTreeSet<(usize, u64)>,
     ) -> Option<Asked> {
         let back = random.one_in(2);
@@ -252,7 +252,7 @@ impl Model {
             for (place, view) in VIEWS.into_iter().enumerate() {
                 let page = read(journal, binding, view);
                 assert!(
-                    page.is_sorted_by_key(|seated| seated.seq),
+                    page.is_sorted_by_key(|stored_entry| stored_entry.seq),
                     "order, seed {seed}"
                 );
                 let usage = journal.usage(&key(binding));
@@ -265,17 +265,17 @@ impl Model {
                 if view == View::DeadLetters {
                     compare_counts(journal, binding, &page, seed);
                 }
-                for seated in page {
-                    let at = (binding, number(&seated));
+                for stored_entry in page {
+                    let at = (binding, number(&stored_entry));
                     let twice = found.insert(at, place as u8);
                     assert_eq!(twice, None, "seed {seed}: i09: {at:?} is in two views");
                     if let Some(seq) = self.seqs.get(&at) {
-                        assert_eq!(*seq, seated.seq, "{at:?} has another number");
+                        assert_eq!(*seq, stored_entry.seq, "{at:?} has another number");
                     }
-                    self.seqs.insert(at, seated.seq);
-                    assert_eq!(seated.deferred.is_some(), view == View::Deferred);
+                    self.seqs.insert(at, stored_entry.seq);
+                    assert_eq!(stored_entry.deferred.is_some(), view == View::Deferred);
                     let dead = (view == View::DeadLetters).then(|| given_up_on(at.1));
-                    assert_eq!(seated.dead_letter, dead);
+                    assert_eq!(stored_entry.dead_letter, dead);
                 }
             }
         }
@@ -313,7 +313,7 @@ impl Model {
     }
 }
 
-/// The circumstances of a dead letter, with one of a few reasons and times.
+/// The refusal details of a dead letter, with one of a few reasons and times.
 fn given_up_on(number: u64) -> DeadLetterInfo {
     DeadLetterInfo {
         reason: Reason::Broker(ReasonCode::new(0x95 + (number % 3) as u8)),
@@ -330,18 +330,18 @@ fn compare_counts(journal: &Journal, binding: usize, page: &[Seated], seed: u64)
             since: Some(given_up_on(number).last_refusal),
             until: Some(given_up_on(number + 2).last_refusal),
         };
-        let taken = page.iter().filter(|seated| {
-            let info = seated.dead_letter.as_ref();
+        let taken = page.iter().filter(|stored_entry| {
+            let info = stored_entry.dead_letter.as_ref();
             info.is_some_and(|info| which.takes(info))
         });
-        let taken: Vec<Seq> = taken.map(|seated| seated.seq).collect();
+        let taken: Vec<Seq> = taken.map(|stored_entry| stored_entry.seq).collect();
         let key = key(binding);
         let count = block_on(journal.count_dead_letters(&key, which));
         assert_eq!(count, Ok(taken.len() as u64), "seed {seed}: {which:?}");
         let found = journal.read_dead_letters(&key, which, ReadFrom::After(None), ALL);
         let found = block_on(found).unwrap();
         assert!(
-            found.iter().map(|seated| seated.seq).eq(taken),
+            found.iter().map(|stored_entry| stored_entry.seq).eq(taken),
             "seed {seed}: {which:?}"
         );
     }
@@ -350,7 +350,7 @@ fn compare_counts(journal: &Journal, binding: usize, page: &[Seated], seed: u64)
 #[test]
 fn i24_random_operations_with_reopening_agree_with_a_model() {
     for seed in 0..25 {
-        let mut random = Random::new(seed);
+        let mut random = SimRng::new(seed);
         let disk = SimDisk::default();
         let mut model = Model::default();
         for _ in 0..6 {
@@ -370,7 +370,7 @@ fn i24_random_operations_with_reopening_agree_with_a_model() {
 #[test]
 fn i07_a_power_cut_at_any_point_loses_nothing_that_was_acknowledged() {
     for seed in 0..400 {
-        let mut random = Random::new(seed);
+        let mut random = SimRng::new(seed);
         let mut disk = SimDisk::default();
         let mut model = Model::default();
         // Three runs of the journal. Each ends with a power cut, some while the journal opens.
@@ -395,7 +395,7 @@ fn i14_failing_disks_and_power_cuts_together_lose_nothing_that_was_acknowledged(
     let mut failures = 0;
     let mut sealed = 0;
     for seed in 0..300 {
-        let mut random = Random::new(seed);
+        let mut random = SimRng::new(seed);
         let mut disk = SimDisk::default();
         let mut model = Model::default();
         for _ in 0..3 {

@@ -94,7 +94,7 @@ fn a_few_that_stay_do_not_pin_the_disk() {
         assert_eq!(numbers(journal, 0, View::Queue), [0; 0]);
         let whole = read(journal, 0, View::DeadLetters)
             .into_iter()
-            .all(|seated| seated.dead_letter == Some(given_up()));
+            .all(|stored_entry| stored_entry.dead_letter == Some(given_up()));
         assert!(whole, "each dead letter still has its reason");
     };
     check(&journal);
@@ -168,7 +168,7 @@ fn i09_a_segment_goes_only_after_the_disk_knows_why_it_may() {
 }
 
 #[test]
-fn tidying_is_retried_even_if_nothing_is_written() {
+fn compaction_is_retried_even_if_nothing_is_written() {
     let disk = SimDisk::default();
     let options = JournalOptions {
         slack_bytes: 0,
@@ -237,7 +237,7 @@ fn a_page_is_empty_only_when_nothing_is_left_whatever_goes_meanwhile() {
                 assert!((0..2_000).any(|_| block_on(journal.flush()).is_ok() && gone()));
             }
         };
-        disk.meanwhile(&path, deleted);
+        disk.on_open(&path, deleted);
         let limit = ReadLimit { entries: 1, ..ALL };
         let page = if number == 2 {
             block_on(journal.read(&key(0), View::DeadLetters, None, limit))
@@ -245,7 +245,11 @@ fn a_page_is_empty_only_when_nothing_is_left_whatever_goes_meanwhile() {
             block_on(journal.read_dead_letters(&key(0), GivenUp::ALL, from, limit))
         };
         let left = dead[1 - gone as usize];
-        let found: Vec<Seq> = page.unwrap().iter().map(|seated| seated.seq).collect();
+        let found: Vec<Seq> = page
+            .unwrap()
+            .iter()
+            .map(|stored_entry| stored_entry.seq)
+            .collect();
         assert_eq!(found, [left], "{from:?}");
     }
 }

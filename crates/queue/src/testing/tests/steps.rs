@@ -5,7 +5,7 @@ use bridge_core::{Move, Moved, Pending};
 use super::random::Model;
 use super::*;
 use crate::simulation::{Rest, Steps};
-use crate::testing::sim::{Op, Random};
+use crate::testing::sim::{DiskOp, SimRng};
 
 const SYNC: Duration = Duration::from_millis(3);
 
@@ -221,8 +221,8 @@ fn a_message_that_begins_a_segment_waits_for_one_more_sync_and_not_for_four() {
     let operations = disk.recording();
     let before = operations
         .iter()
-        .take_while(|op| !matches!(op, Op::Write(_, _, bytes) if bytes.len() > 17 << 10));
-    let syncs = before.filter(|op| matches!(op, Op::Sync(_) | Op::SyncFolder(_)));
+        .take_while(|op| !matches!(op, DiskOp::Write(_, _, bytes) if bytes.len() > 17 << 10));
+    let syncs = before.filter(|op| matches!(op, DiskOp::Sync(_) | DiskOp::SyncFolder(_)));
     assert_eq!(
         syncs.count(),
         2,
@@ -236,7 +236,7 @@ fn a_message_that_begins_a_segment_waits_for_one_more_sync_and_not_for_four() {
 /// Runs a journal three times on one disk. Each run ends after some steps by a kill or a power cut.
 /// Returns the operations of the disk, without the bytes.
 fn lives(seed: u64) -> Vec<(u8, usize, usize)> {
-    let mut random = Random::new(seed);
+    let mut random = SimRng::new(seed);
     let disk = SimDisk::new(seed);
     disk.record();
     let mut model = Model::default();
@@ -245,7 +245,7 @@ fn lives(seed: u64) -> Vec<(u8, usize, usize)> {
         let (mut life, report) = Life::begin(&disk);
         assert!(report.is_clean(), "seed {seed}: {report:?}");
         let mut left = random.below(200);
-        let mut chance = Random::new(random.below(u64::MAX));
+        let mut chance = SimRng::new(random.below(u64::MAX));
         while life.steps.is_some() {
             let Life {
                 journal,
@@ -283,13 +283,13 @@ fn lives(seed: u64) -> Vec<(u8, usize, usize)> {
     done
 }
 
-fn shape(op: &Op) -> (u8, usize, usize) {
+fn shape(op: &DiskOp) -> (u8, usize, usize) {
     match op {
-        Op::Name(_) => (0, 0, 0),
-        Op::SyncFolder(_) => (1, 0, 0),
-        Op::Write(inode, at, bytes) => (2, *inode, at + bytes.len()),
-        Op::Cut(inode, len) => (3, *inode, *len),
-        Op::Sync(inode) => (4, *inode, 0),
+        DiskOp::Name(_) => (0, 0, 0),
+        DiskOp::SyncFolder(_) => (1, 0, 0),
+        DiskOp::Write(inode, at, bytes) => (2, *inode, at + bytes.len()),
+        DiskOp::Cut(inode, len) => (3, *inode, *len),
+        DiskOp::Sync(inode) => (4, *inode, 0),
     }
 }
 

@@ -10,7 +10,7 @@ use bridge_core::Move;
 use super::*;
 use crate::{DamageKind, Snapshot};
 
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 fn journal_folder() -> PathBuf {
     folder().join("journal")
@@ -157,10 +157,10 @@ fn i14_a_batch_of_redrives_is_bounded_by_its_bytes() {
 fn in_time<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     let (done, result) = mpsc::channel();
     std::thread::spawn(move || drop(done.send(work())));
-    result.recv_timeout(PATIENCE).expect("it hangs")
+    result.recv_timeout(TIMEOUT).expect("it hangs")
 }
 
-fn pipe(path: &Path) {
+fn pipeline(path: &Path) {
     let made = std::process::Command::new("mkfifo").arg(path).status();
     assert!(made.unwrap().success());
 }
@@ -178,7 +178,7 @@ fn i25_a_pipe_in_place_of_a_file_is_not_waited_for() {
     for (name, opens) in [("head", true), ("reserve", true), ("lock", false)] {
         let folder = real();
         fs::remove_file(folder.path().join(name)).unwrap();
-        pipe(&folder.path().join(name));
+        pipeline(&folder.path().join(name));
         let path = folder.path().to_owned();
         let snapshot = in_time(move || Snapshot::of(&path)).unwrap();
         assert_eq!(snapshot.entries(&key(0), View::Queue).len(), 1, "{name}");

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::random::{BINDINGS, Model, Places, VIEWS};
 use super::*;
-use crate::disk::{Disk, Layout};
-use crate::testing::sim::{Cut, Op, Random, Replay};
+use crate::disk::{FileSystem, FolderLayout};
+use crate::testing::sim::{DiskOp, DiskReplay, PowerCutMode, SimRng};
 use crate::{Holder, Snapshot};
 
 type At = (usize, u64);
@@ -37,8 +37,8 @@ impl Moment {
 }
 
 /// Runs a journal twice. Returns the operations of its disk, and what the model knew at which time.
-fn run(seed: u64) -> (Vec<Op>, Vec<Moment>) {
-    let mut random = Random::new(seed);
+fn run(seed: u64) -> (Vec<DiskOp>, Vec<Moment>) {
+    let mut random = SimRng::new(seed);
     let disk = SimDisk::default();
     disk.record();
     let mut model = Model::default();
@@ -64,11 +64,11 @@ fn run(seed: u64) -> (Vec<Op>, Vec<Moment>) {
 
 /// Repairs the folder if necessary, and returns where each message is.
 fn found(disk: &SimDisk, what: &str) -> Found {
-    let shared: Arc<dyn Disk> = Arc::new(disk.clone());
+    let shared: Arc<dyn FileSystem> = Arc::new(disk.clone());
     let look = || Snapshot::on(shared.clone(), &folder(), Holder::Nobody).unwrap();
     let mut snapshot = look();
     if !snapshot.inspection().report.damage.is_empty() {
-        let layout = Layout::new(&folder());
+        let layout = FolderLayout::new(&folder());
         let mut scan = crate::open::scan::scan(disk, &layout).unwrap();
         let report = crate::open::repair::repair(disk, &layout, &mut scan).unwrap();
         assert!(report.is_clean(), "{what}: {report:?}");
@@ -80,13 +80,16 @@ fn found(disk: &SimDisk, what: &str) -> Found {
     for binding in 0..BINDINGS {
         for (place, view) in VIEWS.into_iter().enumerate() {
             for seq in snapshot.entries(&key(binding), view) {
-                let seated = snapshot.read(&key(binding), seq).unwrap();
-                let at = (binding, number(&seated));
-                let payload = &seated.message.as_ref().unwrap().message.payload;
+                let stored_entry = snapshot.read(&key(binding), seq).unwrap();
+                let at = (binding, number(&stored_entry));
+                let payload = &stored_entry.message.as_ref().unwrap().message.payload;
                 let whole = |byte: &u8| payload.first() == Some(byte);
                 assert!(payload.iter().all(whole), "{what}: {at:?} is not whole");
-                assert_eq!(seated.deferred.is_some(), view == View::Deferred);
-                assert_eq!(seated.dead_letter.is_some(), view == View::DeadLetters);
+                assert_eq!(stored_entry.deferred.is_some(), view == View::Deferred);
+                assert_eq!(
+                    stored_entry.dead_letter.is_some(),
+                    view == View::DeadLetters
+                );
                 let twice = found.insert(at, place as u8);
                 assert_eq!(twice, None, "{what}: i09: {at:?} is in two views");
             }
@@ -136,7 +139,7 @@ fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_ack
     let mut points = 0;
     for seed in 0..RUNS {
         let (operations, moments) = run(seed);
-        let mut replay = Replay::default();
+        let mut replay = DiskReplay::default();
         // Many operations do not change the result of a power cut, so reuse the last one.
         let mut latest: [Option<(Files, Found)>; 3] = Default::default();
         for (number, operation) in operations.iter().enumerate() {
@@ -145,8 +148,8 @@ fn i07_a_power_cut_behind_every_single_write_and_sync_loses_nothing_that_was_ack
             let next = moments.partition_point(|moment| moment.operations <= done);
             let before = &moments[next - 1];
             let after = moments.get(next).unwrap_or(before);
-            let torn = Cut::Torn(seed ^ (done as u64) << 20);
-            for (kind, cut) in [Cut::Nothing, Cut::Everything, torn]
+            let torn = PowerCutMode::Torn(seed ^ (done as u64) << 20);
+            for (kind, cut) in [PowerCutMode::Nothing, PowerCutMode::Everything, torn]
                 .into_iter()
                 .enumerate()
             {

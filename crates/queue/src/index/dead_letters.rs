@@ -1,29 +1,29 @@
 //! The dead letters of one binding in memory, 32 bytes each. They are grouped by reason and time,
 //! so that a search by reason and time does not need the disk.
 //!
-//! A *shelf* contains the dead letters of one reason and one period of 2³² ms (49.7 days), in the
-//! order of their numbers. So the reason and the high half of the time are stored once per shelf.
+//! A *bucket* contains the dead letters of one reason and one period of 2³² ms (49.7 days), in the
+//! order of their numbers. So the reason and the high half of the time are stored once per bucket.
 //! To make room for the low half, two lengths are stored in 16 bits each: the length of the
-//! separate record with the circumstances, and the overhead of the frames. Dead letters whose
-//! lengths do not fit, or that would need too many shelves, take 44 bytes.
+//! separate record with the refusal details, and the overhead of the frames. Dead letters whose
+//! lengths do not fit, or that would need too many buckets, take 44 bytes.
 
 use std::collections::BTreeMap;
 
 use bridge_core::{DeadLetterInfo, GivenUp, Reason, SeqMap, Timestamp};
 
-use crate::index::run::{Held, Location};
+use crate::index::entry::{FrameLocation, RefusedEntry};
 
-/// The maximum number of shelves. A read has to look at each of them.
-const SHELVES: usize = 256;
+/// The maximum number of buckets. A read has to look at each of them.
+const MAX_BUCKETS: usize = 256;
 
 /// Why and when a message became a dead letter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Why {
+pub(crate) struct DeadLetterCause {
     reason: Reason,
     at: Timestamp,
 }
 
-impl From<&DeadLetterInfo> for Why {
+impl From<&DeadLetterInfo> for DeadLetterCause {
     fn from(info: &DeadLetterInfo) -> Self {
         Self {
             reason: info.reason,
@@ -32,17 +32,17 @@ impl From<&DeadLetterInfo> for Why {
     }
 }
 
-/// What all dead letters on a shelf have in common.
+/// What all dead letters in a bucket have in common.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Label {
+struct BucketKey {
     reason: Reason,
     /// The high half of the time.
     period: u32,
 }
 
-impl Label {
-    /// The shelf for this reason and time, and the low half of the time.
-    fn of(why: Why) -> (Self, u32) {
+impl BucketKey {
+    /// The bucket for this reason and time, and the low half of the time.
+    fn of(why: DeadLetterCause) -> (Self, u32) {
         let millis = why.at.as_millis();
         let period = u32::try_from(millis >> 32).unwrap_or(u32::MAX);
         let low = u32::try_from(millis & u64::from(u32::MAX)).unwrap_or(u32::MAX);
@@ -54,22 +54,22 @@ impl Label {
         Timestamp::from_millis(u64::from(self.period) << 32 | u64::from(low))
     }
 
-    fn why(self, low: u32) -> Why {
-        Why {
+    fn why(self, low: u32) -> DeadLetterCause {
+        DeadLetterCause {
             reason: self.reason,
             at: self.instant(low),
         }
     }
 }
 
-/// A dead letter on a shelf.
+/// A dead letter in a bucket.
 #[derive(Debug, Clone, Copy)]
-struct Shelved {
-    location: Location,
-    /// The location of its circumstances.
+struct DeadLetterIndexEntry {
+    location: FrameLocation,
+    /// The location of its refusal details.
     info_segment: u32,
     info_offset: u32,
-    /// The length of the frame with the circumstances, or 0 if it is the frame of the message.
+    /// The length of the frame with the refusal details, or 0 if it is the frame of the message.
     info_len: u16,
     /// The length of both frames minus the size of the entry.
     overhead: u16,
@@ -77,10 +77,10 @@ struct Shelved {
     low: u32,
 }
 
-impl Shelved {
+impl DeadLetterIndexEntry {
     /// Returns `None` if a length does not fit into its field.
-    fn pack(held: Held, low: u32) -> Option<Self> {
-        let Held {
+    fn pack(held: RefusedEntry, low: u32) -> Option<Self> {
+        let RefusedEntry {
             location,
             info,
             size,
@@ -99,15 +99,15 @@ impl Shelved {
         })
     }
 
-    fn unpack(self) -> Held {
+    fn unpack(self) -> RefusedEntry {
         let location = self.location;
         let here = (self.info_segment, self.info_offset) == (location.segment, location.offset);
-        let apart = Location {
+        let apart = FrameLocation {
             segment: self.info_segment,
             offset: self.info_offset,
             len: u32::from(self.info_len),
         };
-        Held {
+        RefusedEntry {
             location,
             info: if here { location } else { apart },
             size: location.len + u32::from(self.info_len) - u32::from(self.overhead),
@@ -115,65 +115,67 @@ impl Shelved {
     }
 }
 
-/// A dead letter that is on no shelf.
+/// A dead letter that is in no bucket.
 #[derive(Debug, Clone, Copy)]
-struct Other {
-    held: Held,
-    label: Label,
+struct OverflowEntry {
+    held: RefusedEntry,
+    label: BucketKey,
     low: u32,
 }
 
-impl Other {
-    fn unpack(self) -> (Held, Why) {
+impl OverflowEntry {
+    fn unpack(self) -> (RefusedEntry, DeadLetterCause) {
         (self.held, self.label.why(self.low))
     }
 }
 
 /// The dead letters of one binding.
 #[derive(Debug, Default)]
-pub(crate) struct DeadLetters {
-    /// No shelf is empty.
-    shelves: BTreeMap<Label, SeqMap<Shelved>>,
-    others: SeqMap<Other>,
+pub(crate) struct DeadLetterIndex {
+    /// No bucket is empty.
+    buckets: BTreeMap<BucketKey, SeqMap<DeadLetterIndexEntry>>,
+    overflow: SeqMap<OverflowEntry>,
     len: usize,
 }
 
-impl DeadLetters {
+impl DeadLetterIndex {
     pub(crate) const fn len(&self) -> usize {
         self.len
     }
 
     /// Inserts a dead letter. Its number must not be in use.
-    pub(crate) fn insert(&mut self, seq: u64, held: Held, why: Why) {
-        let (label, low) = Label::of(why);
-        let room = self.shelves.len() < SHELVES || self.shelves.contains_key(&label);
+    pub(crate) fn insert(&mut self, seq: u64, held: RefusedEntry, why: DeadLetterCause) {
+        let (label, low) = BucketKey::of(why);
+        let room = self.buckets.len() < MAX_BUCKETS || self.buckets.contains_key(&label);
         self.len += 1;
-        match Shelved::pack(held, low).filter(|_| room) {
-            Some(row) => self.shelves.entry(label).or_default().insert(seq, row),
-            None => self.others.insert(seq, Other { held, label, low }),
+        match DeadLetterIndexEntry::pack(held, low).filter(|_| room) {
+            Some(row) => self.buckets.entry(label).or_default().insert(seq, row),
+            None => self
+                .overflow
+                .insert(seq, OverflowEntry { held, label, low }),
         }
     }
 
-    pub(crate) fn get(&self, seq: u64) -> Option<(Held, Why)> {
-        let mut shelves = self.shelves.iter();
-        let found = shelves.find_map(|(label, run)| {
+    pub(crate) fn get(&self, seq: u64) -> Option<(RefusedEntry, DeadLetterCause)> {
+        let mut buckets = self.buckets.iter();
+        let found = buckets.find_map(|(label, run)| {
             let row = run.get(seq)?;
             Some((row.unpack(), label.why(row.low)))
         });
-        found.or_else(|| Some(self.others.get(seq)?.unpack()))
+        found.or_else(|| Some(self.overflow.get(seq)?.unpack()))
     }
 
-    pub(crate) fn remove(&mut self, seq: u64) -> Option<(Held, Why)> {
-        let mut shelves = self.shelves.iter_mut();
-        let found = shelves.find_map(|(label, run)| {
+    pub(crate) fn remove(&mut self, seq: u64) -> Option<(RefusedEntry, DeadLetterCause)> {
+        let mut buckets = self.buckets.iter_mut();
+        let found = buckets.find_map(|(label, run)| {
             let row = run.remove(seq)?;
             Some((*label, run.len(), row))
         });
         let removed = match found {
-            None => self.others.remove(seq)?.unpack(),
+            None => self.overflow.remove(seq)?.unpack(),
             Some((label, left, row)) => {
                 if left == 0 {
-                    self.shelves.remove(&label);
+                    self.buckets.remove(&label);
                 }
                 (row.unpack(), label.why(row.low))
             }
@@ -184,28 +186,32 @@ impl DeadLetters {
 
     /// How many dead letters match `which`.
     pub(crate) fn count(&self, which: &GivenUp) -> u64 {
-        let shelved = self.taken(which).map(|(label, run)| {
-            if is_whole(label, which) {
+        let packed = self.matching_buckets(which).map(|(label, run)| {
+            if matches_whole_bucket(label, which) {
                 return run.len();
             }
             let rows = run.iter_from(0);
             let taken = rows.filter(|(_, row)| which.takes_instant(label.instant(row.low)));
             taken.count()
         });
-        let others = self.others.iter_from(0);
-        let others = others.filter(|(_, other)| takes(which, other.unpack().1));
-        (shelved.sum::<usize>() + others.count()) as u64
+        let overflow = self.overflow.iter_from(0);
+        let overflow = overflow.filter(|(_, other)| takes(which, other.unpack().1));
+        (packed.sum::<usize>() + overflow.count()) as u64
     }
 
     /// The dead letters that match `which`, beginning with the number `from`, in ascending order.
-    pub(crate) fn iter_from(&self, which: GivenUp, from: u64) -> impl Iterator<Item = (u64, Held)> {
-        let shelved = self.taken(&which).map(|(label, run)| {
+    pub(crate) fn iter_from(
+        &self,
+        which: GivenUp,
+        from: u64,
+    ) -> impl Iterator<Item = (u64, RefusedEntry)> {
+        let packed = self.matching_buckets(&which).map(|(label, run)| {
             let rows = run.iter_from(from);
             boxed(rows.filter_map(move |row| unpacked(label, &which, row)))
         });
-        let others = self.others.iter_from(from);
-        let others = boxed(others.filter_map(move |row| unpacked_other(&which, row)));
-        Merged::new(shelved.chain([others]), |next, than| next < than)
+        let overflow = self.overflow.iter_from(from);
+        let overflow = boxed(overflow.filter_map(move |row| unpacked_overflow(&which, row)));
+        MergeIter::new(packed.chain([overflow]), |next, than| next < than)
     }
 
     /// The dead letters that match `which` and have a number below `before`, in descending order.
@@ -213,21 +219,24 @@ impl DeadLetters {
         &self,
         which: GivenUp,
         before: u64,
-    ) -> impl Iterator<Item = (u64, Held)> {
-        let shelved = self.taken(&which).map(|(label, run)| {
+    ) -> impl Iterator<Item = (u64, RefusedEntry)> {
+        let packed = self.matching_buckets(&which).map(|(label, run)| {
             let rows = run.iter_back(before);
             boxed(rows.filter_map(move |row| unpacked(label, &which, row)))
         });
-        let others = self.others.iter_back(before);
-        let others = boxed(others.filter_map(move |row| unpacked_other(&which, row)));
-        Merged::new(shelved.chain([others]), |next, than| next > than)
+        let overflow = self.overflow.iter_back(before);
+        let overflow = boxed(overflow.filter_map(move |row| unpacked_overflow(&which, row)));
+        MergeIter::new(packed.chain([overflow]), |next, than| next > than)
     }
 
-    /// The shelves that may contain a match for `which`.
-    fn taken(&self, which: &GivenUp) -> impl Iterator<Item = (Label, &SeqMap<Shelved>)> {
+    /// The buckets that may contain a match for `which`.
+    fn matching_buckets(
+        &self,
+        which: &GivenUp,
+    ) -> impl Iterator<Item = (BucketKey, &SeqMap<DeadLetterIndexEntry>)> {
         let which = *which;
-        let shelves = self.shelves.iter().map(|(label, run)| (*label, run));
-        shelves.filter(move |(label, _)| {
+        let buckets = self.buckets.iter().map(|(label, run)| (*label, run));
+        buckets.filter(move |(label, _)| {
             which.takes_reason(label.reason)
                 && which
                     .since
@@ -237,40 +246,47 @@ impl DeadLetters {
     }
 }
 
-/// Whether the whole shelf matches the times of `which`. The reason must match already.
-fn is_whole(label: Label, which: &GivenUp) -> bool {
+/// Whether the whole bucket matches the times of `which`. The reason must match already.
+fn matches_whole_bucket(label: BucketKey, which: &GivenUp) -> bool {
     which.takes_instant(label.instant(0)) && which.takes_instant(label.instant(u32::MAX))
 }
 
-fn takes(which: &GivenUp, why: Why) -> bool {
+fn takes(which: &GivenUp, why: DeadLetterCause) -> bool {
     which.takes_instant(why.at) && which.takes_reason(why.reason)
 }
 
-fn unpacked(label: Label, which: &GivenUp, (seq, row): (u64, Shelved)) -> Option<(u64, Held)> {
+fn unpacked(
+    label: BucketKey,
+    which: &GivenUp,
+    (seq, row): (u64, DeadLetterIndexEntry),
+) -> Option<(u64, RefusedEntry)> {
     let taken = which.takes_instant(label.instant(row.low));
     taken.then(|| (seq, row.unpack()))
 }
 
-fn unpacked_other(which: &GivenUp, (seq, other): (u64, Other)) -> Option<(u64, Held)> {
+fn unpacked_overflow(
+    which: &GivenUp,
+    (seq, other): (u64, OverflowEntry),
+) -> Option<(u64, RefusedEntry)> {
     let (held, why) = other.unpack();
     takes(which, why).then_some((seq, held))
 }
 
-type Rows<'a> = Box<dyn Iterator<Item = (u64, Held)> + 'a>;
+type DeadLetterRows<'a> = Box<dyn Iterator<Item = (u64, RefusedEntry)> + 'a>;
 
-fn boxed<'a>(rows: impl Iterator<Item = (u64, Held)> + 'a) -> Rows<'a> {
+fn boxed<'a>(rows: impl Iterator<Item = (u64, RefusedEntry)> + 'a) -> DeadLetterRows<'a> {
     Box::new(rows)
 }
 
 /// Merges the entries of several runs into one order.
-struct Merged<'a, F> {
+struct MergeIter<'a, F> {
     /// Each run with its next entry.
-    runs: Vec<((u64, Held), Rows<'a>)>,
+    runs: Vec<((u64, RefusedEntry), DeadLetterRows<'a>)>,
     comes_before: F,
 }
 
-impl<'a, F: Fn(u64, u64) -> bool> Merged<'a, F> {
-    fn new(runs: impl Iterator<Item = Rows<'a>>, comes_before: F) -> Self {
+impl<'a, F: Fn(u64, u64) -> bool> MergeIter<'a, F> {
+    fn new(runs: impl Iterator<Item = DeadLetterRows<'a>>, comes_before: F) -> Self {
         let begun = runs.filter_map(|mut rows| Some((rows.next()?, rows)));
         Self {
             runs: begun.collect(),
@@ -279,8 +295,8 @@ impl<'a, F: Fn(u64, u64) -> bool> Merged<'a, F> {
     }
 }
 
-impl<F: Fn(u64, u64) -> bool> Iterator for Merged<'_, F> {
-    type Item = (u64, Held);
+impl<F: Fn(u64, u64) -> bool> Iterator for MergeIter<'_, F> {
+    type Item = (u64, RefusedEntry);
 
     fn next(&mut self) -> Option<Self::Item> {
         let mut first = 0;

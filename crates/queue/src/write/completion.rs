@@ -4,15 +4,15 @@ use bridge_core::{Placement, StoreError, View};
 use tracing::warn;
 
 use crate::index::SlotId;
-use crate::shared::{Change, Place, Put, Request, State};
-use crate::write::Writer;
-use crate::write::batch::Batch;
-use crate::write::draft::Outcome;
+use crate::shared::{JournalState, MoveKind, PutRequest, PutSlot, WriteRequest};
+use crate::write::JournalWriter;
+use crate::write::batch::WriteBatch;
+use crate::write::draft::WriteOutcome;
 
-impl Writer {
+impl JournalWriter {
     /// Applies a durable batch to the index, and answers its requests.
-    pub(crate) fn succeed(&mut self, batch: Batch) {
-        let Batch {
+    pub(crate) fn succeed(&mut self, batch: WriteBatch) {
+        let WriteBatch {
             mut requests,
             mut outcomes,
             mut draft,
@@ -32,21 +32,23 @@ impl Writer {
         for (request, outcome) in requests.drain(..).zip(outcomes.drain(..)) {
             // The caller may have stopped waiting. The request is carried out all the same.
             match (request, outcome) {
-                (Request::Put(put), Outcome::Put(seq)) => drop(put.answer.send(Ok(seq))),
-                (Request::Move { answer, .. }, Outcome::Moved(moved)) => drop(answer.send(moved)),
-                (Request::Flush(answer), _) => drop(answer.send(Ok(()))),
+                (WriteRequest::Put(put), WriteOutcome::Put(seq)) => drop(put.answer.send(Ok(seq))),
+                (WriteRequest::Move { answer, .. }, WriteOutcome::Moved(moved)) => {
+                    drop(answer.send(moved));
+                }
+                (WriteRequest::Flush(answer), _) => drop(answer.send(Ok(()))),
                 _ => {}
             }
         }
-        self.keep(draft.bytes);
+        self.recycle_buffer(draft.bytes);
     }
 
     /// Answers requests that failed.
-    pub(crate) fn fail(&mut self, batch: Vec<Request>, error: &StoreError) {
+    pub(crate) fn fail(&mut self, batch: Vec<WriteRequest>, error: &StoreError) {
         let mut state = self.shared.lock();
         if matches!(error, StoreError::Full { .. }) && !state.stats.full {
             state.stats.full = true;
-            self.tidying.may_be_due = true;
+            self.compaction.may_be_due = true;
             warn!(
                 event = "journal_full",
                 error = %error,
@@ -55,10 +57,10 @@ impl Writer {
         }
         for request in &batch {
             match request {
-                Request::Put(put) => state.put_failed(put),
+                WriteRequest::Put(put) => state.put_failed(put),
                 request => state.done(request),
             }
-            if let Request::Settle { slot, seq } = request {
+            if let WriteRequest::Settle { slot, seq } = request {
                 state.settle_at_once(*slot, *seq);
             }
         }
@@ -66,55 +68,55 @@ impl Writer {
         for request in batch {
             let failed = error.clone();
             match request {
-                Request::Put(put) => drop(put.answer.send(Err(failed))),
-                Request::Move { answer, .. } => drop(answer.send(Err(failed))),
-                Request::Flush(answer) => drop(answer.send(Err(failed))),
-                Request::Settle { .. } => {}
+                WriteRequest::Put(put) => drop(put.answer.send(Err(failed))),
+                WriteRequest::Move { answer, .. } => drop(answer.send(Err(failed))),
+                WriteRequest::Flush(answer) => drop(answer.send(Err(failed))),
+                WriteRequest::Settle { .. } => {}
             }
         }
     }
 }
 
 /// Splits requests into those that need new space, and those that help to drain a full disk.
-pub(crate) fn split(requests: Vec<Request>) -> (Vec<Request>, Vec<Request>) {
-    requests.into_iter().partition(Request::takes_space)
+pub(crate) fn split(requests: Vec<WriteRequest>) -> (Vec<WriteRequest>, Vec<WriteRequest>) {
+    requests.into_iter().partition(WriteRequest::takes_space)
 }
 
-impl Request {
+impl WriteRequest {
     pub(crate) const fn takes_space(&self) -> bool {
         matches!(
             self,
             Self::Put(_)
                 | Self::Move {
-                    change: Change::Redrive(_),
+                    change: MoveKind::Redrive(_),
                     ..
                 }
         )
     }
 }
 
-impl State {
+impl JournalState {
     /// Whether an earlier put for one of the places has failed, and `resume` was not called since.
-    pub(crate) fn is_behind(&mut self, places: &[Place]) -> bool {
+    pub(crate) fn is_behind(&mut self, places: &[PutSlot]) -> bool {
         places
             .iter()
-            .any(|place| self.traffic(place.slot).failed >= Some(place.epoch))
+            .any(|place| self.pending(place.slot).failed >= Some(place.epoch))
     }
 
     /// Removes a failed put from the pending requests, and refuses the puts behind it until
     /// `resume` is called.
-    pub(crate) fn put_failed(&mut self, put: &Put) {
+    pub(crate) fn put_failed(&mut self, put: &PutRequest) {
         self.put_ended(put);
         for place in &put.places {
-            let traffic = self.traffic(place.slot);
+            let traffic = self.pending(place.slot);
             traffic.failed = traffic.failed.max(Some(place.epoch));
         }
     }
 
-    fn put_ended(&mut self, put: &Put) {
+    fn put_ended(&mut self, put: &PutRequest) {
         let size = put.message.message.size();
         for place in &put.places {
-            let traffic = self.traffic(place.slot);
+            let traffic = self.pending(place.slot);
             if place.placement == Placement::Queue {
                 traffic.received.pop_front();
             }
@@ -125,11 +127,11 @@ impl State {
     }
 
     /// Removes a request from the pending requests.
-    fn done(&mut self, request: &Request) {
+    fn done(&mut self, request: &WriteRequest) {
         match request {
-            Request::Put(put) => self.put_ended(put),
-            Request::Move { slot, seq, .. } | Request::Settle { slot, seq } => {
-                let moving = &mut self.traffic(*slot).moving;
+            WriteRequest::Put(put) => self.put_ended(put),
+            WriteRequest::Move { slot, seq, .. } | WriteRequest::Settle { slot, seq } => {
+                let moving = &mut self.pending(*slot).moving;
                 if let Some(count) = moving.get_mut(seq) {
                     *count -= 1;
                     if *count == 0 {
@@ -137,7 +139,7 @@ impl State {
                     }
                 }
             }
-            Request::Flush(_) => {}
+            WriteRequest::Flush(_) => {}
         }
     }
 

@@ -8,25 +8,25 @@ use std::path::{Path, PathBuf};
 use bridge_core::StoreError;
 use tracing::warn;
 
-use crate::disk::Disk;
-use crate::disk::head::Head;
+use crate::disk::FileSystem;
+use crate::disk::head::HeadFile;
 use crate::format::segment::Salt;
-use crate::write::Writer;
-use crate::write::active::{Active, Next, store_error};
+use crate::write::JournalWriter;
+use crate::write::active::{ActiveSegment, PreparedSegment, store_error};
 
 /// The state of the work that is done in advance.
 #[derive(Debug, Default)]
-pub(super) struct Ahead {
-    next: Option<Next>,
+pub(super) struct BackgroundWork {
+    next: Option<PreparedSegment>,
     /// The number for which the next segment was last prepared, successfully or not.
     tried: u64,
     /// The newest segment, until the head names it.
-    unnoted: Option<u64>,
+    not_in_head: Option<u64>,
     /// Files of retired segments that are not deleted yet.
     retired: VecDeque<PathBuf>,
 }
 
-impl Writer {
+impl JournalWriter {
     /// The current segment, its salt and its length. If the current segment is full, this begins a
     /// new one.
     pub(super) fn segment(&mut self) -> Result<(u32, Salt, u64), StoreError> {
@@ -44,7 +44,7 @@ impl Writer {
     /// Whether the next batch has to begin a new segment.
     pub(super) fn wants_segment(&self) -> bool {
         let limit = self.shared.options.segment_bytes;
-        let has_room = |active: &Active| active.len < limit;
+        let has_room = |active: &ActiveSegment| active.len < limit;
         !self.active.as_ref().is_some_and(has_room)
     }
 
@@ -56,10 +56,10 @@ impl Writer {
         let older = self.older_segments();
         let shared = self.shared.clone();
         let (disk, layout) = (&*shared.disk, &shared.layout);
-        let next = self.ahead.next.take();
+        let next = self.background.next.take();
         let begun = match next.filter(|next| next.is_for(first_seq, &older)) {
             Some(next) => Ok(next),
-            None => Next::prepare(disk, layout, first_seq, older),
+            None => PreparedSegment::prepare(disk, layout, first_seq, older),
         }
         .and_then(|next| next.begin(disk, layout));
         let mut state = shared.lock();
@@ -70,7 +70,7 @@ impl Writer {
                 state.stats.syncs += 1;
                 self.active = Some(active);
                 self.next_seq += 1;
-                self.ahead.unnoted = Some(first_seq);
+                self.background.not_in_head = Some(first_seq);
                 Ok(())
             }
             Err(error) => {
@@ -94,17 +94,18 @@ impl Writer {
 
     /// Does one piece of work in advance. Returns whether there was any. Errors are ignored here:
     /// the same work is done again when it is needed, and reports its errors then.
-    pub(super) fn work_ahead(&mut self) -> bool {
+    pub(super) fn background_step(&mut self) -> bool {
         let shared = self.shared.clone();
         let (disk, layout) = (&*shared.disk, &shared.layout);
-        if self.active.is_some() && self.wants_segment() && self.ahead.tried != self.next_seq {
-            self.ahead.tried = self.next_seq;
+        if self.active.is_some() && self.wants_segment() && self.background.tried != self.next_seq {
+            self.background.tried = self.next_seq;
             let older = self.older_segments();
-            self.ahead.next = Next::prepare(disk, layout, self.next_seq, older).ok();
-        } else if let Some(path) = self.ahead.retired.pop_front() {
+            self.background.next =
+                PreparedSegment::prepare(disk, layout, self.next_seq, older).ok();
+        } else if let Some(path) = self.background.retired.pop_front() {
             unlink(disk, &path);
-        } else if let Some(first_seq) = self.ahead.unnoted.take() {
-            Head::note(disk, layout, first_seq, first_seq.saturating_add(1));
+        } else if let Some(first_seq) = self.background.not_in_head.take() {
+            HeadFile::update(disk, layout, first_seq, first_seq.saturating_add(1));
         } else {
             return false;
         }
@@ -114,18 +115,18 @@ impl Writer {
     /// Deletes the file of a retired segment later, because deleting a large file takes
     /// milliseconds and batches go first. If the disk is full, this deletes it at once.
     pub(super) fn unlink_soon(&mut self, path: PathBuf) {
-        self.ahead.retired.push_back(path);
+        self.background.retired.push_back(path);
         if self.shared.lock().stats.full {
             self.unlink_retired();
         }
     }
 
     pub(super) fn has_retired(&self) -> bool {
-        !self.ahead.retired.is_empty()
+        !self.background.retired.is_empty()
     }
 
     pub(super) fn unlink_retired(&mut self) {
-        for path in self.ahead.retired.drain(..) {
+        for path in self.background.retired.drain(..) {
             unlink(&*self.shared.disk, &path);
         }
     }
@@ -139,12 +140,12 @@ impl Writer {
         // If numbers were skipped and nothing was written since, the last number is not known.
         if let (Some(_), Some(first_seq)) = (&self.active, last) {
             let (disk, layout) = (&*self.shared.disk, &self.shared.layout);
-            Head::note(disk, layout, first_seq, self.next_seq);
+            HeadFile::update(disk, layout, first_seq, self.next_seq);
         }
     }
 }
 
-fn unlink(disk: &dyn Disk, path: &Path) {
+fn unlink(disk: &dyn FileSystem, path: &Path) {
     if let Err(error) = disk.remove(path) {
         warn!(
             event = "journal_segment_not_removed",

@@ -1,65 +1,65 @@
-//! The pipe between the writer and the disk: while one batch is made durable, the writer drafts the
-//! next one. The next batch goes to the disk as soon as the disk is free.
+//! The pipeline between the writer and the disk: while one batch is made durable, the writer drafts
+//! the next one. The next batch goes to the disk as soon as the disk is free.
 //!
 //! ```text
 //! writer ─ drafts ─► open batch ─ the disk is free ─► write, fdatasync ─► done ─► writer: answers
 //! ```
 //!
 //! Each batch goes to the disk only when the one before is durable. So a crash leaves the same
-//! result as if one thread did everything. If a batch fails, the pipe stops until the writer has
-//! taken back the batch behind it.
+//! result as if one thread did everything. If a batch fails, the pipeline stops until the writer
+//! has taken back the batch behind it.
 
 use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
-use crate::shared::Shared;
-use crate::write::active::Append;
-use crate::write::batch::Batch;
+use crate::shared::JournalShared;
+use crate::write::active::AppendResult;
+use crate::write::batch::WriteBatch;
 
-/// The batches in the pipe.
+/// The batches in the pipeline.
 #[derive(Debug, Default)]
-pub(crate) struct Stages {
+pub(crate) struct PipelineState {
     /// The batch that is being drafted. It grows until the disk is free.
-    pub(crate) open: Option<Batch>,
+    pub(crate) open: Option<WriteBatch>,
     /// The batch that goes to the disk next. It does not grow any more.
-    next: Option<Batch>,
+    next: Option<WriteBatch>,
     /// Whether the disk handles a batch, or is about to.
-    flying: bool,
+    in_flight: bool,
     /// Whether a batch has failed. Nothing goes to the disk until the writer has taken back the
     /// batch behind it.
     halted: bool,
     /// The finished batches with their results, in order. A failed one is always the last.
-    done: VecDeque<(Batch, Append)>,
+    done: VecDeque<(WriteBatch, AppendResult)>,
     closing: bool,
     /// Whether the other thread has panicked.
     broken: bool,
 }
 
-/// The state that both ends of the pipe share.
+/// The state that both ends of the pipeline share.
 #[derive(Debug, Default)]
-pub(crate) struct Inner {
-    stages: Mutex<Stages>,
+pub(crate) struct PipelineShared {
+    stages: Mutex<PipelineState>,
 }
 
-impl Inner {
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Stages> {
+impl PipelineShared {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, PipelineState> {
         self.stages.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// The writer's end of the pipe. The other end is a thread that stops with the pipe. A journal
-/// without threads has none: there, the caller of `Steps::step` does this work.
+/// The writer's end of the pipeline. The other end is a thread that stops with the pipeline. A
+/// journal without threads has none: there, the caller of `Steps::step` does this work.
 #[derive(Debug, Default)]
-pub(crate) struct Pipe {
-    inner: Arc<Inner>,
+pub(crate) struct WritePipeline {
+    inner: Arc<PipelineShared>,
     thread: Option<JoinHandle<()>>,
 }
 
-impl Pipe {
-    pub(crate) fn start(shared: Arc<Shared>) -> io::Result<Self> {
-        let inner = Arc::new(Inner::default());
+impl WritePipeline {
+    pub(crate) fn start(shared: Arc<JournalShared>) -> io::Result<Self> {
+        let inner = Arc::new(PipelineShared::default());
         let other = inner.clone();
         let thread = thread::Builder::new().name("journal-sync".to_owned());
         Ok(Self {
@@ -68,11 +68,11 @@ impl Pipe {
         })
     }
 
-    pub(crate) fn lock(&self) -> MutexGuard<'_, Stages> {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, PipelineState> {
         self.inner.lock()
     }
 
-    pub(crate) fn inner(&self) -> Arc<Inner> {
+    pub(crate) fn inner(&self) -> Arc<PipelineShared> {
         self.inner.clone()
     }
 
@@ -82,16 +82,16 @@ impl Pipe {
     }
 
     /// Gives a batch to the other end, which makes it durable. The writer continues.
-    pub(crate) fn hand_over(&self, batch: Batch) {
+    pub(crate) fn submit(&self, batch: WriteBatch) {
         let mut stages = self.lock();
         stages.next = Some(batch);
-        stages.flying = true;
+        stages.in_flight = true;
         drop(stages);
         self.wake();
     }
 
     /// Takes the batches that were finished since the last call.
-    pub(crate) fn take_done(&self) -> VecDeque<(Batch, Append)> {
+    pub(crate) fn take_done(&self) -> VecDeque<(WriteBatch, AppendResult)> {
         std::mem::take(&mut self.lock().done)
     }
 
@@ -102,10 +102,10 @@ impl Pipe {
     }
 }
 
-impl Stages {
+impl PipelineState {
     /// The drafted batch, if the disk is free and all earlier batches are answered.
-    pub(crate) fn take_ready(&mut self) -> Option<Batch> {
-        if self.flying || self.halted || !self.done.is_empty() {
+    pub(crate) fn take_ready(&mut self) -> Option<WriteBatch> {
+        if self.in_flight || self.halted || !self.done.is_empty() {
             None
         } else {
             self.open.take()
@@ -113,28 +113,28 @@ impl Stages {
     }
 
     #[cfg(test)]
-    pub(crate) const fn is_flying(&self) -> bool {
-        self.flying
+    pub(crate) const fn is_in_flight(&self) -> bool {
+        self.in_flight
     }
 
     /// The next batch for the disk.
-    pub(crate) const fn take_next(&mut self) -> Option<Batch> {
+    pub(crate) const fn take_next(&mut self) -> Option<WriteBatch> {
         self.next.take()
     }
 
     /// Records the result of the batch at the disk. After a success, the next batch may go.
-    pub(crate) fn land(&mut self, batch: Batch, appended: Append) {
-        if matches!(appended, Append::Done) {
+    pub(crate) fn complete(&mut self, batch: WriteBatch, appended: AppendResult) {
+        if matches!(appended, AppendResult::Done) {
             self.next = self.open.take();
         } else {
             self.halted = true;
         }
-        self.flying = self.next.is_some();
+        self.in_flight = self.next.is_some();
         self.done.push_back((batch, appended));
     }
 
     /// Takes back the batch that was drafted behind a failed one.
-    pub(crate) fn take_back(&mut self) -> Option<Batch> {
+    pub(crate) fn take_back(&mut self) -> Option<WriteBatch> {
         self.halted = false;
         self.open.take()
     }
@@ -144,13 +144,13 @@ impl Stages {
         self.broken
     }
 
-    /// Whether the pipe is empty, so that the writer may change the segment.
+    /// Whether the pipeline is empty, so that the writer may change the segment.
     pub(crate) fn is_idle(&self) -> bool {
-        !self.flying && self.open.is_none() && self.done.is_empty()
+        !self.in_flight && self.open.is_none() && self.done.is_empty()
     }
 }
 
-impl Drop for Pipe {
+impl Drop for WritePipeline {
     fn drop(&mut self) {
         self.lock().closing = true;
         self.wake();
@@ -167,9 +167,9 @@ impl Drop for Pipe {
 
 /// Tells the writer if the other thread panics. The batch at this thread is lost then, and the
 /// journal ends.
-struct BrokenByPanic<'a>(&'a Inner, &'a Shared);
+struct PipelinePanicGuard<'a>(&'a PipelineShared, &'a JournalShared);
 
-impl Drop for BrokenByPanic<'_> {
+impl Drop for PipelinePanicGuard<'_> {
     fn drop(&mut self) {
         if thread::panicking() {
             self.0.lock().broken = true;
@@ -178,9 +178,9 @@ impl Drop for BrokenByPanic<'_> {
     }
 }
 
-/// Makes batches durable until the pipe is closed.
-fn run(inner: &Inner, shared: &Shared) {
-    let _broken = BrokenByPanic(inner, shared);
+/// Makes batches durable until the pipeline is closed.
+fn run(inner: &PipelineShared, shared: &JournalShared) {
+    let _broken = PipelinePanicGuard(inner, shared);
     let mut stages = inner.lock();
     loop {
         let Some(batch) = stages.take_next() else {
@@ -195,7 +195,7 @@ fn run(inner: &Inner, shared: &Shared) {
         drop(stages);
         let appended = batch.append();
         stages = inner.lock();
-        stages.land(batch, appended);
+        stages.complete(batch, appended);
         shared.wake();
     }
 }
@@ -207,25 +207,25 @@ mod tests {
     use bridge_core::StoreError;
 
     use super::*;
-    use crate::disk::{Disk as _, Layout};
+    use crate::disk::{FileSystem as _, FolderLayout};
     use crate::testing::sim::SimDisk;
-    use crate::write::active::Next;
-    use crate::write::draft::Draft;
+    use crate::write::active::PreparedSegment;
+    use crate::write::draft::BatchBuffer;
 
-    fn batch(base: u64) -> Batch {
-        let (disk, layout) = (SimDisk::default(), Layout::new(Path::new("/data")));
+    fn batch(base: u64) -> WriteBatch {
+        let (disk, layout) = (SimDisk::default(), FolderLayout::new(Path::new("/data")));
         disk.create_folder(&layout.journal()).unwrap();
-        let next = Next::prepare(&disk, &layout, 1, Vec::new()).unwrap();
+        let next = PreparedSegment::prepare(&disk, &layout, 1, Vec::new()).unwrap();
         let active = next.begin(&disk, &layout).unwrap();
-        let draft = Draft::new(0, active.salt, base, 2, Vec::new());
-        Batch::new(draft, active.sink)
+        let draft = BatchBuffer::new(0, active.salt, base, 2, Vec::new());
+        WriteBatch::new(draft, active.appender)
     }
 
-    fn at_the_disk() -> Stages {
-        Stages {
-            flying: true,
+    fn at_the_disk() -> PipelineState {
+        PipelineState {
+            in_flight: true,
             open: Some(batch(200)),
-            ..Stages::default()
+            ..PipelineState::default()
         }
     }
 
@@ -233,9 +233,9 @@ mod tests {
     fn the_drafted_batch_leaves_when_the_disk_is_free() {
         let mut stages = at_the_disk();
         assert!(stages.take_ready().is_none(), "the disk is busy");
-        stages.land(batch(100), Append::Done);
+        stages.complete(batch(100), AppendResult::Done);
         assert_eq!(stages.next.take().map(|next| next.draft.base), Some(200));
-        stages.land(batch(200), Append::Done);
+        stages.complete(batch(200), AppendResult::Done);
         assert!(!stages.is_idle(), "two batches are not answered yet");
         assert_eq!(stages.done.len(), 2);
         stages.open = Some(batch(300));
@@ -250,8 +250,8 @@ mod tests {
     #[test]
     fn nothing_follows_a_failure_before_it_was_taken_back() {
         let mut stages = at_the_disk();
-        stages.land(batch(100), Append::CutBack(StoreError::Closed));
-        assert!(stages.next.is_none() && !stages.flying);
+        stages.complete(batch(100), AppendResult::Truncated(StoreError::Closed));
+        assert!(stages.next.is_none() && !stages.in_flight);
         assert!(
             stages.take_ready().is_none(),
             "it would leave a gap in the file"

@@ -6,9 +6,9 @@ use proptest::prelude::*;
 use super::*;
 
 #[test]
-fn a_dead_letter_takes_32_bytes_and_one_on_no_shelf_44() {
-    assert_eq!(size_of::<(u32, Shelved)>(), 32);
-    assert_eq!(size_of::<(u32, Other)>(), 44);
+fn a_dead_letter_takes_32_bytes_and_one_in_no_bucket_44() {
+    assert_eq!(size_of::<(u32, DeadLetterIndexEntry)>(), 32);
+    assert_eq!(size_of::<(u32, OverflowEntry)>(), 44);
 }
 
 fn reasons() -> impl Strategy<Value = Reason> {
@@ -27,26 +27,26 @@ fn instants() -> impl Strategy<Value = Timestamp> {
     prop_oneof![4 => near, 1 => 0..u64::MAX].prop_map(Timestamp::from_millis)
 }
 
-fn whys() -> impl Strategy<Value = Why> {
-    (reasons(), instants()).prop_map(|(reason, at)| Why { reason, at })
+fn whys() -> impl Strategy<Value = DeadLetterCause> {
+    (reasons(), instants()).prop_map(|(reason, at)| DeadLetterCause { reason, at })
 }
 
-/// Entries; some of them have lengths that do not fit on a shelf.
-fn entries() -> impl Strategy<Value = Held> {
+/// Entries; some of them have lengths that do not fit in a bucket.
+fn entries() -> impl Strategy<Value = RefusedEntry> {
     let lens = || prop_oneof![4 => 1..600_u32, 1 => 65_000..70_000_u32];
     let size = prop_oneof![Just(0), Just(100), Just(1 << 30)];
     (lens(), size, prop::option::of((0..9_u32, lens()))).prop_map(|(overhead, size, apart)| {
-        let location = Location {
+        let location = FrameLocation {
             segment: 3,
             offset: 7,
             len: size + overhead,
         };
-        let apart = apart.map(|(segment, len)| Location {
+        let apart = apart.map(|(segment, len)| FrameLocation {
             segment,
             offset: 8,
             len,
         });
-        Held {
+        RefusedEntry {
             location,
             info: apart.unwrap_or(location),
             size,
@@ -63,10 +63,10 @@ fn questions() -> impl Strategy<Value = GivenUp> {
     })
 }
 
-type Model = BTreeMap<u64, (Held, Why)>;
+type Model = BTreeMap<u64, (RefusedEntry, DeadLetterCause)>;
 
 fn compare(
-    dead: &DeadLetters,
+    dead: &DeadLetterIndex,
     model: &Model,
     which: GivenUp,
     at: u64,
@@ -91,7 +91,7 @@ proptest! {
         steps in prop::collection::vec((0..300_u64, prop::option::of((entries(), whys()))), 0..600),
         questions in prop::collection::vec((questions(), 0..300_u64), 1..20),
     ) {
-        let mut dead = DeadLetters::default();
+        let mut dead = DeadLetterIndex::default();
         let mut model = Model::new();
         for (seq, entry) in steps {
             // An existing entry is always removed before it is inserted again.
@@ -103,8 +103,8 @@ proptest! {
             }
             prop_assert_eq!(dead.len(), model.len());
         }
-        prop_assert!(dead.shelves.len() <= SHELVES);
-        prop_assert!(dead.shelves.values().all(|run| !run.is_empty()));
+        prop_assert!(dead.buckets.len() <= MAX_BUCKETS);
+        prop_assert!(dead.buckets.values().all(|run| !run.is_empty()));
         compare(&dead, &model, GivenUp::ALL, 0)?;
         for (which, at) in questions {
             compare(&dead, &model, which, at)?;
@@ -113,24 +113,24 @@ proptest! {
 }
 
 #[test]
-fn the_number_of_shelves_is_limited() {
-    let location = Location {
+fn the_number_of_buckets_is_limited() {
+    let location = FrameLocation {
         segment: 0,
         offset: 0,
         len: 10,
     };
-    let held = Held {
+    let held = RefusedEntry {
         location,
         info: location,
         size: 0,
     };
-    let mut dead = DeadLetters::default();
+    let mut dead = DeadLetterIndex::default();
     for seq in 0..1_000_u64 {
         let at = Timestamp::from_millis(seq << 32);
         let reason = Reason::Expired;
-        dead.insert(seq, held, Why { reason, at });
+        dead.insert(seq, held, DeadLetterCause { reason, at });
     }
-    assert_eq!(dead.shelves.len(), SHELVES);
+    assert_eq!(dead.buckets.len(), MAX_BUCKETS);
     assert_eq!(dead.count(&GivenUp::ALL), 1_000);
     let which = GivenUp {
         since: Some(Timestamp::from_millis(100 << 32)),
@@ -141,5 +141,5 @@ fn the_number_of_shelves_is_limited() {
     for seq in 0..1_000 {
         assert!(dead.remove(seq).is_some());
     }
-    assert_eq!((dead.len(), dead.shelves.len()), (0, 0));
+    assert_eq!((dead.len(), dead.buckets.len()), (0, 0));
 }

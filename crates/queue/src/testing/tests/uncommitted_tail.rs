@@ -3,7 +3,7 @@
 
 use super::steps::Life;
 use super::*;
-use crate::disk::Layout;
+use crate::disk::FolderLayout;
 
 /// Options with which all unneeded space is freed at once.
 fn without_slack() -> JournalOptions {
@@ -13,7 +13,8 @@ fn without_slack() -> JournalOptions {
     }
 }
 
-/// A journal in which nine of ten messages are settled, so that tidying copies the others forward.
+/// A journal in which nine of ten messages are settled, so that compaction copies the others
+/// forward.
 fn with_little_alive(disk: &SimDisk) -> (Life, Vec<u64>) {
     let (mut life, _) = Life::with(disk, without_slack());
     let mut done = Vec::new();
@@ -110,7 +111,7 @@ fn case_55_a_damaged_journal_opens_on_a_full_disk_and_loses_nothing_more() {
             let (path, mut bytes) = segments(&disk).into_iter().nth(segment).unwrap();
             damage(&mut bytes);
             disk.put(&path, bytes.clone());
-            disk.take(&Layout::new(&folder()).lock());
+            disk.take(&FolderLayout::new(&folder()).lock());
             disk.set_capacity(Some(disk.used()));
             let what = format!("{what} in segment {segment}");
 
@@ -121,7 +122,7 @@ fn case_55_a_damaged_journal_opens_on_a_full_disk_and_loses_nothing_more() {
             let left = read(&journal, 0, View::Queue);
             assert!(left.len() as u64 > total / 2, "{what}: {}", left.len());
             // The journal can be drained.
-            let done: Vec<Seq> = left.iter().map(|seated| seated.seq).collect();
+            let done: Vec<Seq> = left.iter().map(|stored_entry| stored_entry.seq).collect();
             journal.settle(&key(0), &done);
             block_on(journal.flush()).unwrap();
             disk.set_capacity(None);
@@ -139,7 +140,7 @@ fn i14_a_lock_file_that_has_no_room_does_not_keep_a_journal_from_opening() {
     let (journal, _) = open(&disk);
     put(&journal, 1);
     drop(journal);
-    disk.take(&Layout::new(&folder()).lock());
+    disk.take(&FolderLayout::new(&folder()).lock());
     disk.set_capacity(Some(disk.used()));
     let (journal, report) = open(&disk);
     assert_eq!(report.damage, []);

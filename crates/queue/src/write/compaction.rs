@@ -10,70 +10,72 @@ use std::time::Duration;
 use bridge_core::{Placement, StoreError};
 use tracing::warn;
 
-use crate::format::frame::{Frame, Kind};
+use crate::format::frame::{JournalFrame, RecordKind};
 use crate::format::record::{
-    MessageHead, Record, SeqRange, encode_deferral, encode_delete, encode_giving_up, encode_places,
-    encode_seqs, encode_settle,
+    JournalRecord, MessageHead, SeqRange, encode_dead_letter_move, encode_deferral, encode_delete,
+    encode_places, encode_seqs, encode_settle,
 };
-use crate::format::segment::Header;
-use crate::index::effect::Effect;
-use crate::index::run::{Entry, Location};
-use crate::index::{Index, SlotId, Standing};
-use crate::read::fetch::{Address, reason_in};
-use crate::read::walk::{Step, walk};
-use crate::read::window::Window;
-use crate::shared::State;
-use crate::write::Writer;
-use crate::write::draft::Draft;
+use crate::format::segment::SegmentHeader;
+use crate::index::effect::IndexChange;
+use crate::index::entry::{FrameLocation, IndexEntry};
+use crate::index::{EntryView, JournalIndex, SlotId};
+use crate::read::fetch::{FrameAddress, reason_in};
+use crate::read::walk::{WalkItem, walk};
+use crate::read::window::SegmentBuffer;
+use crate::shared::JournalState;
+use crate::write::JournalWriter;
+use crate::write::draft::BatchBuffer;
 
 /// About how many bytes are copied between two batches.
-const STRIDE: usize = 256 << 10;
+const COPY_STEP_BYTES: usize = 256 << 10;
 /// The pause after a failure. It doubles with each further failure.
-const PAUSE: Duration = Duration::from_secs(1);
+const MIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The longest pause.
-const LONGEST_PAUSE: Duration = Duration::from_secs(32);
+const MAX_RETRY_DELAY: Duration = Duration::from_secs(32);
 
-/// The state of tidying between its steps.
+/// The state of compaction between its steps.
 #[derive(Debug)]
-pub(crate) struct Tidying {
-    copying: Option<Copying>,
+pub(crate) struct Compaction {
+    copying: Option<SegmentCopy>,
     /// Segments with unreadable entries. They are not copied.
     stuck: BTreeSet<u32>,
     /// The end of the pause after a failure.
     not_before: Option<Duration>,
     /// The length of the last pause, if the last attempt failed.
-    pause: Option<Duration>,
+    retry_delay: Option<Duration>,
     /// Whether there may be space to free: something was written since the last check, or the last
     /// attempt failed.
     pub(crate) may_be_due: bool,
 }
 
-impl Tidying {
-    /// The first check looks at what earlier runs have left.
+impl Compaction {
+    /// The first check covers the segments of earlier runs.
     pub(crate) const fn new() -> Self {
         Self {
             copying: None,
             stuck: BTreeSet::new(),
             not_before: None,
-            pause: None,
+            retry_delay: None,
             may_be_due: true,
         }
     }
 
-    fn is_resting(&self, now: Duration) -> bool {
+    fn is_backing_off(&self, now: Duration) -> bool {
         self.not_before.is_some_and(|end| end > now)
     }
 
-    /// When tidying is retried, even if nothing is written before.
+    /// When compaction is retried, even if nothing is written before.
     pub(crate) fn due_at(&self) -> Option<Duration> {
         self.not_before.filter(|_| self.may_be_due)
     }
 
     /// Begins a pause after a failure. Returns its length.
-    fn rest(&mut self, now: Duration) -> Duration {
-        let pause = self.pause.map_or(PAUSE, |last| last.saturating_mul(2));
-        let pause = pause.min(LONGEST_PAUSE);
-        self.pause = Some(pause);
+    fn back_off(&mut self, now: Duration) -> Duration {
+        let pause = self
+            .retry_delay
+            .map_or(MIN_RETRY_DELAY, |last| last.saturating_mul(2));
+        let pause = pause.min(MAX_RETRY_DELAY);
+        self.retry_delay = Some(pause);
         self.not_before = Some(now.saturating_add(pause));
         self.may_be_due = true;
         pause
@@ -82,16 +84,16 @@ impl Tidying {
 
 /// A segment that is being copied forward.
 #[derive(Debug)]
-struct Copying {
+struct SegmentCopy {
     id: u32,
-    window: Window,
+    window: SegmentBuffer,
     /// The frames of the segment, and how many of them are finished.
-    frames: Vec<Location>,
+    frames: Vec<FrameLocation>,
     done: usize,
 }
 
 /// A binding that still has the message that is copied.
-struct Alive {
+struct LiveEntry {
     slot: SlotId,
     placement: Placement,
 }
@@ -106,50 +108,52 @@ fn unreadable(path: &Path, error: &io::Error) -> StoreError {
 
 /// Whether the current segment has to end before it is full, so that it can be deleted. On a full
 /// disk, this may be the only space that can be freed.
-fn ends_early(state: &State) -> bool {
-    state.stats.full && state.index.segments.last_is_dead_weight()
+fn ends_early(state: &JournalState) -> bool {
+    state.stats.full && state.index.segments.last_is_mostly_dead()
 }
 
-impl Writer {
+impl JournalWriter {
     /// Checks whether there is space to free, if anything was written since the last check. While
     /// the writer is `busy`, this is done only for more than `slack_bytes`.
-    pub(crate) fn wants_to_tidy(&mut self, busy: bool) -> bool {
-        if !self.tidying.may_be_due || self.tidying.is_resting(self.now) {
+    pub(crate) fn needs_compaction(&mut self, busy: bool) -> bool {
+        if !self.compaction.may_be_due || self.compaction.is_backing_off(self.now) {
             return false;
         }
         let options = &self.shared.options;
         let state = self.shared.lock();
         let segments = &state.index.segments;
-        let stuck = |id| self.tidying.stuck.contains(&id);
+        let stuck = |id| self.compaction.stuck.contains(&id);
         let dead = segments.count_dead();
-        let wanted = self.tidying.copying.is_some()
+        let wanted = self.compaction.copying.is_some()
             || dead * options.segment_bytes > options.slack_bytes
             || (dead > 0 && (!busy || state.stats.full))
             || ends_early(&state)
-            || segments.worth_copying(options.slack_bytes, stuck).is_some();
-        self.tidying.may_be_due = wanted || dead > 0;
+            || segments
+                .compaction_candidate(options.slack_bytes, stuck)
+                .is_some();
+        self.compaction.may_be_due = wanted || dead > 0;
         wanted
     }
 
-    /// Does one step of tidying. After a failure it pauses for a while, because only disk space
+    /// Does one step of compaction. After a failure it pauses for a while, because only disk space
     /// depends on it.
-    pub(crate) fn tidy(&mut self) {
-        if self.tidying.is_resting(self.now) {
+    pub(crate) fn compact(&mut self) {
+        if self.compaction.is_backing_off(self.now) {
             return;
         }
-        let mut result = self.tidy_step();
+        let mut result = self.compaction_step();
         if matches!(result, Err(StoreError::Full { .. })) {
             // This step frees more space than it needs.
             self.reserve.release();
-            result = self.tidy_step();
+            result = self.compaction_step();
         }
-        self.tidying.not_before = None;
-        self.tidying.may_be_due = self.tidying.copying.is_some();
+        self.compaction.not_before = None;
+        self.compaction.may_be_due = self.compaction.copying.is_some();
         match result {
-            Ok(()) => self.tidying.pause = None,
+            Ok(()) => self.compaction.retry_delay = None,
             Err(error) => {
-                self.tidying.copying = None;
-                let pause = self.tidying.rest(self.now);
+                self.compaction.copying = None;
+                let pause = self.compaction.back_off(self.now);
                 warn!(
                     event = "journal_not_tidied",
                     error = %error,
@@ -160,16 +164,16 @@ impl Writer {
         }
     }
 
-    fn tidy_step(&mut self) -> Result<(), StoreError> {
+    fn compaction_step(&mut self) -> Result<(), StoreError> {
         self.retire_dead()?;
         let ends_early = ends_early(&self.shared.lock());
         if ends_early {
             self.begin_segment()?;
         }
-        if self.tidying.copying.is_none() {
-            self.choose()?;
+        if self.compaction.copying.is_none() {
+            self.choose_segment()?;
         }
-        self.copy_on()?;
+        self.copy_next_frames()?;
         self.retire_dead()
     }
 
@@ -181,7 +185,7 @@ impl Writer {
         self.reserve.release();
         let retired = self.retire_dead();
         self.unlink_retired();
-        // A failure is retried, and reported, at the next step of tidying.
+        // A failure is retried, and reported, at the next step of compaction.
         retired.is_ok() && self.reserve.take().is_ok()
     }
 
@@ -195,7 +199,7 @@ impl Writer {
             self.write_settles()?;
             let mut draft = self.draft()?;
             let seqs: Vec<u64> = dead.iter().map(|(_, first_seq)| *first_seq).collect();
-            draft.append(Kind::Retire, |out| encode_seqs(out, &seqs));
+            draft.append(RecordKind::Retire, |out| encode_seqs(out, &seqs));
             self.commit(&draft)?;
             for (id, first_seq) in dead {
                 self.unlink_soon(self.shared.layout.segment(first_seq));
@@ -234,11 +238,11 @@ impl Writer {
     }
 
     /// Begins to copy a segment if more bytes are unneeded than needed.
-    fn choose(&mut self) -> Result<(), StoreError> {
+    fn choose_segment(&mut self) -> Result<(), StoreError> {
         let state = self.shared.lock();
         let segments = &state.index.segments;
-        let Some(victim) = segments.worth_copying(self.shared.options.slack_bytes, |id| {
-            self.tidying.stuck.contains(&id)
+        let Some(victim) = segments.compaction_candidate(self.shared.options.slack_bytes, |id| {
+            self.compaction.stuck.contains(&id)
         }) else {
             return Ok(());
         };
@@ -247,20 +251,27 @@ impl Writer {
         drop(state);
         let path = self.shared.layout.segment(first_seq);
         let failed = |error| unreadable(&path, &error);
-        let mut window = Window::open(&*self.shared.disk, &path).map_err(failed)?;
+        let mut window = SegmentBuffer::open(&*self.shared.disk, &path).map_err(failed)?;
         let mut frames = Vec::new();
-        walk(&mut window, &Header { first_seq, salt }, limit, |step| {
-            let Step::Frame(at, frame) = step else { return };
-            if let (Ok(offset), Ok(len)) = (u32::try_from(at), u32::try_from(frame.len)) {
-                frames.push(Location {
-                    segment: id,
-                    offset,
-                    len,
-                });
-            }
-        })
+        walk(
+            &mut window,
+            &SegmentHeader { first_seq, salt },
+            limit,
+            |step| {
+                let WalkItem::Frame(at, frame) = step else {
+                    return;
+                };
+                if let (Ok(offset), Ok(len)) = (u32::try_from(at), u32::try_from(frame.len)) {
+                    frames.push(FrameLocation {
+                        segment: id,
+                        offset,
+                        len,
+                    });
+                }
+            },
+        )
         .map_err(failed)?;
-        self.tidying.copying = Some(Copying {
+        self.compaction.copying = Some(SegmentCopy {
             id,
             window,
             frames,
@@ -270,13 +281,13 @@ impl Writer {
     }
 
     /// Copies the part that is still needed of the next frames.
-    fn copy_on(&mut self) -> Result<(), StoreError> {
-        let Some(mut copying) = self.tidying.copying.take() else {
+    fn copy_next_frames(&mut self) -> Result<(), StoreError> {
+        let Some(mut copying) = self.compaction.copying.take() else {
             return Ok(());
         };
         let mut draft = self.draft()?;
         let mut done = copying.done;
-        while draft.bytes.len() < STRIDE
+        while draft.bytes.len() < COPY_STEP_BYTES
             && let Some(location) = copying.frames.get(done)
         {
             done += 1;
@@ -305,20 +316,25 @@ impl Writer {
         }
         if copying.done < copying.frames.len() {
             drop(state);
-            self.tidying.copying = Some(copying);
+            self.compaction.copying = Some(copying);
         } else if !state.index.segments.copied(copying.id) {
-            self.tidying.stuck.insert(copying.id);
+            self.compaction.stuck.insert(copying.id);
         }
         Ok(())
     }
 
     /// Appends the part of one frame that is still needed.
-    fn copy_frame(&mut self, draft: &mut Draft, location: Location, frame: &Frame<'_>) {
-        let Ok(record) = Record::decode(frame) else {
+    fn copy_frame(
+        &mut self,
+        draft: &mut BatchBuffer,
+        location: FrameLocation,
+        frame: &JournalFrame<'_>,
+    ) {
+        let Ok(record) = JournalRecord::decode(frame) else {
             return;
         };
         match record {
-            Record::Put {
+            JournalRecord::Put {
                 seq,
                 places,
                 message,
@@ -326,38 +342,63 @@ impl Writer {
                 let names: Vec<&str> = places.iter().map(|(name, _)| *name).collect();
                 self.copy_message(draft, location, seq, &names, message);
             }
-            Record::Redrive {
+            JournalRecord::Redrive {
                 binding,
                 from,
                 message,
             } => {
                 self.copy_message(draft, location, frame.seq, &[binding], message);
-                self.copy_ending(draft, location.segment, binding, &[one(from)], Kind::Delete);
+                self.copy_tombstone(
+                    draft,
+                    location.segment,
+                    binding,
+                    &[one(from)],
+                    RecordKind::Delete,
+                );
             }
-            Record::Settle { binding, ranges } => {
-                self.copy_ending(draft, location.segment, binding, &ranges, Kind::Settle);
+            JournalRecord::Settle { binding, ranges } => {
+                self.copy_tombstone(
+                    draft,
+                    location.segment,
+                    binding,
+                    &ranges,
+                    RecordKind::Settle,
+                );
             }
-            Record::Delete { binding, seq } => {
-                self.copy_ending(draft, location.segment, binding, &[one(seq)], Kind::Delete);
+            JournalRecord::Delete { binding, seq } => {
+                self.copy_tombstone(
+                    draft,
+                    location.segment,
+                    binding,
+                    &[one(seq)],
+                    RecordKind::Delete,
+                );
             }
-            Record::Defer { binding, seq, info } => {
-                self.copy_info(draft, location, binding, seq, Kind::Defer, |out| {
+            JournalRecord::Defer { binding, seq, info } => {
+                self.copy_info(draft, location, binding, seq, RecordKind::Defer, |out| {
                     encode_deferral(out, binding, seq, &info);
                 });
             }
-            Record::DeadLetter { binding, seq, info } => {
-                self.copy_info(draft, location, binding, seq, Kind::DeadLetter, |out| {
-                    encode_giving_up(out, binding, seq, &info);
-                });
+            JournalRecord::DeadLetter { binding, seq, info } => {
+                self.copy_info(
+                    draft,
+                    location,
+                    binding,
+                    seq,
+                    RecordKind::DeadLetter,
+                    |out| {
+                        encode_dead_letter_move(out, binding, seq, &info);
+                    },
+                );
             }
-            Record::Segments(_) | Record::Retire(_) | Record::Gap => {}
+            JournalRecord::Segments(_) | JournalRecord::Retire(_) | JournalRecord::Gap => {}
         }
     }
 
     fn copy_message(
         &mut self,
-        draft: &mut Draft,
-        location: Location,
+        draft: &mut BatchBuffer,
+        location: FrameLocation,
         seq: u64,
         names: &[&str],
         message: &[u8],
@@ -367,16 +408,16 @@ impl Writer {
         };
         let mut alive = Vec::new();
         for name in names {
-            match self.still_here(location, seq, name) {
+            match self.live_placement(location, seq, name) {
                 Ok(place) => alive.extend(place.map(|place| (*name, place))),
-                // The circumstances cannot be read, so leave the entry in its segment.
+                // The refusal details cannot be read, so leave the entry in its segment.
                 Err(()) => return,
             }
         }
         if alive.is_empty() {
             return;
         }
-        let (_, at) = draft.append(Kind::Copy, |out| {
+        let (_, at) = draft.append(RecordKind::Copy, |out| {
             out.extend_from_slice(&seq.to_le_bytes());
             encode_places(
                 out,
@@ -384,28 +425,28 @@ impl Writer {
             );
             out.extend_from_slice(message);
         });
-        let entry = Entry {
+        let entry = IndexEntry {
             seq,
             received,
             location: at,
             size,
         };
-        for (_, Alive { slot, placement }) in alive {
-            draft.effects.push(Effect::Copied {
+        for (_, LiveEntry { slot, placement }) in alive {
+            draft.effects.push(IndexChange::Copied {
                 slot,
                 entry,
-                standing: Standing::of(&placement),
+                entry_view: EntryView::of(&placement),
             });
         }
     }
 
     /// The current placement of the entry, if its message is at this location.
-    fn still_here(
+    fn live_placement(
         &mut self,
-        location: Location,
+        location: FrameLocation,
         seq: u64,
         name: &str,
-    ) -> Result<Option<Alive>, ()> {
+    ) -> Result<Option<LiveEntry>, ()> {
         let state = self.shared.lock();
         let found = state.index.slot(name).and_then(|slot| {
             let (_, entry, info) = state.index.find(slot, seq)?;
@@ -414,59 +455,62 @@ impl Writer {
         let Some((slot, info)) = found else {
             return Ok(None);
         };
-        let info = info.map(|info| Address::of(&state.index, info));
+        let info = info.map(|info| FrameAddress::of(&state.index, info));
         drop(state);
         let placement = match info {
             None => Placement::Queue,
             Some(address) => {
-                self.fetcher.forget();
+                self.fetcher.clear_read_ahead();
                 let address = address.ok_or(())?;
                 let placement = self.fetcher.frame(address, |frame| reason_in(frame, name));
                 placement.map_err(drop)?
             }
         };
-        Ok(Some(Alive { slot, placement }))
+        Ok(Some(LiveEntry { slot, placement }))
     }
 
     /// Writes again that entries were removed, if another segment may still contain them.
-    fn copy_ending(
+    fn copy_tombstone(
         &self,
-        draft: &mut Draft,
+        draft: &mut BatchBuffer,
         from: u32,
         name: &str,
         ranges: &[SeqRange],
-        kind: Kind,
+        kind: RecordKind,
     ) {
         let state = self.shared.lock();
         let Some(slot) = state.index.slot(name) else {
             return;
         };
         let segments = &state.index.segments;
-        let needed = |range: &&SeqRange| segments.holders(**range, from).next().is_some();
+        let needed =
+            |range: &&SeqRange| segments.segments_containing(**range, from).next().is_some();
         let ranges: Vec<SeqRange> = ranges.iter().filter(needed).copied().collect();
         drop(state);
         let Some(first) = ranges.first() else {
             return;
         };
         let (_, at) = draft.append(kind, |out| match kind {
-            Kind::Delete => encode_delete(out, name, first.start),
+            RecordKind::Delete => encode_delete(out, name, first.start),
             _ => encode_settle(out, name, &ranges),
         });
-        draft.effects.extend(ranges.iter().map(|range| Effect::End {
-            slot,
-            range: *range,
-            segment: at.segment,
-        }));
+        draft
+            .effects
+            .extend(ranges.iter().map(|range| IndexChange::End {
+                slot,
+                range: *range,
+                segment: at.segment,
+            }));
     }
 
-    /// Writes the circumstances of an entry again, if the current ones are at this location.
+    /// Writes the refusal details of an entry again, if the current ones are at this location.
     fn copy_info(
         &self,
-        draft: &mut Draft,
-        location: Location,
+        draft: &mut BatchBuffer,
+        location: FrameLocation,
         name: &str,
         seq: u64,
-        kind: Kind,
+        kind: RecordKind,
         write: impl FnOnce(&mut Vec<u8>),
     ) {
         let state = self.shared.lock();
@@ -477,15 +521,17 @@ impl Writer {
         drop(state);
         if let Some(slot) = here {
             let (_, info) = draft.append(kind, write);
-            draft.effects.push(Effect::InfoMoved { slot, seq, info });
+            draft
+                .effects
+                .push(IndexChange::InfoMoved { slot, seq, info });
         }
     }
 }
 
-impl Effect {
+impl IndexChange {
     /// Applies the effect of a copy. An entry that was settled during the copy stays removed; the
     /// record of this settle is written after the copy.
-    fn apply_to_copied(self, index: &mut Index) {
+    fn apply_to_copied(self, index: &mut JournalIndex) {
         match self {
             Self::Copied { slot, entry, .. } if index.find(slot, entry.seq).is_none() => {
                 let new = entry.location.segment;

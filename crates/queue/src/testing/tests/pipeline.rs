@@ -3,7 +3,7 @@
 use bridge_core::{Move, Pending};
 
 use super::*;
-use crate::testing::sim::Random;
+use crate::testing::sim::SimRng;
 
 /// Opens the journal with at most two records per fsync, so that a few messages make several
 /// batches.
@@ -104,9 +104,9 @@ fn a_batch_that_the_writer_makes_durable_itself_becomes_visible_after_those_befo
     // Because of this further request, the writer gives the batch to the other thread.
     let (binding, seq) = (key(0), Seq::new(99));
     drop(journal.apply(Move::Delete { binding, seq }));
-    writer.turn(Duration::ZERO);
+    writer.step(Duration::ZERO);
     let end = std::time::Instant::now() + std::time::Duration::from_secs(30);
-    while writer.pipe.lock().is_flying() {
+    while writer.pipeline.lock().is_in_flight() {
         assert!(std::time::Instant::now() < end, "never durable");
         std::thread::yield_now();
     }
@@ -114,7 +114,7 @@ fn a_batch_that_the_writer_makes_durable_itself_becomes_visible_after_those_befo
     // writer makes durable itself.
     writer.work.clear();
     let mut second = ask(&journal, 2, 0);
-    writer.turn(Duration::ZERO);
+    writer.step(Duration::ZERO);
     assert!(is_answered(&mut second));
     assert!(
         first.iter_mut().all(is_answered),
@@ -195,9 +195,9 @@ fn a_batch_behind_a_failed_one_is_drafted_again() {
 #[test]
 fn i07_a_power_cut_with_batches_in_the_pipe_loses_nothing_that_was_acknowledged() {
     for seed in 0..150 {
-        let mut random = Random::new(seed);
+        let mut random = SimRng::new(seed);
         let disk = SimDisk::default();
-        disk.be_slow();
+        disk.slow_down_syncs();
         let (journal, _) = open_in_twos(&disk);
         let mut acknowledged = vec![put(&journal, 0)];
         disk.power_off_at(disk.operations() + 1 + random.below(40));
@@ -217,7 +217,7 @@ fn i07_a_power_cut_with_batches_in_the_pipe_loses_nothing_that_was_acknowledged(
         let (journal, report) = open(&disk.after_power_cut(seed));
         assert!(report.is_clean(), "seed {seed}: {report:?}");
         let there = read(&journal, 0, View::Queue);
-        let there: Vec<Seq> = there.iter().map(|seated| seated.seq).collect();
+        let there: Vec<Seq> = there.iter().map(|stored_entry| stored_entry.seq).collect();
         for seq in &acknowledged {
             assert!(there.contains(seq), "seed {seed}: {seq} was acknowledged");
         }

@@ -6,15 +6,15 @@ use std::ops::Range;
 
 use bridge_core::MessageId;
 
-use crate::format::frame::{self, Frame, Kind};
-use crate::format::record::{Record, decode_message};
+use crate::format::frame::{self, JournalFrame, RecordKind};
+use crate::format::record::{JournalRecord, decode_message};
 
 /// The maximum number of records that are searched for in one piece of damage.
-const MOST: usize = 16;
+const MAX_RECORDS: usize = 16;
 
 /// What a damaged record may have been.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Remnant {
+pub struct DamagedRecord {
     /// The number of the record.
     pub seq: u64,
     /// Its kind, as in the chapter about the format.
@@ -27,7 +27,7 @@ pub struct Remnant {
     pub topic: Option<String>,
 }
 
-impl fmt::Display for Remnant {
+impl fmt::Display for DamagedRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.kind, self.seq)?;
         for binding in &self.bindings {
@@ -45,47 +45,53 @@ impl fmt::Display for Remnant {
 
 /// Reads `bytes` as a sequence of records with numbers in `seqs`. The length of each record is
 /// taken from its length field.
-pub(crate) fn remains(bytes: &[u8], seqs: Range<u64>) -> Vec<Remnant> {
+pub(crate) fn salvage(bytes: &[u8], seqs: Range<u64>) -> Vec<DamagedRecord> {
     let mut found = Vec::new();
     let mut at = 0;
-    while let Some(frame) = bytes.get(at..).and_then(frame::likeness)
+    while let Some(frame) = bytes.get(at..).and_then(frame::parse_unchecked)
         && seqs.contains(&frame.seq)
-        && found.len() < MOST
+        && found.len() < MAX_RECORDS
     {
-        found.push(remnant(&frame));
+        found.push(salvage_record(&frame));
         at += frame.len;
     }
     found
 }
 
-fn remnant(frame: &Frame<'_>) -> Remnant {
-    let kind = Kind::ALL.into_iter().find(|(kind, _)| *kind == frame.kind);
-    let mut remnant = Remnant {
+fn salvage_record(frame: &JournalFrame<'_>) -> DamagedRecord {
+    let kind = RecordKind::ALL
+        .into_iter()
+        .find(|(kind, _)| *kind == frame.kind);
+    let mut remnant = DamagedRecord {
         seq: frame.seq,
         kind: kind.map_or("", |(_, name)| name),
         bindings: Vec::new(),
         id: None,
         topic: None,
     };
-    let (bindings, message) = match Record::decode(frame) {
-        Ok(Record::Put {
+    let (bindings, message) = match JournalRecord::decode(frame) {
+        Ok(JournalRecord::Put {
             places, message, ..
         }) => {
             let names = places.into_iter().map(|(name, _)| name);
             (names.collect(), Some(message))
         }
-        Ok(Record::Redrive {
+        Ok(JournalRecord::Redrive {
             binding, message, ..
         }) => (vec![binding], Some(message)),
         Ok(
-            Record::Settle { binding, .. }
-            | Record::Defer { binding, .. }
-            | Record::DeadLetter { binding, .. }
-            | Record::Delete { binding, .. },
+            JournalRecord::Settle { binding, .. }
+            | JournalRecord::Defer { binding, .. }
+            | JournalRecord::DeadLetter { binding, .. }
+            | JournalRecord::Delete { binding, .. },
         ) => (vec![binding], None),
         _ => return remnant,
     };
-    remnant.bindings = bindings.into_iter().take(MOST).map(str::to_owned).collect();
+    remnant.bindings = bindings
+        .into_iter()
+        .take(MAX_RECORDS)
+        .map(str::to_owned)
+        .collect();
     if let Some(Ok(stored)) = message.map(decode_message) {
         remnant.id = Some(stored.id);
         remnant.topic = Some(stored.message.topic.as_str().to_owned());
