@@ -1,5 +1,5 @@
-//! What the store asks of a database. Each call is one transaction. [`Sql`](crate::sql::Sql) is the
-//! real database; the simulator has one in memory.
+//! The transactions that the store needs from a database. Each call is one transaction.
+//! [`Sql`](crate::sql::Sql) is the real database; the simulator has one in memory.
 
 use std::fmt;
 use std::sync::Arc;
@@ -22,7 +22,7 @@ pub const fn numbers_of(block: u64) -> std::ops::Range<u64> {
     block << BLOCK_BITS..(block + 1) << BLOCK_BITS
 }
 
-/// Who owns queues: only one process at a time may change or send what waits there.
+/// The owner of a set of queues. Only one process at a time may change them or send their messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owner {
     /// The name of the lease that the owner holds.
@@ -34,7 +34,7 @@ pub struct Owner {
     /// Whether these queues always belong to the holder of the same lease. Other queues belong to
     /// one process, and another replica takes them over when the process is gone.
     pub exclusive: bool,
-    /// The number of the tenure that has opened the queues. A later tenure ends the right to write.
+    /// The number of the term that has opened the queues. A later term ends the right to write.
     pub token: u64,
 }
 
@@ -46,7 +46,7 @@ pub enum Refused<T = ()> {
     /// Nothing was changed.
     Failed(StoreError),
     /// The connection was lost during the commit, so the transaction may have taken place.
-    /// [`Database::last_batch`] tells. If it has, this is the result.
+    /// [`Database::last_batch`] shows whether it has. The second field is the result in that case.
     Unsure(StoreError, T),
 }
 
@@ -72,7 +72,7 @@ impl<T> Refused<T> {
 /// A message that a destination has retained: the binding, the topic, and when it was received.
 pub type RetainedAt = (BindingKey, Topic, Timestamp);
 
-/// What destinations have retained.
+/// The retained messages that destinations have accepted from any replica.
 #[derive(Debug, Clone, Default)]
 pub struct Learnt {
     /// The newest message of each topic at each binding.
@@ -88,7 +88,7 @@ pub struct Batch {
     pub number: u64,
     /// New messages. All are in one block.
     pub new: Vec<NewMessage>,
-    /// Entries that move, and deferred messages with new circumstances.
+    /// Entries that move, and deferred messages with new refusal details.
     pub moved: Vec<MovedEntry>,
     /// Dead letters that go to the end of the queue.
     pub redriven: Vec<Redriven>,
@@ -175,13 +175,14 @@ pub struct Gone {
 /// The dead letters of one binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Total {
-    /// Those of the owner. One of the owners also counts those of owners that are gone.
+    /// The dead letters of the owner. One owner also counts the dead letters of owners that no
+    /// longer exist.
     pub own: Quantity,
     /// How many there are in all replicas.
     pub all: u64,
 }
 
-/// What an owner finds when it opens queues, or takes over those of another.
+/// The content of the queues that an owner has opened, or has adopted from another owner.
 #[derive(Debug, Clone, Default)]
 pub struct Opened {
     /// The number of the latest batch.
@@ -233,7 +234,7 @@ pub struct Listed {
 
 /// The transactions of the store.
 pub trait Database: Send + Sync + fmt::Debug + fmt::Display {
-    /// Opens the queues of `owner`. An earlier tenure cannot write from then on.
+    /// Opens the queues of `owner`. An earlier term cannot write from then on.
     fn open<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Opened, Refused>>;
 
     /// Gives the queues of the owner `from`, whose lease the caller holds, to `owner`.
@@ -243,7 +244,7 @@ pub trait Database: Send + Sync + fmt::Debug + fmt::Display {
         from: &'a str,
     ) -> BoxFuture<'a, Result<Opened, Refused<Opened>>>;
 
-    /// Whether `owner` has what an adoption would have given it, if that was anything.
+    /// Whether an adoption with an unknown result has given its blocks and messages to `owner`.
     fn has<'a>(
         &'a self,
         owner: &'a Owner,

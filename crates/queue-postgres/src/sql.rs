@@ -22,49 +22,49 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
 
-use self::changes::WHY;
-use self::message::READABLE;
+use self::changes::REFUSAL_COLUMNS;
+use self::message::SELECT_COLUMNS;
 use crate::database::{
     Batch, Committed, Content, Database, Done, Kept, Learnt, Listed, Opened, Owner, Refused, Total,
     block_of, numbers_of,
 };
 
 /// How long a server may take to accept a connection.
-const CONNECTING: Duration = Duration::from_secs(5);
-/// How long a server may take to answer. If it is longer, the next connection may go to another
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a server may take to answer. After a timeout, the next connection may go to another
 /// server.
-const ANSWER: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many queries may run at a time, beside the transactions.
-const READING: usize = 3;
+const MAX_CONCURRENT_QUERIES: usize = 3;
 /// How many messages of a block are listed at once.
-const LISTED: i64 = 50_000;
+const LIST_PAGE_SIZE: i64 = 50_000;
 
 /// Every connection begins with this. There is no `statement_timeout`: it could end the wait for a
 /// synchronous standby, and the server would report success all the same.
 ///
 /// If a machine fails between the statements of a transaction and its COMMIT, the server may notice
 /// this after hours. Until then, the transaction would lock the row of the owner, and no other
-/// replica could adopt the queues. So the server ends a transaction that does not go on.
-const SESSION: &str = "\
+/// replica could adopt the queues. So the server ends a stalled transaction.
+const SESSION_SETUP: &str = "\
     SET default_transaction_isolation = 'read committed'; SET lock_timeout = '10s';
     SET idle_in_transaction_session_timeout = '5s';
     SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout';
     SELECT set_config('synchronous_commit', 'on', false)
      WHERE current_setting('synchronous_commit') IN ('off', 'local')";
 /// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
-const LOCK_MAKING: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
+const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
 const SCHEMA: &str = include_str!("sql/schema.sql");
 /// The version of the tables.
 const VERSION: i32 = 1;
 
-type Parameter<'a> = (&'a (dyn ToSql + Sync), Type);
+type SqlParameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 /// The queue in a PostgreSQL database.
 pub struct Sql {
     connector: Connector,
     idle: Mutex<Vec<Connection>>,
     /// Limits the number of connections: a server does not accept many.
-    reading: Semaphore,
+    query_permits: Semaphore,
     /// Redrives for another replica all lock the same row, so they are made one at a time.
     redriving: Semaphore,
     /// Whether the tables are known to exist.
@@ -77,7 +77,7 @@ impl Sql {
         Self {
             connector: Connector::new(settings),
             idle: Mutex::new(Vec::new()),
-            reading: Semaphore::const_new(READING),
+            query_permits: Semaphore::const_new(MAX_CONCURRENT_QUERIES),
             redriving: Semaphore::const_new(1),
             ready: AtomicBool::new(false),
         }
@@ -95,9 +95,17 @@ impl Sql {
             return Ok(connection);
         }
         let ready = self.ready.load(Ordering::Relaxed);
-        let session = Session { makes: !ready };
-        let connected = timeout(ANSWER, self.connector.connect(CONNECTING, &session)).await;
-        let connected = connected.unwrap_or(Err(Failure::TimedOut { after: ANSWER }));
+        let session = QueueSessionSetup {
+            creates_schema: !ready,
+        };
+        let connected = timeout(
+            RESPONSE_TIMEOUT,
+            self.connector.connect(CONNECT_TIMEOUT, &session),
+        )
+        .await;
+        let connected = connected.unwrap_or(Err(Failure::TimedOut {
+            after: RESPONSE_TIMEOUT,
+        }));
         let connection = connected.map_err(|failure| self.error("connect to", failure))?;
         self.ready.store(true, Ordering::Relaxed);
         Ok(connection)
@@ -130,7 +138,7 @@ impl Sql {
              {change} bridge_owner {set} WHERE name = $1"
         );
         self.query(async |connection: Arc<Connection>| {
-            let mut parameters: Vec<Parameter<'_>> =
+            let mut parameters: Vec<SqlParameter<'_>> =
                 vec![(&owner, Type::TEXT), (&from, Type::TEXT)];
             parameters.extend(
                 to.as_ref()
@@ -143,9 +151,9 @@ impl Sql {
     }
 
     /// Keeps a connection for later requests. Beside the readers, two stores write.
-    fn keep(&self, connection: Connection) {
+    fn return_to_pool(&self, connection: Connection) {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        if idle.len() < READING + 2 {
+        if idle.len() < MAX_CONCURRENT_QUERIES + 2 {
             idle.push(connection);
         }
     }
@@ -159,7 +167,12 @@ impl Sql {
     }
 
     fn unanswered(&self, action: &'static str) -> StoreError {
-        self.error(action, Failure::TimedOut { after: ANSWER })
+        self.error(
+            action,
+            Failure::TimedOut {
+                after: RESPONSE_TIMEOUT,
+            },
+        )
     }
 
     fn failure(&self, action: &'static str, error: &Error) -> StoreError {
@@ -177,13 +190,13 @@ impl Sql {
         work: impl AsyncFnOnce(Arc<Connection>) -> Result<T, Error>,
     ) -> Result<T, StoreError> {
         // The semaphore is never closed.
-        let _turn = self.reading.acquire().await;
+        let _turn = self.query_permits.acquire().await;
         let connection = Arc::new(self.connection().await?);
-        let result = timeout(ANSWER, work(connection.clone())).await;
+        let result = timeout(RESPONSE_TIMEOUT, work(connection.clone())).await;
         let result = result.map_err(|_| self.unanswered("read from"))?;
         let result = result.map_err(|error| self.failure("read from", &error))?;
         if let Ok(connection) = Arc::try_unwrap(connection) {
-            self.keep(connection);
+            self.return_to_pool(connection);
         }
         Ok(result)
     }
@@ -196,20 +209,20 @@ impl Sql {
     ) -> Result<T, Refused<T>> {
         let connection = self.connection().await.map_err(Refused::Failed)?;
         let connection = Arc::new(connection);
-        let worked = timeout(ANSWER, work(connection.clone())).await;
+        let worked = timeout(RESPONSE_TIMEOUT, work(connection.clone())).await;
         let unanswered = || self.unanswered("write to");
         let refused = match worked {
             Ok(Ok(Some(result))) => {
-                let committed = timeout(ANSWER, connection.batch_execute("COMMIT")).await;
+                let committed = timeout(RESPONSE_TIMEOUT, connection.batch_execute("COMMIT")).await;
                 let failure = match committed {
                     Ok(Ok(())) => {
                         if let Ok(connection) = Arc::try_unwrap(connection) {
-                            self.keep(connection);
+                            self.return_to_pool(connection);
                         }
                         return Ok(result);
                     }
-                    // Also with an answer, the transaction may have taken place: for example if the
-                    // server was stopped while it waited for its standby.
+                    // The transaction may have been committed although the server reports an error:
+                    // for example if the server was stopped while it waited for its standby.
                     Ok(Err(error)) => self.failure("write to", &error),
                     Err(_) => unanswered(),
                 };
@@ -220,12 +233,12 @@ impl Sql {
             // Nothing was committed, and the server ends the transaction with the connection.
             Err(_) => return Err(Refused::Failed(unanswered())),
         };
-        if timeout(ANSWER, connection.batch_execute("ROLLBACK"))
+        if timeout(RESPONSE_TIMEOUT, connection.batch_execute("ROLLBACK"))
             .await
             .is_ok_and(|ended| ended.is_ok())
             && let Ok(connection) = Arc::try_unwrap(connection)
         {
-            self.keep(connection);
+            self.return_to_pool(connection);
         }
         Err(refused)
     }
@@ -243,17 +256,17 @@ impl fmt::Debug for Sql {
     }
 }
 
-struct Session {
+struct QueueSessionSetup {
     /// Whether the tables may be missing.
-    makes: bool,
+    creates_schema: bool,
 }
 
-impl Prepare for Session {
+impl Prepare for QueueSessionSetup {
     fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
-            client.batch_execute(SESSION).await?;
-            if self.makes {
-                make(client).await
+            client.batch_execute(SESSION_SETUP).await?;
+            if self.creates_schema {
+                create_schema(client).await
             } else {
                 Ok(())
             }
@@ -262,10 +275,10 @@ impl Prepare for Session {
 }
 
 /// Makes the tables if they are missing.
-async fn make(client: &Client) -> Result<(), Failure> {
+async fn create_schema(client: &Client) -> Result<(), Failure> {
     let made = async {
         client.batch_execute("BEGIN").await?;
-        client.batch_execute(LOCK_MAKING).await?;
+        client.batch_execute(LOCK_SCHEMA).await?;
         let there = client
             .query_typed("SELECT to_regclass('bridge_schema') IS NOT NULL", &[])
             .await?;
@@ -312,7 +325,7 @@ fn one<'a, T: tokio_postgres::types::FromSql<'a>>(
 }
 
 /// Whether the server has found damaged data.
-fn is_damage(error: &Error) -> bool {
+fn is_corruption(error: &Error) -> bool {
     let code = error.code();
     code.is_some_and(|code| code.code().starts_with("XX"))
 }
@@ -336,7 +349,7 @@ fn table(block: u64) -> String {
 
 /// Locks the row of the owner, and remembers the number of the batch. Returns whether the queues
 /// still belong to the owner.
-async fn own(client: &Client, owner: &Owner, batch: Option<u64>) -> Result<bool, Error> {
+async fn lock_owner(client: &Client, owner: &Owner, batch: Option<u64>) -> Result<bool, Error> {
     let (token, batch) = (signed(owner.token), batch.map(signed));
     let rows = client
         .query_typed(
@@ -354,7 +367,11 @@ async fn own(client: &Client, owner: &Owner, batch: Option<u64>) -> Result<bool,
 
 /// Begins a transaction in which `owner` changes its queues.
 async fn begin(client: &Client, owner: &Owner, batch: Option<u64>) -> Result<bool, Error> {
-    let ((), owns) = try_join(client.batch_execute("BEGIN"), own(client, owner, batch)).await?;
+    let ((), owns) = try_join(
+        client.batch_execute("BEGIN"),
+        lock_owner(client, owner, batch),
+    )
+    .await?;
     Ok(owns)
 }
 
@@ -393,7 +410,7 @@ fn blocks(rows: &[Row]) -> Result<Vec<u64>, Error> {
 }
 
 /// The dead letters that a caller asks for.
-struct Chosen<'a> {
+struct DeadLetterCondition<'a> {
     bridge: &'a str,
     binding: String,
     reason: Option<String>,
@@ -401,7 +418,7 @@ struct Chosen<'a> {
     until: Option<SystemTime>,
 }
 
-impl<'a> Chosen<'a> {
+impl<'a> DeadLetterCondition<'a> {
     /// Uses the parameters from `$1` to `$5`.
     const CONDITION: &'static str = "\
         bridge = $1 AND binding = $2 AND place = 'dead_letter' \
@@ -419,7 +436,7 @@ impl<'a> Chosen<'a> {
         }
     }
 
-    fn parameters(&self) -> [Parameter<'_>; 5] {
+    fn parameters(&self) -> [SqlParameter<'_>; 5] {
         [
             (&self.bridge, Type::TEXT),
             (&self.binding, Type::TEXT),
@@ -482,7 +499,7 @@ impl Database for Sql {
                     let Some(batch) = one(&rows, 0)? else {
                         return Ok(None);
                     };
-                    let name: [Parameter<'_>; 1] = [(&owner.name, Type::TEXT)];
+                    let name: [SqlParameter<'_>; 1] = [(&owner.name, Type::TEXT)];
                     let found = connection
                         .query_typed("SELECT block FROM bridge_block WHERE owner = $1", &name)
                         .await?;
@@ -515,12 +532,12 @@ impl Database for Sql {
                 return Ok(None);
             }
             // This waits for a transaction of the other owner, and prevents its later ones.
-            let name: [Parameter<'_>; 1] = [(&from, Type::TEXT)];
+            let name: [SqlParameter<'_>; 1] = [(&from, Type::TEXT)];
             connection
                 .query_typed("DELETE FROM bridge_owner WHERE name = $1", &name)
                 .await?;
 
-            let names: [Parameter<'_>; 2] = [(&owner.name, Type::TEXT), (&from, Type::TEXT)];
+            let names: [SqlParameter<'_>; 2] = [(&owner.name, Type::TEXT), (&from, Type::TEXT)];
             let found = connection
                 .query_typed(
                     "UPDATE bridge_block SET owner = $1 WHERE owner = $2 RETURNING block",
@@ -553,7 +570,7 @@ impl Database for Sql {
             let rows = self.query(async |connection: Arc<Connection>| {
                 if let Some(block) = adopted.blocks.first() {
                     let query = "SELECT FROM bridge_block WHERE owner = $1 AND block = $2";
-                    let key: [Parameter<'_>; 2] =
+                    let key: [SqlParameter<'_>; 2] =
                         [(&owner.name, Type::TEXT), (&signed(*block), Type::INT8)];
                     return connection.query_typed(query, &key).await.map(Some);
                 }
@@ -562,7 +579,7 @@ impl Database for Sql {
                 };
                 let query = "SELECT FROM bridge_kept \
                               WHERE owner = $1 AND bridge = $2 AND binding = $3 AND number = $4";
-                let key: [Parameter<'_>; 4] = [
+                let key: [SqlParameter<'_>; 4] = [
                     (&owner.name, Type::TEXT),
                     (&owner.bridge, Type::TEXT),
                     (&kept.binding.to_string(), Type::TEXT),
@@ -578,7 +595,7 @@ impl Database for Sql {
         Box::pin(async move {
             let mut content = Content::default();
             let rows = self.query(async move |connection: Arc<Connection>| {
-                let block: [Parameter<'_>; 1] = [(&signed(block), Type::INT8)];
+                let block: [SqlParameter<'_>; 1] = [(&signed(block), Type::INT8)];
                 let query = "SELECT binding, first, last FROM bridge_done WHERE block = $1";
                 connection.query_typed(query, &block).await
             });
@@ -600,24 +617,24 @@ impl Database for Sql {
             }
             let statement = format!(
                 "SELECT number, received, size, array_to_string(bindings, ' ') FROM {} \
-                  WHERE number >= $1 ORDER BY number LIMIT {LISTED}",
+                  WHERE number >= $1 ORDER BY number LIMIT {LIST_PAGE_SIZE}",
                 table(block)
             );
             let (mut from, mut known) = (numbers_of(block).start, HashMap::new());
             loop {
                 let statement = &statement;
                 let rows = self.query(async move |connection: Arc<Connection>| {
-                    let from: [Parameter<'_>; 1] = [(&signed(from), Type::INT8)];
+                    let from: [SqlParameter<'_>; 1] = [(&signed(from), Type::INT8)];
                     connection.query_typed(statement, &from).await
                 });
                 let rows = rows.await?;
                 for row in &rows {
-                    let listed = listed(row, &mut known, &mut content.bindings);
+                    let listed = block_index_entry(row, &mut known, &mut content.bindings);
                     let listed = listed.map_err(|error| self.failure("read from", &error))?;
                     from = listed.number + 1;
                     content.messages.push(listed);
                 }
-                if (rows.len() as u64) < unsigned(LISTED) {
+                if (rows.len() as u64) < unsigned(LIST_PAGE_SIZE) {
                     return Ok(content);
                 }
             }
@@ -640,8 +657,8 @@ impl Database for Sql {
                     return Ok(None);
                 };
                 let (table, numbers) = (table(block), numbers_of(block));
-                // Other replicas can go on while the table is attached. They could not if it was
-                // made as a part of the other one at once.
+                // Attaching the table as a partition does not block other replicas. Creating it as
+                // a partition would.
                 let statement = format!(
                     "CREATE TABLE {table} (LIKE bridge_message INCLUDING ALL) \
                        WITH (autovacuum_enabled = false); \
@@ -666,13 +683,14 @@ impl Database for Sql {
             if !begin(&connection, owner, None).await? {
                 return Ok(None);
             }
-            let key: [Parameter<'_>; 2] = [(&owner.name, Type::TEXT), (&signed(block), Type::INT8)];
+            let key: [SqlParameter<'_>; 2] =
+                [(&owner.name, Type::TEXT), (&signed(block), Type::INT8)];
             let own = "DELETE FROM bridge_block WHERE owner = $1 AND block = $2 RETURNING true";
             if connection.query_typed(own, &key).await?.is_empty() {
                 return Ok(Some(()));
             }
-            // Dropping a part locks the whole for a moment. If somebody reads it, wait only briefly,
-            // because everybody else would have to wait too.
+            // Dropping a partition locks the parent table for a moment. If a reader holds that
+            // lock, wait only briefly, because all other queries would queue behind this one.
             let statement = format!(
                 "SET LOCAL lock_timeout = '500ms'; DROP TABLE IF EXISTS {}; \
                  DELETE FROM bridge_done WHERE block = {block}",
@@ -772,10 +790,13 @@ impl Database for Sql {
                 let binding = binding.to_string();
                 let (from, why) = match block {
                     Some(block) => (table(block), String::new()),
-                    None => ("bridge_kept".to_owned(), format!("replica, {WHY},")),
+                    None => (
+                        "bridge_kept".to_owned(),
+                        format!("replica, {REFUSAL_COLUMNS},"),
+                    ),
                 };
                 let statement = format!(
-                    "SELECT number, {why} {READABLE} FROM {from} WHERE number = ANY ($1) {}",
+                    "SELECT number, {why} {SELECT_COLUMNS} FROM {from} WHERE number = ANY ($1) {}",
                     if block.is_none() {
                         "AND bridge = $2 AND binding = $3"
                     } else {
@@ -786,13 +807,13 @@ impl Database for Sql {
                 let mut parts = vec![numbers];
                 while let Some(numbers) = parts.pop() {
                     let rows = self.query(async |connection: Arc<Connection>| {
-                        let parameters: [Parameter<'_>; 3] = [
+                        let parameters: [SqlParameter<'_>; 3] = [
                             (&numbers, Type::INT8_ARRAY),
                             (&owner.bridge, Type::TEXT),
                             (&binding, Type::TEXT),
                         ];
                         match connection.query_typed(&statement, &parameters).await {
-                            Err(error) if is_damage(&error) => Ok(None),
+                            Err(error) if is_corruption(&error) => Ok(None),
                             rows => rows.map(Some),
                         }
                     });
@@ -817,7 +838,7 @@ impl Database for Sql {
         limit: ReadLimit,
     ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>> {
         Box::pin(async move {
-            let chosen = Chosen::new(owner, binding, which);
+            let chosen = DeadLetterCondition::new(owner, binding, which);
             let (seq, side, order) = match from {
                 ReadFrom::After(seq) => (seq, ">", "ASC"),
                 ReadFrom::Before(seq) => (seq, "<", "DESC"),
@@ -831,11 +852,11 @@ impl Database for Sql {
                                 OVER side AS total \
                        FROM bridge_kept WHERE {} AND ($6::bigint IS NULL OR number {side} $6) \
                      WINDOW side AS (ORDER BY number {order}) ORDER BY number {order} LIMIT $7) \
-                 SELECT number, replica, {WHY}, {READABLE} FROM bridge_kept \
+                 SELECT number, replica, {REFUSAL_COLUMNS}, {SELECT_COLUMNS} FROM bridge_kept \
                   WHERE bridge = $1 AND binding = $2 AND number = ANY ( \
                         ARRAY(SELECT number FROM page WHERE at = 1 OR total <= $8)) \
                   ORDER BY number {order}",
-                Chosen::CONDITION
+                DeadLetterCondition::CONDITION
             );
             let entries = signed(limit.entries.max(1) as u64);
             let bytes = signed(limit.bytes);
@@ -861,12 +882,12 @@ impl Database for Sql {
         which: GivenUp,
     ) -> BoxFuture<'a, Result<u64, StoreError>> {
         Box::pin(async move {
-            let chosen = Chosen::new(owner, binding, which);
+            let chosen = DeadLetterCondition::new(owner, binding, which);
             let count: Option<i64> = self
                 .query(async |connection: Arc<Connection>| {
                     let statement = format!(
                         "SELECT count(*) FROM bridge_kept WHERE {}",
-                        Chosen::CONDITION
+                        DeadLetterCondition::CONDITION
                     );
                     let parameters = chosen.parameters();
                     one(&connection.query_typed(&statement, &parameters).await?, 0)
@@ -883,7 +904,8 @@ impl Database for Sql {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             let rows = connection
                 .query_typed(
-                    // The first of the running owners counts what is left of others.
+                    // The first running owner also counts the dead letters of owners that no longer
+                    // exist.
                     "WITH first AS (SELECT min(name) AS name FROM bridge_owner \
                                      WHERE bridge = $1 AND NOT exclusive AND token > 0), \
                           letter AS (SELECT binding, \
@@ -957,15 +979,15 @@ impl Sql {
     fn add(&self, all: &mut Vec<Seated>, rows: &[Row], kept: bool) -> Result<(), StoreError> {
         let place = self.to_string();
         for row in rows {
-            let seated = message::seated(row, kept, &place);
-            all.push(seated.map_err(|error| self.failure("read from", &error))?);
+            let stored_entry = message::decode_entry(row, kept, &place);
+            all.push(stored_entry.map_err(|error| self.failure("read from", &error))?);
         }
         Ok(())
     }
 }
 
 /// A message of a block. `known` has the index of each combination of bindings.
-fn listed(
+fn block_index_entry(
     row: &Row,
     known: &mut HashMap<String, u32>,
     bindings: &mut Vec<Vec<BindingKey>>,

@@ -1,4 +1,5 @@
-//! What waits at each binding, in memory, and what has to be written. This module does no I/O.
+//! The in-memory index of each binding, and the changes that are not written yet. This module does
+//! no I/O.
 //!
 //! The index has only the number, the size and the time of each entry. So counts cost nothing, and
 //! a page of the queue is one query for known numbers.
@@ -19,13 +20,13 @@ use bridge_core::{
 use futures_channel::oneshot;
 
 pub(crate) use self::blocks::waiting_in;
-use self::slot::{Row, Slot, view_of};
+use self::slot::{BindingState, EntryMetadata, view_of};
 use crate::database::{
     Batch, Committed, Done, Gone, Learnt, MovedEntry, NewMessage, Redriven, block_of, numbers_of,
 };
 
 /// The most requests, and the most bytes of messages, that are written together.
-const MOST: (usize, u64) = (4_096, 8 << 20);
+const MAX_BATCH: (usize, u64) = (4_096, 8 << 20);
 /// How long settled entries wait for other changes before they are written alone.
 const SETTLE_DELAY: Duration = Duration::from_millis(100);
 /// A block gets no more messages after this time, so that its table can be dropped soon.
@@ -33,38 +34,39 @@ const BLOCK_AGE: Duration = Duration::from_secs(3_600);
 /// A block gets no more messages when its messages have this many bytes.
 const BLOCK_BYTES: u64 = 256 << 20;
 /// A block with this many bytes is dropped as soon as nothing is left in it.
-const LARGE: u64 = 32 << 20;
-/// If a full block has only this many entries left after [`REST_AGE`], they are moved out of it.
-const REST: u64 = 10_000;
-const REST_AGE: Duration = Duration::from_secs(600);
-/// The pause before a block is dropped that somebody was reading.
-const DROP_AGAIN: Duration = Duration::from_secs(60);
+const LARGE_BLOCK_BYTES: u64 = 32 << 20;
+/// If a full block has only this many entries left after [`STRAGGLER_AGE`], they are moved out of
+/// it.
+const MAX_STRAGGLERS: u64 = 10_000;
+const STRAGGLER_AGE: Duration = Duration::from_secs(600);
+/// The delay before the next attempt to drop a block that was locked by a reader.
+const DROP_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The pause after a failure.
-const PAUSE: Duration = Duration::from_secs(1);
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The channel for the answer to a caller.
-pub(crate) type Answer<T> = oneshot::Sender<Result<T, StoreError>>;
+pub(crate) type ResultSender<T> = oneshot::Sender<Result<T, StoreError>>;
 
 /// A request to the writer. Requests are carried out in the order of the calls.
 #[derive(Debug)]
-pub(crate) enum Request {
-    Put(Put),
-    Move(Move, Answer<Moved>),
-    Flush(Answer<()>),
+pub(crate) enum StoreRequest {
+    Put(PendingPut),
+    Move(Move, ResultSender<Moved>),
+    Flush(ResultSender<()>),
 }
 
 #[derive(Debug)]
-pub(crate) struct Put {
+pub(crate) struct PendingPut {
     message: Arc<StoredMessage>,
     to: Vec<Destination>,
-    /// The epoch of each binding at the time of the call: see [`Slot::epoch`].
+    /// The epoch of each binding at the time of the call: see [`BindingState::epoch`].
     epochs: Vec<u64>,
-    answer: Answer<Seq>,
+    answer: ResultSender<Seq>,
 }
 
-impl Put {
+impl PendingPut {
     /// Lets the later puts of its bindings fail, until `resume` is called.
-    fn refuse_those_behind(&self, slots: &mut HashMap<BindingKey, Slot>) {
+    fn refuse_those_behind(&self, slots: &mut HashMap<BindingKey, BindingState>) {
         for (to, epoch) in self.to.iter().zip(&self.epochs) {
             if let Some(slot) = slots.get_mut(&to.binding) {
                 slot.failed = slot.failed.max(Some(*epoch));
@@ -75,7 +77,7 @@ impl Put {
 
 /// A table with messages.
 #[derive(Debug)]
-struct Block {
+struct BlockState {
     /// How many entries are left in it.
     entries: u64,
     /// Since when it gets no more messages.
@@ -84,38 +86,38 @@ struct Block {
 
 /// The block that gets new messages.
 #[derive(Debug)]
-struct Filling {
+struct ActiveBlock {
     block: u64,
     next: u64,
     bytes: u64,
     since: Duration,
 }
 
-/// What has to be done next.
+/// The next step of the writer.
 #[derive(Debug)]
-pub(crate) enum Work {
+pub(crate) enum WriterStep {
     /// Write a batch.
-    Commit(Draft),
+    Commit(PendingBatch),
     /// A new block is needed.
     NewBlock,
     /// Drop a block in which nothing is left.
     Drop(u64),
     /// Nothing before this time.
-    Rest(Option<Duration>),
+    Idle(Option<Duration>),
 }
 
 /// A batch with its requests.
 #[derive(Debug, Default)]
-pub(crate) struct Draft {
+pub(crate) struct PendingBatch {
     pub(crate) batch: Batch,
-    requests: Vec<(Request, Outcome)>,
+    requests: Vec<(StoreRequest, RequestOutcome)>,
     /// It only makes room, and fails if one of its messages cannot be read.
-    pub(crate) only_tidies: bool,
+    pub(crate) only_compacts: bool,
 }
 
 /// The answer to a request when its batch is durable.
 #[derive(Debug, Clone, Copy)]
-enum Outcome {
+enum RequestOutcome {
     Put(u64),
     /// The index of the moved entry in the batch.
     Moved(usize),
@@ -126,18 +128,18 @@ enum Outcome {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct State {
-    slots: HashMap<BindingKey, Slot>,
-    blocks: BTreeMap<u64, Block>,
-    filling: Option<Filling>,
-    /// The `since` for the next question for retained messages: see [`Learnt::next`].
+pub(crate) struct QueueState {
+    slots: HashMap<BindingKey, BindingState>,
+    blocks: BTreeMap<u64, BlockState>,
+    active_block: Option<ActiveBlock>,
+    /// The `since` for the next query of retained messages: see [`Learnt::next`].
     unknown_retained: Option<u64>,
-    requests: VecDeque<Request>,
+    requests: VecDeque<StoreRequest>,
     /// The number of the latest batch.
     batch: u64,
     settled_since: Option<Duration>,
     not_before: Duration,
-    /// No block is dropped before this time, because somebody was reading one.
+    /// No block is dropped before this time, because a reader had locked one.
     drop_not_before: Duration,
     /// Whether the disk of the database was full at the latest attempt.
     disk_is_full: bool,
@@ -145,14 +147,14 @@ pub(crate) struct State {
     moves_in_flight: bool,
 }
 
-impl State {
+impl QueueState {
     // === calls ===
 
     pub(crate) fn put(
         &mut self,
         message: Arc<StoredMessage>,
         to: Vec<Destination>,
-        answer: Answer<Seq>,
+        answer: ResultSender<Seq>,
     ) {
         let size = message.message.size();
         let mut epochs = Vec::with_capacity(to.len());
@@ -161,12 +163,12 @@ impl State {
             if *placement == Placement::Queue {
                 slot.received.push_back(message.received);
             }
-            if let Some(coming) = slot.coming.get_mut(view_of(placement)) {
+            if let Some(coming) = slot.pending_puts.get_mut(view_of(placement)) {
                 (coming.entries, coming.bytes) = (coming.entries + 1, coming.bytes + size);
             }
             epochs.push(slot.epoch);
         }
-        self.requests.push_back(Request::Put(Put {
+        self.requests.push_back(StoreRequest::Put(PendingPut {
             message,
             to,
             epochs,
@@ -174,7 +176,7 @@ impl State {
         }));
     }
 
-    pub(crate) fn ask(&mut self, request: Request) {
+    pub(crate) fn submit(&mut self, request: StoreRequest) {
         self.requests.push_back(request);
     }
 
@@ -202,14 +204,15 @@ impl State {
                 slot.settled_kept.push(number);
             } else {
                 slot.settled.push(number);
-                left(&mut self.blocks, number);
+                count_removed(&mut self.blocks, number);
             }
         }
         // Otherwise it wakes by itself after `SETTLE_DELAY`.
         any && self.settled_since.is_none()
     }
 
-    /// Remembers a retained message. The next [`Request::Flush`] completes when others can know it.
+    /// Remembers a retained message. The next [`StoreRequest::Flush`] completes when other replicas
+    /// can read it.
     pub(crate) fn retained(&mut self, binding: &BindingKey, topic: &Topic, received: Timestamp) {
         let slot = self.slots.entry(binding.clone()).or_default();
         for newest in [&mut slot.retained, &mut slot.newest] {
@@ -218,13 +221,13 @@ impl State {
         }
     }
 
-    /// What to ask the database for, to learn of the latest retained messages.
+    /// The argument for the next query of the latest retained messages.
     pub(crate) const fn unknown_retained(&self) -> Option<u64> {
         self.unknown_retained
     }
 
     /// Learns which retained messages all replicas have sent.
-    pub(crate) fn newest_are(&mut self, Learnt { retained, next }: Learnt, now: Timestamp) {
+    pub(crate) fn update_retained(&mut self, Learnt { retained, next }: Learnt, now: Timestamp) {
         self.unknown_retained = Some(next);
         for (binding, topic, received) in retained {
             let slot = self.slots.entry(binding).or_default();
@@ -265,11 +268,11 @@ impl State {
 
     pub(crate) fn usage(&self, binding: &BindingKey) -> Usage {
         let slot = self.slots.get(binding);
-        slot.map_or_else(Usage::default, Slot::usage)
+        slot.map_or_else(Usage::default, BindingState::usage)
     }
 
     pub(crate) fn bindings(&self) -> Vec<BindingKey> {
-        let waits = |slot: &Slot| {
+        let waits = |slot: &BindingState| {
             let Usage {
                 queue, deferred, ..
             } = slot.usage();
@@ -316,7 +319,7 @@ impl State {
     // === the writer ===
 
     /// The next step of the writer.
-    pub(crate) fn next(&mut self, now: Duration, closing: bool) -> Work {
+    pub(crate) fn next(&mut self, now: Duration, closing: bool) -> WriterStep {
         // Also while messages come all the time. Otherwise the disk would fill up.
         if !closing
             && self.not_before.max(self.drop_not_before) <= now
@@ -326,7 +329,7 @@ impl State {
         }
         if !self.requests.is_empty() {
             return if self.needs_block(now) {
-                Work::NewBlock
+                WriterStep::NewBlock
             } else {
                 let draft = self.draft();
                 let Batch {
@@ -336,53 +339,55 @@ impl State {
                     ..
                 } = &draft.batch;
                 self.moves_in_flight = moved.len() + redriven.len() + deleted.len() > 0;
-                Work::Commit(draft)
+                WriterStep::Commit(draft)
             };
         }
         if self.not_before > now && !closing {
-            return Work::Rest(Some(self.not_before));
+            return WriterStep::Idle(Some(self.not_before));
         }
-        // On a full disk, what has left the blocks cannot be written. At the end that is not needed if
-        // all of them are dropped.
+        // On a full disk, the settled ranges cannot be written. At a stop they are not needed if
+        // all blocks are dropped.
         if self.has_settled() && !(closing && self.disk_is_full && self.leaves_nothing()) {
             let since = *self.settled_since.get_or_insert(now);
             let due = since + SETTLE_DELAY;
             return if due <= now || closing {
-                Work::Commit(self.draft())
+                WriterStep::Commit(self.draft())
             } else {
-                Work::Rest(Some(due))
+                WriterStep::Idle(Some(due))
             };
         }
         if closing {
-            return Work::Rest(None);
+            return WriterStep::Idle(None);
         }
         let due = self
             .full_blocks()
             .filter_map(|(_, block)| match block.entries {
                 0 => Some(self.drop_not_before),
-                1..=REST => Some(self.drop_not_before.max(block.full_since + REST_AGE)),
+                1..=MAX_STRAGGLERS => {
+                    Some(self.drop_not_before.max(block.full_since + STRAGGLER_AGE))
+                }
                 _ => None,
             });
-        Work::Rest(due.min())
+        WriterStep::Idle(due.min())
     }
 
     /// A step that frees disk space.
-    fn free_space(&mut self, now: Duration) -> Option<Work> {
+    fn free_space(&mut self, now: Duration) -> Option<WriterStep> {
         if self.has_an_empty_block() {
             self.end_block(now);
         }
         let empty = self.full_blocks().find(|(_, block)| block.entries == 0);
         if let Some((block, _)) = empty {
-            return Some(Work::Drop(block));
+            return Some(WriterStep::Drop(block));
         }
         if self.disk_is_full {
             // Moving the rest needs space.
             return None;
         }
-        self.block_with_a_rest(now)?;
+        self.block_to_compact(now)?;
         // If a message cannot be read, this fails, and is tried again later.
         self.drop_later(now);
-        Some(Work::Commit(self.rest(now)))
+        Some(WriterStep::Commit(self.compact_block(now)))
     }
 
     fn has_settled(&self) -> bool {
@@ -392,39 +397,40 @@ impl State {
 
     /// Whether the next request needs a number and there is none.
     fn needs_block(&self, now: Duration) -> bool {
-        let numbered = |request: &Request| {
+        let numbered = |request: &StoreRequest| {
             matches!(
                 request,
-                Request::Put(_) | Request::Move(Move::Redrive { .. }, _)
+                StoreRequest::Put(_) | StoreRequest::Move(Move::Redrive { .. }, _)
             )
         };
-        let is_full = |filling: &Filling| {
-            filling.next >= numbers_of(filling.block).end
-                || filling.bytes >= BLOCK_BYTES
-                || now.saturating_sub(filling.since) >= BLOCK_AGE
+        let is_full = |active_block: &ActiveBlock| {
+            active_block.next >= numbers_of(active_block.block).end
+                || active_block.bytes >= BLOCK_BYTES
+                || now.saturating_sub(active_block.since) >= BLOCK_AGE
         };
-        self.requests.front().is_some_and(numbered) && self.filling.as_ref().is_none_or(is_full)
+        self.requests.front().is_some_and(numbered)
+            && self.active_block.as_ref().is_none_or(is_full)
     }
 
     /// The next messages go into a new block. Its numbers are higher than all that exist.
     pub(crate) fn end_block(&mut self, now: Duration) {
-        let filled = self.filling.take();
+        let filled = self.active_block.take();
         if let Some(filled) = filled.and_then(|filled| self.blocks.get_mut(&filled.block)) {
             filled.full_since = now;
         }
     }
 
     /// New messages go into this block from now on.
-    pub(crate) fn fill(&mut self, block: u64, now: Duration) {
+    pub(crate) fn activate_block(&mut self, block: u64, now: Duration) {
         self.end_block(now);
         self.blocks.insert(
             block,
-            Block {
+            BlockState {
                 entries: 0,
                 full_since: now,
             },
         );
-        self.filling = Some(Filling {
+        self.active_block = Some(ActiveBlock {
             block,
             next: numbers_of(block).start,
             bytes: 0,
@@ -434,8 +440,8 @@ impl State {
 
     /// Puts settled entries and requests into a batch. An entry that an earlier request of the
     /// batch changes has to wait for the next one.
-    fn draft(&mut self) -> Draft {
-        let mut draft = Draft::default();
+    fn draft(&mut self) -> PendingBatch {
+        let mut draft = PendingBatch::default();
         draft.batch.number = self.batch + 1;
         self.settled_since = None;
         for (binding, slot) in &mut self.slots {
@@ -450,17 +456,17 @@ impl State {
             let retained = retained.map(|(topic, at)| (binding.clone(), topic, at));
             draft.batch.retained.extend(retained);
         }
-        let (mut touched, mut room) = (HashSet::new(), MOST.1);
+        let (mut touched, mut room) = (HashSet::new(), MAX_BATCH.1);
         while let Some(request) = self.requests.front() {
             let size = match request {
-                Request::Put(put) => put.message.message.size(),
+                StoreRequest::Put(put) => put.message.message.size(),
                 _ => 0,
             };
             let is_first = draft.requests.is_empty();
-            if !is_first && (draft.requests.len() >= MOST.0 || size > room) {
+            if !is_first && (draft.requests.len() >= MAX_BATCH.0 || size > room) {
                 break;
             }
-            if let Request::Move(change, _) = request {
+            if let StoreRequest::Move(change, _) = request {
                 let (Move::Defer { binding, seq, .. }
                 | Move::DeadLetter { binding, seq, .. }
                 | Move::Redrive { binding, seq, .. }
@@ -487,10 +493,10 @@ impl State {
     }
 
     /// Adds the next request to the batch. Returns `None` if it needs a number and there is none.
-    fn plan(&mut self, batch: &mut Batch) -> Option<Outcome> {
+    fn plan(&mut self, batch: &mut Batch) -> Option<RequestOutcome> {
         let change = match self.requests.front()? {
-            Request::Flush(_) => return Some(Outcome::Flushed),
-            Request::Put(put) => {
+            StoreRequest::Flush(_) => return Some(RequestOutcome::Flushed),
+            StoreRequest::Put(put) => {
                 let slots = &self.slots;
                 let is_behind = |(to, epoch): (&Destination, &u64)| {
                     let slot = slots.get(&to.binding);
@@ -499,37 +505,37 @@ impl State {
                 if put.to.iter().zip(&put.epochs).any(is_behind) {
                     // At once, or a later put of this batch overtakes it at its other bindings.
                     put.refuse_those_behind(&mut self.slots);
-                    return Some(Outcome::NotThere);
+                    return Some(RequestOutcome::NotThere);
                 }
                 let size = put.message.message.size();
-                let number = number(&mut self.filling, size)?;
+                let number = number(&mut self.active_block, size)?;
                 batch.put(number, put);
-                return Some(Outcome::Put(number));
+                return Some(RequestOutcome::Put(number));
             }
-            Request::Move(change, _) => change.clone(),
+            StoreRequest::Move(change, _) => change.clone(),
         };
         let (binding, seq, to) = match change {
             Move::Defer { binding, seq, info } => (binding, seq, Placement::Deferred(info)),
             Move::DeadLetter { binding, seq, info } => (binding, seq, Placement::DeadLetter(info)),
             Move::Redrive { binding, seq, id } => {
-                let number = number(&mut self.filling, 0)?;
+                let number = number(&mut self.active_block, 0)?;
                 batch.redriven.push(Redriven {
                     binding,
                     from: seq.get(),
                     number,
                     id,
                 });
-                return Some(Outcome::Redriven(batch.redriven.len() - 1));
+                return Some(RequestOutcome::Redriven(batch.redriven.len() - 1));
             }
             Move::Delete { binding, seq } => {
                 batch.deleted.push((binding, seq.get()));
-                return Some(Outcome::Deleted(batch.deleted.len() - 1));
+                return Some(RequestOutcome::Deleted(batch.deleted.len() - 1));
             }
         };
         let number = seq.get();
         let row = self.slots.get(&binding).and_then(|slot| slot.find(number));
-        let Some(Row { kept, .. }) = row else {
-            return Some(Outcome::NotThere);
+        let Some(EntryMetadata { kept, .. }) = row else {
+            return Some(RequestOutcome::NotThere);
         };
         batch.moved.push(MovedEntry {
             binding,
@@ -537,13 +543,13 @@ impl State {
             kept,
             to,
         });
-        Some(Outcome::Moved(batch.moved.len() - 1))
+        Some(RequestOutcome::Moved(batch.moved.len() - 1))
     }
 
     /// The requests of a batch are durable: applies them, and answers the callers.
-    pub(crate) fn land(&mut self, draft: Draft, committed: &Committed) {
+    pub(crate) fn complete_batch(&mut self, draft: PendingBatch, committed: &Committed) {
         (self.disk_is_full, self.moves_in_flight) = (false, false);
-        let Draft {
+        let PendingBatch {
             batch, requests, ..
         } = draft;
         self.batch = batch.number;
@@ -553,15 +559,15 @@ impl State {
         }
         for (request, outcome) in requests {
             match (request, outcome) {
-                (Request::Put(put), Outcome::Put(number)) => {
+                (StoreRequest::Put(put), RequestOutcome::Put(number)) => {
                     self.put_ended(&put);
                     self.insert(&put, number);
                     // The caller may have stopped waiting; the same is true below.
                     let _ = put.answer.send(Ok(Seq::new(number)));
                 }
-                (Request::Put(put), _) => self.put_failed(put, StoreError::Behind),
-                (Request::Flush(answer), _) => drop(answer.send(Ok(()))),
-                (Request::Move(change, answer), outcome) => {
+                (StoreRequest::Put(put), _) => self.put_failed(put, StoreError::Behind),
+                (StoreRequest::Flush(answer), _) => drop(answer.send(Ok(()))),
+                (StoreRequest::Move(change, answer), outcome) => {
                     let moved = self.answer_to(&change, outcome, &batch, committed);
                     let _ = answer.send(Ok(moved));
                 }
@@ -572,13 +578,13 @@ impl State {
     fn answer_to(
         &mut self,
         change: &Move,
-        outcome: Outcome,
+        outcome: RequestOutcome,
         batch: &Batch,
         committed: &Committed,
     ) -> Moved {
         let (binding, from) = match change {
             Move::Defer { seq, .. } | Move::DeadLetter { seq, .. } => {
-                let Outcome::Moved(at) = outcome else {
+                let RequestOutcome::Moved(at) = outcome else {
                     return Moved::NotThere;
                 };
                 if let Some(entry) = batch.moved.get(at) {
@@ -589,8 +595,8 @@ impl State {
             Move::Redrive { binding, seq, .. } | Move::Delete { binding, seq } => (binding, *seq),
         };
         let (gone, redriven) = match outcome {
-            Outcome::Redriven(at) => (committed.redriven.get(at), batch.redriven.get(at)),
-            Outcome::Deleted(at) => (committed.deleted.get(at), None),
+            RequestOutcome::Redriven(at) => (committed.redriven.get(at), batch.redriven.get(at)),
+            RequestOutcome::Deleted(at) => (committed.deleted.get(at), None),
             _ => (None, None),
         };
         let Some(Some(Gone {
@@ -614,13 +620,13 @@ impl State {
         let Some(redriven) = redriven else {
             return Moved::Done { seq: from };
         };
-        let row = Row {
+        let row = EntryMetadata {
             received,
             size,
             kept: false,
         };
         slot.queue.insert(redriven.number, row);
-        came(&mut self.blocks, redriven.number);
+        count_added(&mut self.blocks, redriven.number);
         Moved::Done {
             seq: Seq::new(redriven.number),
         }
@@ -639,9 +645,9 @@ impl State {
             return;
         };
         if !row.kept {
-            left(&mut self.blocks, entry.number);
+            count_removed(&mut self.blocks, entry.number);
         }
-        let row = Row { kept: true, ..row };
+        let row = EntryMetadata { kept: true, ..row };
         match &entry.to {
             Placement::Queue if in_queue => slot.queue.insert(entry.number, row),
             Placement::Queue | Placement::Deferred(_) => slot.deferred.insert(entry.number, row),
@@ -651,9 +657,9 @@ impl State {
         }
     }
 
-    fn insert(&mut self, put: &Put, number: u64) {
+    fn insert(&mut self, put: &PendingPut, number: u64) {
         let size = u32::try_from(put.message.message.size()).unwrap_or(u32::MAX);
-        let row = Row {
+        let row = EntryMetadata {
             received: put.message.received,
             size,
             kept: false,
@@ -663,9 +669,11 @@ impl State {
             match placement {
                 Placement::Queue => {
                     slot.queue.insert(number, row);
-                    came(&mut self.blocks, number);
+                    count_added(&mut self.blocks, number);
                 }
-                Placement::Deferred(_) => slot.deferred.insert(number, Row { kept: true, ..row }),
+                Placement::Deferred(_) => slot
+                    .deferred
+                    .insert(number, EntryMetadata { kept: true, ..row }),
                 Placement::DeadLetter(info) => {
                     slot.dead_letters(u64::from(size) + info.size(), true);
                 }
@@ -674,7 +682,7 @@ impl State {
     }
 
     /// The requests of a batch have failed, and nothing was changed.
-    pub(crate) fn fail(&mut self, draft: Draft, error: &StoreError) {
+    pub(crate) fn fail(&mut self, draft: PendingBatch, error: &StoreError) {
         self.moves_in_flight = false;
         self.disk_is_full = matches!(error, StoreError::Full { .. });
         for Done {
@@ -699,8 +707,10 @@ impl State {
         }
         for (request, outcome) in draft.requests {
             match (request, outcome) {
-                (Request::Put(put), Outcome::Put(_)) => self.put_failed(put, error.clone()),
-                (Request::Put(put), _) => self.put_failed(put, StoreError::Behind),
+                (StoreRequest::Put(put), RequestOutcome::Put(_)) => {
+                    self.put_failed(put, error.clone());
+                }
+                (StoreRequest::Put(put), _) => self.put_failed(put, StoreError::Behind),
                 (request, _) => refuse(request, error),
             }
         }
@@ -711,20 +721,20 @@ impl State {
         self.disk_is_full |= matches!(error, StoreError::Full { .. });
         for request in std::mem::take(&mut self.requests) {
             match request {
-                Request::Put(put) => self.put_failed(put, error.clone()),
+                StoreRequest::Put(put) => self.put_failed(put, error.clone()),
                 request => refuse(request, error),
             }
         }
     }
 
     /// Answers a failed put, and refuses the puts behind it until `resume` is called.
-    fn put_failed(&mut self, put: Put, error: StoreError) {
+    fn put_failed(&mut self, put: PendingPut, error: StoreError) {
         self.put_ended(&put);
         put.refuse_those_behind(&mut self.slots);
         let _ = put.answer.send(Err(error));
     }
 
-    fn put_ended(&mut self, put: &Put) {
+    fn put_ended(&mut self, put: &PendingPut) {
         let size = put.message.message.size();
         for Destination { binding, placement } in &put.to {
             let Some(slot) = self.slots.get_mut(binding) else {
@@ -733,7 +743,7 @@ impl State {
             if *placement == Placement::Queue {
                 slot.received.pop_front();
             }
-            if let Some(coming) = slot.coming.get_mut(view_of(placement)) {
+            if let Some(coming) = slot.pending_puts.get_mut(view_of(placement)) {
                 coming.entries = coming.entries.saturating_sub(1);
                 coming.bytes = coming.bytes.saturating_sub(size);
             }
@@ -742,8 +752,9 @@ impl State {
 }
 
 impl Batch {
-    /// Adds a new message. What does not wait in a queue moves on in the same batch.
-    fn put(&mut self, number: u64, put: &Put) {
+    /// Adds a new message. If it is deferred or a dead letter at a binding, the same batch also
+    /// moves it there.
+    fn put(&mut self, number: u64, put: &PendingPut) {
         let mut queues = Vec::with_capacity(put.to.len());
         for Destination { binding, placement } in &put.to {
             if *placement == Placement::Queue {
@@ -769,34 +780,34 @@ fn signed(number: u64) -> i64 {
     i64::try_from(number).unwrap_or(i64::MAX)
 }
 
-fn refuse(request: Request, error: &StoreError) {
+fn refuse(request: StoreRequest, error: &StoreError) {
     let error = error.clone();
     match request {
-        Request::Put(put) => drop(put.answer.send(Err(error))),
-        Request::Move(_, answer) => drop(answer.send(Err(error))),
-        Request::Flush(answer) => drop(answer.send(Err(error))),
+        StoreRequest::Put(put) => drop(put.answer.send(Err(error))),
+        StoreRequest::Move(_, answer) => drop(answer.send(Err(error))),
+        StoreRequest::Flush(answer) => drop(answer.send(Err(error))),
     }
 }
 
 /// The next number of the block that is being filled.
-fn number(filling: &mut Option<Filling>, size: u64) -> Option<u64> {
-    let filling = filling.as_mut()?;
-    let number = filling.next;
-    if number >= numbers_of(filling.block).end {
+fn number(active_block: &mut Option<ActiveBlock>, size: u64) -> Option<u64> {
+    let active_block = active_block.as_mut()?;
+    let number = active_block.next;
+    if number >= numbers_of(active_block.block).end {
         return None;
     }
-    filling.next += 1;
-    filling.bytes += size;
+    active_block.next += 1;
+    active_block.bytes += size;
     Some(number)
 }
 
-fn came(blocks: &mut BTreeMap<u64, Block>, number: u64) {
+fn count_added(blocks: &mut BTreeMap<u64, BlockState>, number: u64) {
     if let Some(block) = blocks.get_mut(&block_of(number)) {
         block.entries += 1;
     }
 }
 
-fn left(blocks: &mut BTreeMap<u64, Block>, number: u64) {
+fn count_removed(blocks: &mut BTreeMap<u64, BlockState>, number: u64) {
     if let Some(block) = blocks.get_mut(&block_of(number)) {
         block.entries = block.entries.saturating_sub(1);
     }

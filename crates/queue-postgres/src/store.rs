@@ -15,24 +15,25 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
 use crate::database::{Database, Opened, Owner, Refused};
-use crate::state::{Request, State, waiting_in};
-use crate::watch::{Failing, watch};
-use crate::writer::Writer;
+use crate::state::{QueueState, StoreRequest, waiting_in};
+use crate::watch::{DatabaseOutage, watch};
+use crate::writer::BatchWriter;
 
 /// The largest message that the store accepts.
-const LARGEST: u64 = 256 << 20;
+const MAX_MESSAGE_BYTES: u64 = 256 << 20;
 
 /// How many entries of a block are added at a time.
-const PART: usize = 10_000;
+const LOAD_CHUNK: usize = 10_000;
 
 /// Whether the queues belong to this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ownership {
-    /// Not yet: the lease or the database is not there.
+    /// The process does not have the lease yet, or the database is unavailable.
     Waiting,
-    /// They do. This is sent again each time that the bindings have to look for more messages.
+    /// The queues belong to this process. This value is sent again whenever the bindings have to
+    /// look for more messages.
     Owned,
-    /// Not any more. This store stays useless; open another one.
+    /// The queues no longer belong to this process. This store stays useless; open another one.
     Lost,
 }
 
@@ -41,26 +42,27 @@ pub enum Ownership {
 /// The queue and the deferred messages belong to one process at a time, which holds a lease. The
 /// dead letters belong to all replicas of the bridge.
 pub struct SharedStore {
-    shared: Arc<Shared>,
+    shared: Arc<StoreShared>,
     handle: Handle,
 }
 
-pub(crate) struct Shared {
-    state: Mutex<State>,
+pub(crate) struct StoreShared {
+    state: Mutex<QueueState>,
     pub(crate) database: Arc<dyn Database>,
     pub(crate) permit: Arc<dyn Permit>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) ownership: watch::Sender<Ownership>,
     /// The owner since the queues were opened.
     owner: Mutex<Owner>,
-    /// The latest token of the lease for which it is known that the queues belong to this process.
+    /// The latest lease token for which the database has confirmed that this process owns the
+    /// queues.
     known_for: watch::Sender<Option<u64>>,
     /// Whether the bindings know of the waiting messages.
     announced: watch::Sender<bool>,
     pub(crate) wake: Notify,
     pub(crate) closing: watch::Sender<bool>,
     /// What is wrong with the database, until it works again.
-    pub(crate) failing: Mutex<Option<Failing>>,
+    pub(crate) failing: Mutex<Option<DatabaseOutage>>,
 }
 
 impl SharedStore {
@@ -74,7 +76,7 @@ impl SharedStore {
         permit: Arc<dyn Permit>,
         clock: Arc<dyn Clock>,
     ) -> Self {
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(StoreShared {
             state: Mutex::default(),
             database,
             permit,
@@ -96,7 +98,7 @@ impl SharedStore {
     /// Opens the queues as soon as the permit allows it and the database answers. Until then, they
     /// look empty, and requests wait. Call this once.
     pub fn begin(&self) {
-        let writer = Writer::new(self.shared.clone());
+        let writer = BatchWriter::new(self.shared.clone());
         let clock = &self.shared.clock;
         self.handle.spawn(process_task(clock.clone(), writer.run()));
         let watching = watch(self.shared.clone());
@@ -150,7 +152,7 @@ impl SharedStore {
                 Ok(_) => return false,
                 Err(Refused::NotOwner) => return true,
                 // Perhaps only this connection was broken.
-                Err(_) => tokio::time::sleep(RETRY / 4).await,
+                Err(_) => tokio::time::sleep(RETRY_DELAY / 4).await,
             }
         }
     }
@@ -195,7 +197,7 @@ impl SharedStore {
             if failure == StoreError::Closed {
                 return;
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -204,7 +206,7 @@ impl SharedStore {
         self.shared.ownership.send_modify(|_| {});
     }
 
-    /// Gives higher numbers to the messages that come from now on than to all that are in the
+    /// Ends the active block, so that later messages get higher numbers than all messages in the
     /// database.
     pub fn end_block(&self) {
         let now = self.shared.clock.monotonic();
@@ -225,7 +227,7 @@ impl SharedStore {
                 Err(Refused::NotOwner) => return false,
                 Err(_) => {}
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
@@ -237,12 +239,12 @@ impl SharedStore {
     /// A permit for sessions that must not be connected before the queues are open and
     /// [`Self::announced`] was called: otherwise new messages would overtake the waiting ones.
     pub fn permit(&self) -> Arc<dyn Permit> {
-        Arc::new(OnceOpen(self.shared.clone()))
+        Arc::new(OpenQueuesPermit(self.shared.clone()))
     }
 
     /// Whether this owner has no waiting messages.
     pub fn is_empty(&self) -> bool {
-        self.shared.state().if_empty().is_some()
+        self.shared.state().blocks_if_empty().is_some()
     }
 
     /// Whether an entry waits here.
@@ -274,16 +276,16 @@ impl SharedStore {
     }
 }
 
-impl Shared {
-    fn ask<T: Send + 'static>(
+impl StoreShared {
+    fn submit<T: Send + 'static>(
         &self,
-        make: impl FnOnce(oneshot::Sender<Result<T, StoreError>>, &mut State),
+        make: impl FnOnce(oneshot::Sender<Result<T, StoreError>>, &mut QueueState),
     ) -> Pending<T> {
         let (answer, result) = oneshot::channel();
-        // Whoever sets this then refuses all requests of the state.
+        // The code that sets this then fails all waiting requests.
         let mut state = self.state();
         if *self.ownership.borrow() == Ownership::Lost {
-            return at_once(Err(StoreError::Closed));
+            return ready(Err(StoreError::Closed));
         }
         make(answer, &mut state);
         drop(state);
@@ -292,10 +294,10 @@ impl Shared {
     }
 
     fn flush(&self) -> Pending<()> {
-        self.ask(|answer, state| state.ask(Request::Flush(answer)))
+        self.submit(|answer, state| state.submit(StoreRequest::Flush(answer)))
     }
 
-    pub(crate) fn state(&self) -> MutexGuard<'_, State> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -304,13 +306,13 @@ impl Shared {
         owner.clone()
     }
 
-    /// The queues were opened by the tenure `token`.
+    /// The queues were opened by the term `token`.
     pub(crate) fn opened_by(&self, token: u64) {
         let mut owner = self.owner.lock().unwrap_or_else(PoisonError::into_inner);
         owner.token = token;
     }
 
-    /// The queues still belong to this process in the tenure `token`.
+    /// The queues still belong to this process in the term `token`.
     pub(crate) fn is_known_for(&self, token: Option<u64>) {
         self.known_for.send_replace(token);
     }
@@ -319,15 +321,15 @@ impl Shared {
         *self.known_for.borrow()
     }
 
-    /// Adds what was found in the database. It belongs to this owner already, so this tries again
-    /// until it succeeds. Returns how many messages wait in it.
+    /// Loads opened or adopted queues into the index. They belong to this owner already, so this
+    /// retries until it succeeds. Returns how many messages wait in them.
     pub(crate) async fn load(&self, opened: Opened) -> u64 {
-        while let Err(failure) = self.learn_of_retained().await {
-            self.fails(&failure);
+        while let Err(failure) = self.refresh_retained().await {
+            self.record_failure(&failure);
             if *self.closing.borrow() {
                 break;
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         let mut waiting = opened.kept.len() as u64;
         for block in opened.blocks {
@@ -336,8 +338,8 @@ impl Shared {
                     Ok(content) => break content,
                     Err(_) if *self.closing.borrow() => return waiting,
                     Err(failure) => {
-                        self.fails(&failure);
-                        tokio::time::sleep(RETRY).await;
+                        self.record_failure(&failure);
+                        tokio::time::sleep(RETRY_DELAY).await;
                     }
                 }
             };
@@ -346,7 +348,7 @@ impl Shared {
             let now = self.clock.monotonic();
             self.state().add_block(block, entries.len() as u64, now);
             // In parts, because every binding needs the state meanwhile.
-            for part in entries.chunks(PART) {
+            for part in entries.chunks(LOAD_CHUNK) {
                 self.state().load(part);
                 tokio::task::yield_now().await;
             }
@@ -376,23 +378,23 @@ impl Shared {
             let found = self.database.read(&self.owner(), &binding, &page).await?;
             let mut found: HashMap<u64, Seated> = found
                 .into_iter()
-                .map(|seated| (seated.seq.get(), seated))
+                .map(|stored_entry| (stored_entry.seq.get(), stored_entry))
                 .collect();
-            let mut seated = Vec::with_capacity(page.len());
+            let mut stored_entry = Vec::with_capacity(page.len());
             let mut again = false;
             let state = self.state();
             for (number, kept) in page {
                 match (found.remove(&number), state.place(&binding, number)) {
-                    (Some(entry), Some(_)) => seated.push(entry),
+                    (Some(entry), Some(_)) => stored_entry.push(entry),
                     // It has settled or moved in the meantime.
                     (_, None) => {}
                     (None, Some(now)) if now != kept => again = true,
-                    (None, Some(_)) => seated.push(missing(number, &*self.database)),
+                    (None, Some(_)) => stored_entry.push(missing(number, &*self.database)),
                 }
             }
             drop(state);
-            if !again && !seated.is_empty() {
-                return Ok(seated);
+            if !again && !stored_entry.is_empty() {
+                return Ok(stored_entry);
             }
             if !again {
                 after = Some(Seq::new(last));
@@ -421,7 +423,7 @@ impl fmt::Debug for SharedStore {
     }
 }
 
-impl fmt::Debug for Shared {
+impl fmt::Debug for StoreShared {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Shared({})", self.database)
     }
@@ -438,7 +440,7 @@ fn answered<T: Send + 'static>(answer: oneshot::Receiver<Result<T, StoreError>>)
     Box::pin(async move { answer.await.unwrap_or(Err(StoreError::Closed)) })
 }
 
-fn at_once<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
+fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
     Box::pin(std::future::ready(result))
 }
 
@@ -449,14 +451,14 @@ impl Store for SharedStore {
 
     fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
         let size = message.message.size();
-        if size > LARGEST {
-            return at_once(Err(StoreError::TooLarge {
+        if size > MAX_MESSAGE_BYTES {
+            return ready(Err(StoreError::TooLarge {
                 size,
-                maximum: LARGEST,
+                maximum: MAX_MESSAGE_BYTES,
             }));
         }
         self.shared
-            .ask(|answer, state| state.put(message, to, answer))
+            .submit(|answer, state| state.put(message, to, answer))
     }
 
     fn resume(&self, binding: &BindingKey) {
@@ -471,7 +473,7 @@ impl Store for SharedStore {
 
     fn apply(&self, change: Move) -> Pending<Moved> {
         self.shared
-            .ask(|answer, state| state.ask(Request::Move(change, answer)))
+            .submit(|answer, state| state.submit(StoreRequest::Move(change, answer)))
     }
 
     fn read(
@@ -541,7 +543,7 @@ impl Store for SharedStore {
         Some(self.run(async move {
             let mut written = written.await;
             while !matches!(written, Ok(()) | Err(StoreError::Closed)) {
-                tokio::time::sleep(RETRY).await;
+                tokio::time::sleep(RETRY_DELAY).await;
                 written = shared.flush().await;
             }
             written
@@ -558,17 +560,17 @@ impl Store for SharedStore {
     }
 }
 
-/// The permit of the lease, as soon as it is known that the queues belong to this process, and the
-/// bindings know of the waiting messages.
-struct OnceOpen(Arc<Shared>);
+/// The permit of the lease. It is withheld until this process owns the queues and the bindings know
+/// of the waiting messages.
+struct OpenQueuesPermit(Arc<StoreShared>);
 
-impl fmt::Debug for OnceOpen {
+impl fmt::Debug for OpenQueuesPermit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Debug::fmt(&self.0.permit, f)
     }
 }
 
-impl Permit for OnceOpen {
+impl Permit for OpenQueuesPermit {
     fn now(&self) -> Permission {
         match self.0.permit.now() {
             permission @ Permission::Granted { token, .. }
@@ -600,8 +602,8 @@ impl Permit for OnceOpen {
     }
 }
 
-/// The pause before a question to the database is repeated.
-pub(crate) const RETRY: Duration = Duration::from_secs(1);
+/// The pause before a query is retried.
+pub(crate) const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// How long the numbers of dead letters of other replicas may be out of date, at least.
-pub(crate) const COUNTING: Duration = Duration::from_secs(2);
+pub(crate) const COUNT_INTERVAL: Duration = Duration::from_secs(2);

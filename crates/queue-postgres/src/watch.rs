@@ -7,22 +7,22 @@ use bridge_core::{StoreError, Timestamp};
 use tokio::time::timeout;
 use tracing::{error, info};
 
-use crate::store::{COUNTING, Ownership, Shared};
+use crate::store::{COUNT_INTERVAL, Ownership, StoreShared};
 
 /// If nothing is written after a failure, successful reads end it after this time. Until then, a
 /// message that could not be written is tried again.
-const RECOVERED: Duration = Duration::from_secs(60);
+const RECOVERED_AFTER: Duration = Duration::from_secs(60);
 
 /// An outage of the database.
 #[derive(Debug, Clone)]
-pub(crate) struct Failing {
+pub(crate) struct DatabaseOutage {
     latest: Duration,
     since: Timestamp,
     failure: StoreError,
 }
 
 /// Learns what the other replicas do, until the queues are lost.
-pub(crate) async fn watch(shared: Arc<Shared>) {
+pub(crate) async fn watch(shared: Arc<StoreShared>) {
     let mut ownership = shared.ownership.subscribe();
     let opened = ownership.wait_for(|ownership| *ownership != Ownership::Waiting);
     if opened.await.is_err() {
@@ -35,58 +35,60 @@ pub(crate) async fn watch(shared: Arc<Shared>) {
             shared.count().await;
             // A count of many dead letters takes time, so it is repeated less often.
             let took = shared.clock.monotonic().saturating_sub(now);
-            count_at = now + COUNTING.max(50 * took);
+            count_at = now + COUNT_INTERVAL.max(50 * took);
         }
-        shared.hear(shared.learn_of_retained().await);
+        shared.record_result(shared.refresh_retained().await);
         let lost = ownership.wait_for(|ownership| *ownership == Ownership::Lost);
-        if timeout(COUNTING, lost).await.is_ok() {
+        if timeout(COUNT_INTERVAL, lost).await.is_ok() {
             return;
         }
     }
 }
 
-impl Shared {
+impl StoreShared {
     /// Reads how many dead letters the replicas have.
     pub(crate) async fn count(&self) {
         let before = self.state().dead_changes();
         let totals = self.database.totals(&self.owner()).await;
-        self.hear(totals.map(|totals| self.state().dead_letters_are(totals, &before)));
+        self.record_result(
+            totals.map(|totals| self.state().set_dead_letter_totals(totals, &before)),
+        );
     }
 
     /// Reads which retained messages the replicas have sent since this was read before.
-    pub(crate) async fn learn_of_retained(&self) -> Result<(), StoreError> {
+    pub(crate) async fn refresh_retained(&self) -> Result<(), StoreError> {
         let since = self.state().unknown_retained();
         let learnt = self.database.retained(&self.owner(), since).await?;
         let now = self.clock.wall();
-        self.state().newest_are(learnt, now);
+        self.state().update_retained(learnt, now);
         Ok(())
     }
 
     /// Notes the result of a question to the database.
-    fn hear(&self, answer: Result<(), StoreError>) {
+    fn record_result(&self, answer: Result<(), StoreError>) {
         match answer {
-            Ok(()) => self.reads(),
-            Err(failure) => self.fails(&failure),
+            Ok(()) => self.record_read(),
+            Err(failure) => self.record_failure(&failure),
         }
     }
 
-    fn failing(&self) -> MutexGuard<'_, Option<Failing>> {
+    fn failing(&self) -> MutexGuard<'_, Option<DatabaseOutage>> {
         self.failing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn problem(&self) -> Option<String> {
         let failing = self.failing();
-        let Failing { since, failure, .. } = failing.as_ref()?;
+        let DatabaseOutage { since, failure, .. } = failing.as_ref()?;
         Some(format!(
             "the queue in the database cannot be used since {since}: {failure}"
         ))
     }
 
     /// The database did not answer, or could not do what was asked.
-    pub(crate) fn fails(&self, failure: &StoreError) {
+    pub(crate) fn record_failure(&self, failure: &StoreError) {
         let mut failing = self.failing();
         let since = failing.as_ref().map(|failing| failing.since);
-        *failing = Some(Failing {
+        *failing = Some(DatabaseOutage {
             latest: self.clock.monotonic(),
             since: since.unwrap_or_else(|| self.clock.wall()),
             failure: failure.clone(),
@@ -102,17 +104,17 @@ impl Shared {
         }
     }
 
-    /// The database has answered a question. This does not mean that it also accepts writes.
-    pub(crate) fn reads(&self) {
+    /// The database has answered a query. This does not mean that it also accepts writes.
+    pub(crate) fn record_read(&self) {
         let now = self.clock.monotonic();
         let latest = self.failing().as_ref().map(|failing| failing.latest);
-        if latest.is_some_and(|at| now.saturating_sub(at) >= RECOVERED) {
-            self.works();
+        if latest.is_some_and(|at| now.saturating_sub(at) >= RECOVERED_AFTER) {
+            self.record_write();
         }
     }
 
     /// The database has accepted a write.
-    pub(crate) fn works(&self) {
+    pub(crate) fn record_write(&self) {
         let owned = matches!(*self.ownership.borrow(), Ownership::Owned);
         // A write succeeds also when the lease has ended and nobody else has the queues.
         if owned && !self.may_send() {

@@ -8,33 +8,33 @@ use tokio::time::timeout;
 use tracing::{info, warn};
 
 use crate::database::{Opened, Owner, Refused};
-use crate::state::{Draft, Work};
-use crate::store::{COUNTING, Ownership, RETRY, Shared};
+use crate::state::{PendingBatch, WriterStep};
+use crate::store::{COUNT_INTERVAL, Ownership, RETRY_DELAY, StoreShared};
 
 /// How long requests wait for the queues to be opened.
-const PATIENCE: Duration = Duration::from_secs(5);
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Debug)]
-pub(crate) struct Writer {
-    shared: Arc<Shared>,
+pub(crate) struct BatchWriter {
+    shared: Arc<StoreShared>,
     /// When the writer, if it has no valid lease, asks again whether the queues are still its own.
-    look_at: Duration,
+    check_at: Duration,
 }
 
 /// The queues belong to another process now, or the store is closing.
-struct Over;
+struct WriterStopped;
 
-impl Writer {
-    pub(crate) const fn new(shared: Arc<Shared>) -> Self {
+impl BatchWriter {
+    pub(crate) const fn new(shared: Arc<StoreShared>) -> Self {
         Self {
             shared,
-            look_at: Duration::ZERO,
+            check_at: Duration::ZERO,
         }
     }
 
     /// Runs until the store is closed or the queues are lost.
     pub(crate) async fn run(mut self) {
-        let _lost = LostAtEnd(self.shared.clone());
+        let _lost = OwnershipGuard(self.shared.clone());
         if self.open().await.is_err() {
             return;
         }
@@ -51,18 +51,18 @@ impl Writer {
     }
 
     /// Waits for the lease, and opens the queues.
-    async fn open(&mut self) -> Result<(), Over> {
+    async fn open(&mut self) -> Result<(), WriterStopped> {
         loop {
             let permission = self.shared.permit.now();
             let mut closing = self.shared.closing.subscribe();
             if *closing.borrow() {
-                return Err(Over);
+                return Err(WriterStopped);
             }
             let Permission::Granted { token, .. } = permission else {
                 tokio::select! {
                     _ = self.shared.permit.changed(permission) => {}
                     _ = closing.changed() => {}
-                    () = tokio::time::sleep(PATIENCE) => self.refuse_without_lease().await,
+                    () = tokio::time::sleep(OPEN_TIMEOUT) => self.refuse_without_lease().await,
                 }
                 continue;
             };
@@ -81,28 +81,28 @@ impl Writer {
                     }
                     self.shared.count().await;
                     self.shared.is_known_for(Some(token));
-                    self.shared.works();
+                    self.shared.record_write();
                     self.shared.ownership.send_replace(Ownership::Owned);
                     return Ok(());
                 }
                 Err(Refused::NotOwner) => self.pause().await?,
-                Err(refused) => self.repeat_after(&refused.into_error()).await?,
+                Err(refused) => self.refuse_and_back_off(&refused.into_error()).await?,
             }
         }
     }
 
-    /// Refuses the waiting requests, and waits before a question to the database is repeated.
-    async fn repeat_after(&mut self, failure: &StoreError) -> Result<(), Over> {
+    /// Refuses the waiting requests, and waits before a query is retried.
+    async fn refuse_and_back_off(&mut self, failure: &StoreError) -> Result<(), WriterStopped> {
         self.refuse(failure);
-        self.shared.fails(failure);
+        self.shared.record_failure(failure);
         self.pause().await
     }
 
-    async fn pause(&self) -> Result<(), Over> {
+    async fn pause(&self) -> Result<(), WriterStopped> {
         let mut closing = self.shared.closing.subscribe();
         let closes = closing.wait_for(|closing| *closing);
-        match timeout(RETRY, closes).await {
-            Ok(_) => Err(Over),
+        match timeout(RETRY_DELAY, closes).await {
+            Ok(_) => Err(WriterStopped),
             Err(_) => Ok(()),
         }
     }
@@ -113,11 +113,11 @@ impl Writer {
         let asked = self.shared.database.others(&self.shared.owner()).await;
         let failure = match asked {
             Ok(_) => {
-                self.shared.reads();
+                self.shared.record_read();
                 self.without_lease()
             }
             Err(failure) => {
-                self.shared.fails(&failure);
+                self.shared.record_failure(&failure);
                 failure
             }
         };
@@ -137,23 +137,23 @@ impl Writer {
     }
 
     /// Takes the next step. Returns whether there was nothing to do.
-    async fn work(&mut self) -> Result<bool, Over> {
+    async fn work(&mut self) -> Result<bool, WriterStopped> {
         let permission = self.shared.permit.now();
         self.confirm(permission).await?;
         let closing = *self.shared.closing.borrow();
         let (now, owner) = (self.now(), self.shared.owner());
         let work = self.shared.state().next(now, closing);
         match work {
-            Work::Commit(draft) => self.commit(&owner, draft).await?,
-            Work::NewBlock => match self.shared.database.new_block(&owner).await {
-                Ok(block) => self.shared.state().fill(block, now),
+            WriterStep::Commit(draft) => self.commit(&owner, draft).await?,
+            WriterStep::NewBlock => match self.shared.database.new_block(&owner).await {
+                Ok(block) => self.shared.state().activate_block(block, now),
                 Err(refused) => {
                     // Without a block, no message can be stored.
                     self.refuse(&refused.clone().into_error());
                     self.refused(refused)?;
                 }
             },
-            Work::Drop(block) => match self.shared.database.drop_block(&owner, block).await {
+            WriterStep::Drop(block) => match self.shared.database.drop_block(&owner, block).await {
                 Ok(()) => self.shared.state().dropped(block),
                 Err(Refused::Failed(_)) => self.shared.state().drop_later(now),
                 Err(refused @ Refused::Unsure(..)) => {
@@ -164,19 +164,19 @@ impl Writer {
                 }
                 Err(refused) => self.refused(refused)?,
             },
-            Work::Rest(_) if closing => return Ok(true),
-            Work::Rest(until) => {
-                if now >= self.look_at {
-                    self.look_at = now + COUNTING;
+            WriterStep::Idle(_) if closing => return Ok(true),
+            WriterStep::Idle(until) => {
+                if now >= self.check_at {
+                    self.check_at = now + COUNT_INTERVAL;
                     if !self.shared.may_send() {
                         match self.shared.database.last_batch(&owner).await {
-                            Ok(_) => self.shared.fails(&self.without_lease()),
+                            Ok(_) => self.shared.record_failure(&self.without_lease()),
                             Err(refused) => self.refused(refused)?,
                         }
                     }
                     return Ok(false);
                 }
-                let until = until.unwrap_or(Duration::MAX).min(self.look_at);
+                let until = until.unwrap_or(Duration::MAX).min(self.check_at);
                 tokio::select! {
                     () = self.shared.wake.notified() => {}
                     () = tokio::time::sleep(until.saturating_sub(now)) => {}
@@ -188,7 +188,7 @@ impl Writer {
     }
 
     /// After the lease was lost and acquired again, another replica may have owned the queues.
-    async fn confirm(&mut self, permission: Permission) -> Result<(), Over> {
+    async fn confirm(&mut self, permission: Permission) -> Result<(), WriterStopped> {
         let Permission::Granted { token, .. } = permission else {
             return Ok(());
         };
@@ -199,36 +199,36 @@ impl Writer {
         match self.shared.database.last_batch(&owner).await {
             Ok(_) => {
                 self.shared.is_known_for(Some(token));
-                self.shared.works();
+                self.shared.record_write();
                 Ok(())
             }
             Err(refused) => self.refused(refused),
         }
     }
 
-    async fn commit(&mut self, owner: &Owner, draft: Draft) -> Result<(), Over> {
+    async fn commit(&mut self, owner: &Owner, draft: PendingBatch) -> Result<(), WriterStopped> {
         let committed = self.shared.database.commit(owner, &draft.batch).await;
         let committed = match committed {
             Err(Refused::Unsure(failure, committed)) => {
-                self.shared.fails(&failure);
+                self.shared.record_failure(&failure);
                 match self.has_committed(owner, draft.batch.number).await {
                     Ok(true) => Ok(committed),
                     Ok(false) => Err(Refused::Failed(failure)),
-                    Err(Over) => Err(Refused::NotOwner),
+                    Err(WriterStopped) => Err(Refused::NotOwner),
                 }
             }
             other => other,
         };
         match committed {
             Ok(committed) => {
-                self.shared.works();
-                self.shared.state().land(draft, &committed);
+                self.shared.record_write();
+                self.shared.state().complete_batch(draft, &committed);
                 Ok(())
             }
             Err(refused) => {
                 let refused = refused.plain();
                 let failure = refused.clone().into_error();
-                let only_tidies = draft.only_tidies;
+                let only_tidies = draft.only_compacts;
                 self.shared.state().fail(draft, &failure);
                 if only_tidies && matches!(refused, Refused::Failed(_)) {
                     warn!(
@@ -246,20 +246,20 @@ impl Writer {
 
     /// Finds out whether a batch took place whose answer is unknown. Until this is known, nobody
     /// gets an answer: a repetition could store the messages twice.
-    async fn has_committed(&mut self, owner: &Owner, number: u64) -> Result<bool, Over> {
+    async fn has_committed(&mut self, owner: &Owner, number: u64) -> Result<bool, WriterStopped> {
         loop {
             match self.shared.database.last_batch(owner).await {
                 Ok(latest) => return Ok(latest >= number),
-                Err(Refused::NotOwner) => return Err(Over),
-                Err(refused) => self.shared.fails(&refused.into_error()),
+                Err(Refused::NotOwner) => return Err(WriterStopped),
+                Err(refused) => self.shared.record_failure(&refused.into_error()),
             }
-            tokio::time::sleep(RETRY).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 
     /// Finds out whether a block was dropped although the answer was lost. No batch is written until
     /// this is known: it could add rows about the block, which nobody would ever delete.
-    async fn was_dropped(&mut self, owner: &Owner, block: u64) -> Result<bool, Over> {
+    async fn was_dropped(&mut self, owner: &Owner, block: u64) -> Result<bool, WriterStopped> {
         let block = Opened {
             blocks: vec![block],
             ..Opened::default()
@@ -268,45 +268,45 @@ impl Writer {
             // `last_batch` waits for a transaction that is still being committed.
             let exists = match self.shared.database.last_batch(owner).await {
                 Ok(_) => self.shared.database.has(owner, &block).await,
-                Err(Refused::NotOwner) => return Err(Over),
+                Err(Refused::NotOwner) => return Err(WriterStopped),
                 Err(refused) => Err(refused.into_error()),
             };
             match exists {
                 Ok(exists) => {
-                    self.shared.works();
+                    self.shared.record_write();
                     return Ok(!exists);
                 }
-                Err(failure) => self.repeat_after(&failure).await?,
+                Err(failure) => self.refuse_and_back_off(&failure).await?,
             }
         }
     }
 
-    fn refused(&mut self, refused: Refused) -> Result<(), Over> {
+    fn refused(&mut self, refused: Refused) -> Result<(), WriterStopped> {
         if refused == Refused::NotOwner {
             warn!(
                 event = "queue_lost",
                 "another replica has taken over the queue of this one, because it did not renew its \
                  lease in time; starting again with an empty queue"
             );
-            return Err(Over);
+            return Err(WriterStopped);
         }
         let failure = refused.into_error();
         let now = self.now();
-        self.shared.state().pause(now);
-        self.shared.fails(&failure);
+        self.shared.state().back_off(now);
+        self.shared.record_failure(&failure);
         // The end does not wait for a database that does not answer.
         if *self.shared.closing.borrow() {
-            Err(Over)
+            Err(WriterStopped)
         } else {
             Ok(())
         }
     }
 
-    /// At an orderly end: forgets this owner if nothing is left. Otherwise another replica takes
-    /// over what waits.
+    /// At an orderly end: forgets this owner if nothing is left. Otherwise another replica adopts
+    /// the waiting messages.
     async fn leave(&self) {
         let owner = self.shared.owner();
-        let empty = self.shared.state().if_empty();
+        let empty = self.shared.state().blocks_if_empty();
         for block in empty.iter().flatten() {
             if self
                 .shared
@@ -326,9 +326,9 @@ impl Writer {
 }
 
 /// Marks the queues as lost when the writer ends, also after a panic.
-struct LostAtEnd(Arc<Shared>);
+struct OwnershipGuard(Arc<StoreShared>);
 
-impl Drop for LostAtEnd {
+impl Drop for OwnershipGuard {
     fn drop(&mut self) {
         self.0.is_known_for(None);
         self.0.ownership.send_replace(Ownership::Lost);

@@ -188,7 +188,7 @@ async fn a_long_queue_drains_at_a_constant_rate() {
             if page.is_empty() {
                 break;
             }
-            let seqs: Vec<_> = page.iter().map(|seated| seated.seq).collect();
+            let seqs: Vec<_> = page.iter().map(|stored_entry| stored_entry.seq).collect();
             after = seqs.last().copied();
             read += seqs.len();
             store.settle(&binding(), &seqs);

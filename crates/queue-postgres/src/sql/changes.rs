@@ -7,8 +7,8 @@ use tokio_postgres::types::Type;
 use tokio_postgres::{Client, Error, Row};
 use uuid::Uuid;
 
-use super::message::{self, COLUMNS, Circumstances};
-use super::{Parameter, signed, size_of, table};
+use super::message::{self, COLUMNS, RefusalColumns};
+use super::{SqlParameter, signed, size_of, table};
 use crate::database::{
     Batch, Done, Gone, MovedEntry, NewMessage, Owner, Redriven, RetainedAt, block_of,
 };
@@ -35,7 +35,7 @@ pub(super) async fn put(client: &Client, new: &[NewMessage]) -> Result<(), Error
     let properties: Vec<Option<String>> = properties.collect();
     let sizes = all().map(|stored| i32::try_from(stored.message.size()).unwrap_or(i32::MAX));
     let sizes: Vec<i32> = sizes.collect();
-    let parameters: [Parameter<'_>; 13] = [
+    let parameters: [SqlParameter<'_>; 13] = [
         (&numbers, Type::INT8_ARRAY),
         (&bindings, Type::TEXT_ARRAY),
         (&ids, Type::UUID_ARRAY),
@@ -67,7 +67,7 @@ fn saturated(number: u32) -> i32 {
 }
 
 /// The columns that describe why a message is kept.
-pub(super) const WHY: &str =
+pub(super) const REFUSAL_COLUMNS: &str =
     "place, reason, code, reason_string, first_refusal, last_refusal, attempts, overtaken";
 
 pub(super) async fn moved(
@@ -83,7 +83,7 @@ pub(super) async fn moved(
     for (block, entries) in by_block {
         let bindings: Vec<String> = entries.iter().map(|e| e.binding.to_string()).collect();
         let numbers: Vec<i64> = entries.iter().map(|e| signed(e.number)).collect();
-        let why: Vec<Circumstances> = entries.iter().map(|e| Circumstances::of(&e.to)).collect();
+        let why: Vec<RefusalColumns> = entries.iter().map(|e| RefusalColumns::of(&e.to)).collect();
         let places: Vec<&str> = why.iter().map(|why| why.place).collect();
         let reasons: Vec<Option<&str>> = why.iter().map(|why| why.reason.as_deref()).collect();
         let codes: Vec<Option<i16>> = why.iter().map(|why| why.code).collect();
@@ -93,7 +93,7 @@ pub(super) async fn moved(
         let last: Vec<Option<SystemTime>> = why.iter().map(|why| why.last_refusal).collect();
         let attempts: Vec<Option<i64>> = why.iter().map(|why| why.attempts).collect();
         let overtaken: Vec<Option<bool>> = why.iter().map(|why| why.overtaken).collect();
-        let parameters: [Parameter<'_>; 13] = [
+        let parameters: [SqlParameter<'_>; 13] = [
             (&owner.bridge, Type::TEXT),
             (&owner.replica, Type::TEXT),
             (&owner.name, Type::TEXT),
@@ -110,21 +110,21 @@ pub(super) async fn moved(
         ];
         let entries = format!(
             "WITH entry AS (SELECT * FROM unnest($4, $5, $6, $7, $8, $9, $10, $11, $12, $13) \
-                            AS entry (binding, number, {WHY}))"
+                            AS entry (binding, number, {REFUSAL_COLUMNS}))"
         );
         let statement = match block {
             Some(block) => format!(
                 "{entries}, done AS (INSERT INTO bridge_done (block, binding, first, last) \
                                      SELECT {block}, binding, number, number FROM entry) \
                  INSERT INTO bridge_kept \
-                        (bridge, replica, owner, binding, number, {WHY}, {COLUMNS}) \
+                        (bridge, replica, owner, binding, number, {REFUSAL_COLUMNS}, {COLUMNS}) \
                  SELECT $1, $2, $3, entry.*, {COLUMNS} \
                    FROM entry JOIN {} AS message USING (number)",
                 table(block)
             ),
             None => format!(
                 "{entries} UPDATE bridge_kept AS kept \
-                    SET ({WHY}) = (entry.place, entry.reason, entry.code, entry.reason_string, \
+                    SET ({REFUSAL_COLUMNS}) = (entry.place, entry.reason, entry.code, entry.reason_string, \
                                    entry.first_refusal, entry.last_refusal, entry.attempts, \
                                    entry.overtaken), \
                         replica = $2, owner = $3 \
@@ -182,7 +182,7 @@ pub(super) async fn redriven(
             ],
         )
         .await?;
-    gone(&rows, redriven.len())
+    removed_dead_letters(&rows, redriven.len())
 }
 
 /// Deletes dead letters, and the settled ones of the other kept messages.
@@ -219,11 +219,11 @@ pub(super) async fn deleted(
             ],
         )
         .await?;
-    gone(&rows, dead.len())
+    removed_dead_letters(&rows, dead.len())
 }
 
 /// Reads which of `count` dead letters are gone. The first column counts from 1.
-fn gone(rows: &[Row], count: usize) -> Result<Vec<Option<Gone>>, Error> {
+fn removed_dead_letters(rows: &[Row], count: usize) -> Result<Vec<Option<Gone>>, Error> {
     let mut all = vec![None; count];
     for row in rows {
         let at: i64 = row.try_get(0)?;

@@ -16,15 +16,15 @@ use uuid::Uuid;
 pub(super) const COLUMNS: &str = "id, cause, redrives, session, received, topic, payload, qos, \
                                   retain, properties, size";
 
-/// The same columns for [`seated`].
-pub(super) const READABLE: &str = "id, cause, redrives, session, received, topic, payload, qos, \
+/// The same columns for [`decode_entry`].
+pub(super) const SELECT_COLUMNS: &str = "id, cause, redrives, session, received, topic, payload, qos, \
                                    retain, properties::text AS properties, size";
 
 /// PostgreSQL cannot store later times. This is the end of the year 9999.
-const LATEST: u64 = 253_402_300_799_999;
+const MAX_TIME: u64 = 253_402_300_799_999;
 
 pub(super) fn time(timestamp: Timestamp) -> SystemTime {
-    UNIX_EPOCH + Duration::from_millis(timestamp.as_millis().min(LATEST))
+    UNIX_EPOCH + Duration::from_millis(timestamp.as_millis().min(MAX_TIME))
 }
 
 pub(super) fn timestamp(time: SystemTime) -> Timestamp {
@@ -43,7 +43,7 @@ fn id(uuid: Uuid) -> MessageId {
 /// The properties of MQTT 5 as JSON, which people can read and which may contain any character.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Readable {
+struct PropertiesJson {
     #[serde(skip_serializing_if = "Option::is_none")]
     payload_format: Option<u8>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -65,7 +65,7 @@ pub(super) fn properties(message: &Message) -> Option<String> {
     if *properties == Properties::default() {
         return None;
     }
-    let readable = Readable {
+    let readable = PropertiesJson {
         payload_format: properties.payload_format.map(|format| format as u8),
         message_expiry: properties.message_expiry,
         content_type: properties.content_type.clone(),
@@ -80,7 +80,7 @@ pub(super) fn properties(message: &Message) -> Option<String> {
 }
 
 fn parsed(json: &str) -> Option<Properties> {
-    let readable: Readable = serde_json::from_str(json).ok()?;
+    let readable: PropertiesJson = serde_json::from_str(json).ok()?;
     let data = readable.correlation_data;
     let data = data.map(|text| BASE64.decode(text.as_bytes())).transpose();
     Some(Properties {
@@ -98,9 +98,9 @@ fn parsed(json: &str) -> Option<Properties> {
     })
 }
 
-/// The circumstances of a kept message as columns.
+/// The refusal details of a kept message as columns.
 #[derive(Default)]
-pub(super) struct Circumstances {
+pub(super) struct RefusalColumns {
     pub(super) place: &'static str,
     pub(super) reason: Option<String>,
     pub(super) code: Option<i16>,
@@ -111,7 +111,7 @@ pub(super) struct Circumstances {
     pub(super) overtaken: Option<bool>,
 }
 
-impl Circumstances {
+impl RefusalColumns {
     pub(super) fn of(placement: &Placement) -> Self {
         let refused = |reason: Reason, first, last, attempts: u32| Self {
             reason: Some(reason.as_str().into_owned()),
@@ -155,32 +155,36 @@ impl Circumstances {
 }
 
 /// Why a row cannot be used.
-enum Odd {
+enum RowDecodeError {
     Column(tokio_postgres::Error),
     Value,
 }
 
-impl From<tokio_postgres::Error> for Odd {
+impl From<tokio_postgres::Error> for RowDecodeError {
     fn from(error: tokio_postgres::Error) -> Self {
         Self::Column(error)
     }
 }
 
-/// An entry from a row with `number`, [`READABLE`]. A row of the kept messages also has its
-/// circumstances.
-pub(super) fn seated(row: &Row, kept: bool, place: &str) -> Result<Seated, tokio_postgres::Error> {
+/// An entry from a row with `number`, [`SELECT_COLUMNS`]. A row of the kept messages also has its
+/// refusal details.
+pub(super) fn decode_entry(
+    row: &Row,
+    kept: bool,
+    place: &str,
+) -> Result<Seated, tokio_postgres::Error> {
     let number: i64 = row.try_get("number")?;
     let seq = Seq::new(u64::try_from(number).unwrap_or_default());
     let damaged = || StoreError::Damaged {
         seq,
         place: place.to_owned(),
     };
-    let message = match stored(row) {
+    let message = match decode_message(row) {
         Ok(stored) => Ok(stored.into()),
-        Err(Odd::Value) => Err(damaged()),
-        Err(Odd::Column(error)) => return Err(error),
+        Err(RowDecodeError::Value) => Err(damaged()),
+        Err(RowDecodeError::Column(error)) => return Err(error),
     };
-    let mut seated = Seated {
+    let mut stored_entry = Seated {
         seq,
         message,
         deferred: None,
@@ -188,19 +192,19 @@ pub(super) fn seated(row: &Row, kept: bool, place: &str) -> Result<Seated, tokio
         replica: None,
     };
     if kept {
-        seated.replica = row.try_get("replica")?;
-        match circumstances(row) {
+        stored_entry.replica = row.try_get("replica")?;
+        match decode_refusal(row) {
             Ok(Placement::Queue) => {}
-            Ok(Placement::Deferred(info)) => seated.deferred = Some(info),
-            Ok(Placement::DeadLetter(info)) => seated.dead_letter = Some(info),
-            Err(Odd::Value) => seated.message = Err(damaged()),
-            Err(Odd::Column(error)) => return Err(error),
+            Ok(Placement::Deferred(info)) => stored_entry.deferred = Some(info),
+            Ok(Placement::DeadLetter(info)) => stored_entry.dead_letter = Some(info),
+            Err(RowDecodeError::Value) => stored_entry.message = Err(damaged()),
+            Err(RowDecodeError::Column(error)) => return Err(error),
         }
     }
-    Ok(seated)
+    Ok(stored_entry)
 }
 
-fn stored(row: &Row) -> Result<StoredMessage, Odd> {
+fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
     let cause: Option<Uuid> = row.try_get("cause")?;
     let redrives: Option<i32> = row.try_get("redrives")?;
     let (session, topic): (&str, &str) = (row.try_get("session")?, row.try_get("topic")?);
@@ -214,22 +218,22 @@ fn stored(row: &Row) -> Result<StoredMessage, Odd> {
             id: id(cause),
             redrives: redrives.map_or(1, i32::unsigned_abs),
         }),
-        session: Name::parse(session).map_err(|_| Odd::Value)?,
+        session: Name::parse(session).map_err(|_| RowDecodeError::Value)?,
         received: timestamp(row.try_get("received")?),
         message: Message {
-            topic: Topic::parse(topic).map_err(|_| Odd::Value)?,
+            topic: Topic::parse(topic).map_err(|_| RowDecodeError::Value)?,
             payload: payload.to_vec().into(),
-            qos: qos.ok_or(Odd::Value)?,
+            qos: qos.ok_or(RowDecodeError::Value)?,
             retain: row.try_get("retain")?,
             properties: match properties {
-                Some(json) => parsed(json).ok_or(Odd::Value)?,
+                Some(json) => parsed(json).ok_or(RowDecodeError::Value)?,
                 None => Properties::default(),
             },
         },
     })
 }
 
-fn circumstances(row: &Row) -> Result<Placement, Odd> {
+fn decode_refusal(row: &Row) -> Result<Placement, RowDecodeError> {
     let place: &str = row.try_get("place")?;
     if place == "queue" {
         return Ok(Placement::Queue);
@@ -238,9 +242,11 @@ fn circumstances(row: &Row) -> Result<Placement, Odd> {
     let code = code.and_then(|code| u8::try_from(code).ok());
     let reason = match code {
         Some(code) => Reason::Broker(ReasonCode::new(code)),
-        None => name.and_then(|name| name.parse().ok()).ok_or(Odd::Value)?,
+        None => name
+            .and_then(|name| name.parse().ok())
+            .ok_or(RowDecodeError::Value)?,
     };
-    let at = |column: &str| -> Result<Timestamp, Odd> {
+    let at = |column: &str| -> Result<Timestamp, RowDecodeError> {
         let time: Option<SystemTime> = row.try_get(column)?;
         Ok(time.map(timestamp).unwrap_or_default())
     };

@@ -1,4 +1,4 @@
-//! What replicas of a bridge tell one another through the database.
+//! The state that the replicas of a bridge exchange through the database.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use bridge_postgres::Connection;
 use futures_util::future::try_join3;
 use tokio_postgres::types::Type;
 
-use super::{Parameter, Sql, message, one, signed, unsigned};
+use super::{Sql, SqlParameter, message, one, signed, unsigned};
 use crate::database::{Owner, Refused};
 
 impl Sql {
@@ -20,7 +20,7 @@ impl Sql {
         shown: &str,
     ) -> Result<Met, StoreError> {
         self.query(async |connection: Arc<Connection>| {
-            let (show, names): ([Parameter<'_>; 2], [Parameter<'_>; 2]) = (
+            let (show, names): ([SqlParameter<'_>; 2], [SqlParameter<'_>; 2]) = (
                 [(&owner.name, Type::TEXT), (&shown, Type::TEXT)],
                 [(&owner.bridge, Type::TEXT), (&owner.name, Type::TEXT)],
             );
@@ -76,7 +76,7 @@ impl Sql {
         };
         let rows = self.query(async |connection: Arc<Connection>| {
             let binding = binding.to_string();
-            let names: [Parameter<'_>; 2] = [(&bridge, Type::TEXT), (&binding, Type::TEXT)];
+            let names: [SqlParameter<'_>; 2] = [(&bridge, Type::TEXT), (&binding, Type::TEXT)];
             connection.query_typed(statement, &names).await
         });
         Ok(!rows.await?.is_empty())
@@ -95,8 +95,8 @@ impl Sql {
         let _turn = self.redriving.acquire().await;
         let redriven = self.transaction(async |connection: Arc<Connection>| {
             connection.batch_execute("BEGIN").await?;
-            // An adoption that is under way ends first.
-            let owner: [Parameter<'_>; 3] = [
+            // An adoption that is in progress ends first.
+            let owner: [SqlParameter<'_>; 3] = [
                 (&to.name, Type::TEXT),
                 (&to.bridge, Type::TEXT),
                 (&to.replica, Type::TEXT),

@@ -9,7 +9,7 @@ CREATE TABLE bridge_owner (
     bridge    text    NOT NULL,          -- `bridge.id` of the configuration
     replica   text    NOT NULL,          -- `bridge.instance_id`
     exclusive boolean NOT NULL,          -- whether these are the queues of the exclusive sessions
-    token     bigint  NOT NULL,          -- the tenure that has opened the queues last
+    token     bigint  NOT NULL,          -- the term that has opened the queues last
     batch     bigint  NOT NULL DEFAULT 0 -- the number of the latest transaction
 );
 

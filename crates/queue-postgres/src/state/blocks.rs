@@ -1,39 +1,46 @@
-//! The tables with messages: when one is dropped, and what is found in them when a queue is opened or
-//! adopted.
+//! Blocks are the tables with messages. This module decides when to drop a block, and loads the
+//! blocks of a queue that is opened or adopted.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Placement};
 
-use super::slot::{Row, Slot};
-use super::{Block, DROP_AGAIN, Draft, LARGE, PAUSE, REST, REST_AGE, State, signed};
+use super::slot::{BindingState, EntryMetadata};
+use super::{
+    BlockState, DROP_RETRY_DELAY, LARGE_BLOCK_BYTES, MAX_STRAGGLERS, PendingBatch, QueueState,
+    RETRY_DELAY, STRAGGLER_AGE, signed,
+};
 use crate::database::{Content, Done, Kept, Listed, MovedEntry, Total, block_of, numbers_of};
 
-impl State {
+impl QueueState {
     // === blocks ===
 
     /// The blocks that get no more messages.
-    pub(super) fn full_blocks(&self) -> impl Iterator<Item = (u64, &Block)> {
-        let filling = self.filling.as_ref().map(|filling| filling.block);
+    pub(super) fn full_blocks(&self) -> impl Iterator<Item = (u64, &BlockState)> {
+        let filling = self.active_block.as_ref().map(|filling| filling.block);
         let blocks = self.blocks.iter().map(|(id, block)| (*id, block));
         blocks.filter(move |(id, _)| Some(*id) != filling)
     }
 
     /// A full block that has had only a few entries left for some time.
-    pub(super) fn block_with_a_rest(&self, now: Duration) -> Option<u64> {
+    pub(super) fn block_to_compact(&self, now: Duration) -> Option<u64> {
         let mut full = self.full_blocks();
         let found = full.find(|(_, block)| {
             let since = now.saturating_sub(block.full_since);
-            (1..=REST).contains(&block.entries) && since >= REST_AGE
+            (1..=MAX_STRAGGLERS).contains(&block.entries) && since >= STRAGGLER_AGE
         });
         found.map(|(id, _)| id)
     }
 
     /// Whether the block that is being filled has nothing left, but takes space that is needed.
     pub(super) fn has_an_empty_block(&self) -> bool {
-        let enough = if self.disk_is_full { 1 } else { LARGE };
-        let filling = self.filling.as_ref();
+        let enough = if self.disk_is_full {
+            1
+        } else {
+            LARGE_BLOCK_BYTES
+        };
+        let filling = self.active_block.as_ref();
         let filling = filling.filter(|filling| filling.bytes >= enough);
         let block = filling.and_then(|filling| self.blocks.get(&filling.block));
         block.is_some_and(|block| block.entries == 0)
@@ -41,14 +48,14 @@ impl State {
 
     /// Moves the last entries out of a full block, so that its table can be dropped. Otherwise one
     /// message of a slow destination would keep all the others of its block on disk.
-    pub(super) fn rest(&self, now: Duration) -> Draft {
-        let mut draft = Draft {
-            only_tidies: true,
-            ..Draft::default()
+    pub(super) fn compact_block(&self, now: Duration) -> PendingBatch {
+        let mut draft = PendingBatch {
+            only_compacts: true,
+            ..PendingBatch::default()
         };
         let batch = &mut draft.batch;
         batch.number = self.batch + 1;
-        let Some(block) = self.block_with_a_rest(now) else {
+        let Some(block) = self.block_to_compact(now) else {
             return draft;
         };
         let numbers = numbers_of(block);
@@ -69,7 +76,7 @@ impl State {
     pub(crate) fn dropped(&mut self, block: u64) {
         self.blocks.remove(&block);
         self.settled_since = None;
-        // Nobody has to know any more what has left it.
+        // The settled ranges of a dropped block need not be written.
         for slot in self.slots.values_mut() {
             slot.settled.retain(|number| block_of(*number) != block);
         }
@@ -77,23 +84,23 @@ impl State {
 
     /// A block could not be dropped now. It does no harm to wait.
     pub(crate) fn drop_later(&mut self, now: Duration) {
-        self.drop_not_before = now + DROP_AGAIN;
+        self.drop_not_before = now + DROP_RETRY_DELAY;
     }
 
-    /// After a failure, nothing is written for some time unless somebody waits for it.
-    pub(crate) fn pause(&mut self, now: Duration) {
-        self.not_before = now + PAUSE;
+    /// After a failure, the writer backs off, unless a caller waits for a write.
+    pub(crate) fn back_off(&mut self, now: Duration) {
+        self.not_before = now + RETRY_DELAY;
     }
 
     /// Whether the end only has to drop blocks.
     pub(super) fn leaves_nothing(&self) -> bool {
         let mut slots = self.slots.values();
         let noted = slots.all(|slot| slot.settled_kept.is_empty() && slot.retained.is_empty());
-        noted && self.if_empty().is_some()
+        noted && self.blocks_if_empty().is_some()
     }
 
     /// All blocks, if nothing is left in any of them and nothing is kept.
-    pub(crate) fn if_empty(&self) -> Option<Vec<u64>> {
+    pub(crate) fn blocks_if_empty(&self) -> Option<Vec<u64>> {
         let mut slots = self.slots.values();
         let empty = slots.all(|slot| slot.queue.rows.len() + slot.deferred.rows.len() == 0)
             // Entries of an adopted block may not be loaded yet.
@@ -108,7 +115,7 @@ impl State {
         let full_since = now;
         self.blocks.insert(
             block,
-            Block {
+            BlockState {
                 entries,
                 full_since,
             },
@@ -119,7 +126,7 @@ impl State {
     pub(crate) fn load(&mut self, entries: &[(&BindingKey, &Listed)]) {
         for (binding, message) in entries {
             let slot = self.slots.entry((*binding).clone()).or_default();
-            let row = Row {
+            let row = EntryMetadata {
                 received: message.received,
                 size: message.size,
                 kept: false,
@@ -133,7 +140,7 @@ impl State {
     pub(crate) fn load_kept(&mut self, kept: Vec<Kept>) {
         for entry in kept {
             let slot = self.slots.entry(entry.binding).or_default();
-            let row = Row {
+            let row = EntryMetadata {
                 received: entry.received,
                 size: entry.size,
                 kept: true,
@@ -164,7 +171,7 @@ impl State {
     /// Updates the numbers of dead letters, which other replicas change too. `before` has the
     /// changes of this replica before the numbers were read: a binding that has changed since keeps
     /// its number.
-    pub(crate) fn dead_letters_are(
+    pub(crate) fn set_dead_letter_totals(
         &mut self,
         totals: Vec<(BindingKey, Total)>,
         before: &HashMap<BindingKey, u64>,
@@ -175,7 +182,7 @@ impl State {
         let mut totals: HashMap<_, _> = totals.into_iter().collect();
         for key in totals.keys() {
             if !self.slots.contains_key(key) {
-                self.slots.insert(key.clone(), Slot::default());
+                self.slots.insert(key.clone(), BindingState::default());
             }
         }
         for (key, slot) in &mut self.slots {

@@ -1,4 +1,4 @@
-//! What waits at one binding.
+//! The queue, the deferred messages and the dead-letter counts of one binding.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -8,7 +8,7 @@ use crate::database::{Done, Total, block_of};
 
 /// An entry of the queue or a deferred message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Row {
+pub(super) struct EntryMetadata {
     pub(super) received: Timestamp,
     pub(super) size: u32,
     /// Whether it is in the table of kept messages, and not in its block.
@@ -16,18 +16,18 @@ pub(super) struct Row {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Entries {
-    pub(super) rows: SeqMap<Row>,
+pub(super) struct ViewEntries {
+    pub(super) rows: SeqMap<EntryMetadata>,
     pub(super) bytes: u64,
 }
 
-impl Entries {
-    pub(super) fn insert(&mut self, number: u64, row: Row) {
+impl ViewEntries {
+    pub(super) fn insert(&mut self, number: u64, row: EntryMetadata) {
         self.rows.insert(number, row);
         self.bytes += u64::from(row.size);
     }
 
-    pub(super) fn remove(&mut self, number: u64) -> Option<Row> {
+    pub(super) fn remove(&mut self, number: u64) -> Option<EntryMetadata> {
         let row = self.rows.remove(number)?;
         self.bytes = self.bytes.saturating_sub(u64::from(row.size));
         Some(row)
@@ -43,15 +43,15 @@ impl Entries {
 
 /// One binding.
 #[derive(Debug, Default)]
-pub(super) struct Slot {
-    pub(super) queue: Entries,
-    pub(super) deferred: Entries,
+pub(super) struct BindingState {
+    pub(super) queue: ViewEntries,
+    pub(super) deferred: ViewEntries,
     /// The dead letters of this owner, and how many there are in all replicas.
     pub(super) dead: Total,
     /// How often this replica has changed the number of dead letters.
     pub(super) dead_changes: u64,
     /// Puts that are not durable yet, by view.
-    pub(super) coming: [Quantity; 3],
+    pub(super) pending_puts: [Quantity; 3],
     /// When the messages of these puts for the queue were received, in order.
     pub(super) received: VecDeque<Timestamp>,
     /// How many times `resume` has allowed puts again after a failure.
@@ -70,14 +70,14 @@ pub(super) struct Slot {
     pub(super) settled_kept: Vec<u64>,
 }
 
-impl Slot {
-    pub(super) fn remove(&mut self, number: u64) -> Option<Row> {
+impl BindingState {
+    pub(super) fn remove(&mut self, number: u64) -> Option<EntryMetadata> {
         self.queue
             .remove(number)
             .or_else(|| self.deferred.remove(number))
     }
 
-    pub(super) fn find(&self, number: u64) -> Option<Row> {
+    pub(super) fn find(&self, number: u64) -> Option<EntryMetadata> {
         let row = self.queue.rows.get(number);
         row.or_else(|| self.deferred.rows.get(number)).copied()
     }
@@ -102,7 +102,7 @@ impl Slot {
             dead_letters: self.dead.own,
             oldest: head.or_else(|| self.received.front().copied()),
         };
-        let [queue, deferred, dead] = self.coming;
+        let [queue, deferred, dead] = self.pending_puts;
         usage.queue += queue;
         usage.deferred += deferred;
         usage.dead_letters += dead;

@@ -7,21 +7,21 @@ const SECOND: Duration = Duration::from_secs(1);
 
 #[test]
 fn an_empty_table_is_dropped_also_while_messages_come() {
-    let mut state = State::default();
+    let mut state = QueueState::default();
     state.add_block(1, 0, SECOND);
-    state.ask(Request::Flush(oneshot::channel().0));
-    assert!(matches!(state.next(SECOND, false), Work::Drop(1)));
+    state.submit(StoreRequest::Flush(oneshot::channel().0));
+    assert!(matches!(state.next(SECOND, false), WriterStep::Drop(1)));
     // Somebody was reading it.
     state.drop_later(SECOND);
-    assert!(matches!(state.next(SECOND, false), Work::Commit(_)));
+    assert!(matches!(state.next(SECOND, false), WriterStep::Commit(_)));
     assert!(matches!(
-        state.next(SECOND + DROP_AGAIN, false),
-        Work::Drop(1)
+        state.next(SECOND + DROP_RETRY_DELAY, false),
+        WriterStep::Drop(1)
     ));
     state.dropped(1);
     assert!(matches!(
-        state.next(SECOND + DROP_AGAIN, false),
-        Work::Rest(None)
+        state.next(SECOND + DROP_RETRY_DELAY, false),
+        WriterStep::Idle(None)
     ));
 }
 
@@ -39,24 +39,27 @@ fn i14_a_full_disk_gets_the_space_of_a_small_table_back() {
         binding: binding.clone(),
         placement: Placement::Queue,
     }];
-    let mut state = State::default();
-    state.fill(1, SECOND);
+    let mut state = QueueState::default();
+    state.activate_block(1, SECOND);
     state.put(message, to, oneshot::channel().0);
-    let Work::Commit(draft) = state.next(SECOND, false) else {
+    let WriterStep::Commit(draft) = state.next(SECOND, false) else {
         panic!("the put is written");
     };
-    state.land(draft, &Committed::default());
+    state.complete_batch(draft, &Committed::default());
     let first = Seq::new(numbers_of(1).start);
     assert!(state.settle(&binding, &[first]));
-    assert!(matches!(state.next(SECOND, false), Work::Rest(Some(_))));
-    let Work::Commit(draft) = state.next(2 * SECOND, false) else {
+    assert!(matches!(
+        state.next(SECOND, false),
+        WriterStep::Idle(Some(_))
+    ));
+    let WriterStep::Commit(draft) = state.next(2 * SECOND, false) else {
         panic!("it is written that the message has left");
     };
     let place = "the database".to_owned();
     state.fail(draft, &StoreError::Full { place });
     // The end only drops the table, which needs no space.
-    assert!(matches!(state.next(SECOND, true), Work::Rest(None)));
-    assert!(matches!(state.next(SECOND, false), Work::Drop(1)));
+    assert!(matches!(state.next(SECOND, true), WriterStep::Idle(None)));
+    assert!(matches!(state.next(SECOND, false), WriterStep::Drop(1)));
 }
 
 #[test]
@@ -100,8 +103,8 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
         last_refusal: at,
         attempts: 0,
     });
-    let mut state = State::default();
-    state.fill(1, SECOND);
+    let mut state = QueueState::default();
+    state.activate_block(1, SECOND);
     state.put(
         message,
         vec![Destination {
@@ -110,12 +113,12 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
         }],
         oneshot::channel().0,
     );
-    let Work::Commit(draft) = state.next(SECOND, false) else {
+    let WriterStep::Commit(draft) = state.next(SECOND, false) else {
         panic!("the put is written");
     };
     let own = state.usage(&binding).dead_letters;
     let total = crate::database::Total { own, all: 1 };
-    state.dead_letters_are(vec![(binding.clone(), total)], &state.dead_changes());
-    state.land(draft, &Committed::default());
+    state.set_dead_letter_totals(vec![(binding.clone(), total)], &state.dead_changes());
+    state.complete_batch(draft, &Committed::default());
     assert_eq!(state.usage(&binding).dead_letters.entries, 1);
 }
