@@ -26,18 +26,18 @@ use std::time::Duration;
 use bridge_core::{BoxFuture, Clock};
 use tokio::sync::Mutex as AsyncMutex;
 
-use self::record::{Damage, Record};
-use self::volume::{Failure, Replaced, Volume};
-use crate::observation::Observation;
+use self::record::{LeaseRecord, RecordParseError};
+use self::volume::{LeaseFileError, LeaseFiles, ReplaceResult};
+use crate::observation::ObservedValue;
 use crate::store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
 
 /// Pause before the next attempt, while another process replaces the record.
-const PACE: Duration = Duration::from_millis(5);
+const RETRY_DELAY: Duration = Duration::from_millis(5);
 /// How many times a missing record is looked for before the error is reported. When replicas start
 /// together for the first time, one of them may be about to write the record.
-const LOOKS: u32 = 40;
+const MAX_MISSING_READS: u32 = 40;
 /// How many times the lock is tried before the error says that another process keeps it.
-const TRIES: u32 = 200;
+const MAX_LOCK_ATTEMPTS: u32 = 200;
 
 /// A lease that is stored in one file.
 ///
@@ -45,24 +45,24 @@ const TRIES: u32 = 200;
 /// version 4 on.
 #[derive(Debug, Clone)]
 pub struct FileLease {
-    shared: Arc<Shared>,
+    shared: Arc<FileLeaseShared>,
     /// Allows one request at a time. If the volume hangs, a request that was given up still blocks
     /// its thread; without this lock, each retry would block another thread.
     turn: Arc<AsyncMutex<()>>,
 }
 
 #[derive(Debug)]
-struct Shared {
-    volume: Volume,
+struct FileLeaseShared {
+    volume: LeaseFiles,
     clock: Arc<dyn Clock>,
-    seen: Mutex<Seen>,
+    observed: Mutex<ObservedRecord>,
     /// How many times in a row another process had the lock.
     busy: AtomicU32,
 }
 
 #[derive(Debug)]
-struct Seen {
-    record: Observation<Option<Record>>,
+struct ObservedRecord {
+    record: ObservedValue<Option<LeaseRecord>>,
     /// How many times in a row the record was missing.
     missing: u32,
 }
@@ -71,11 +71,11 @@ impl FileLease {
     /// The lease in the file at `path`. Its folder has to exist. The lock file is `<path>.lock`.
     /// This function does not read or write anything yet.
     pub fn new(path: impl Into<PathBuf>, clock: Arc<dyn Clock>) -> Self {
-        let shared = Shared {
-            volume: Volume::new(path.into()),
+        let shared = FileLeaseShared {
+            volume: LeaseFiles::new(path.into()),
             clock,
-            seen: Mutex::new(Seen {
-                record: Observation::new(),
+            observed: Mutex::new(ObservedRecord {
+                record: ObservedValue::new(),
                 missing: 0,
             }),
             busy: AtomicU32::new(0),
@@ -94,7 +94,7 @@ impl FileLease {
     /// Runs `step` on a thread that may block. Runs it again while another process is in the way.
     async fn attempt<T: Send + 'static, E: From<StoreFailure> + Send + 'static>(
         &self,
-        step: impl Fn(&Shared) -> Result<Option<T>, E> + Clone + Send + 'static,
+        step: impl Fn(&FileLeaseShared) -> Result<Option<T>, E> + Clone + Send + 'static,
     ) -> Result<T, E> {
         loop {
             let turn = Arc::clone(&self.turn).lock_owned().await;
@@ -110,7 +110,7 @@ impl FileLease {
             if let Some(value) = done? {
                 return Ok(value);
             }
-            tokio::time::sleep(PACE).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }
@@ -134,7 +134,7 @@ impl LeaseStore for FileLease {
     ) -> BoxFuture<'a, Result<(), TenureError>> {
         let claim = claim.clone();
         Box::pin(self.attempt(move |shared| {
-            shared.change(&claim, token, |held| Record {
+            shared.change(&claim, token, |held| LeaseRecord {
                 renewals: held.renewals.saturating_add(1),
                 ttl: claim.ttl,
                 ..held
@@ -149,7 +149,7 @@ impl LeaseStore for FileLease {
     ) -> BoxFuture<'a, Result<(), TenureError>> {
         let claim = claim.clone();
         Box::pin(self.attempt(move |shared| {
-            shared.change(&claim, token, |held| Record {
+            shared.change(&claim, token, |held| LeaseRecord {
                 held: false,
                 ..held
             })
@@ -158,19 +158,19 @@ impl LeaseStore for FileLease {
 }
 
 /// Each step returns `None` if another process was in the way.
-impl Shared {
+impl FileLeaseShared {
     fn acquire(&self, claim: &Claim) -> Result<Option<Token>, AcquireError> {
         let (bytes, record) = self.read(claim)?;
-        let (unchanged, missing) = self.look(record.as_ref());
+        let (unchanged, missing) = self.observe(record.as_ref());
         let token = match &record {
-            Some(record) => successor(record, claim, unchanged)?,
+            Some(record) => next_token(record, claim, unchanged)?,
             None => match self.first(claim, unchanged)? {
                 Ok(token) => token,
-                Err(_) if missing < LOOKS => return Ok(None),
+                Err(_) if missing < MAX_MISSING_READS => return Ok(None),
                 Err(failure) => return Err(failure.into()),
             },
         };
-        let tenure = Record {
+        let state = LeaseRecord {
             name: claim.name.clone(),
             owner: claim.owner.clone(),
             token,
@@ -178,17 +178,17 @@ impl Shared {
             ttl: claim.ttl,
             held: true,
         };
-        let done = self.replace(bytes.as_deref(), &tenure, claim)?;
+        let done = self.replace(bytes.as_deref(), &state, claim)?;
         Ok(done.then(|| {
-            self.volume.sweep();
+            self.volume.remove_temporary_files();
             token
         }))
     }
 
     /// Remembers what was read. Returns for how long the record has been unchanged, and how many
     /// times in a row it was missing.
-    fn look(&self, record: Option<&Record>) -> (Duration, u32) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+    fn observe(&self, record: Option<&LeaseRecord>) -> (Duration, u32) {
+        let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
         seen.missing = match record {
             Some(_) => 0,
             None => seen.missing.saturating_add(1),
@@ -204,7 +204,10 @@ impl Shared {
         claim: &Claim,
         unchanged: Duration,
     ) -> Result<Result<Token, StoreFailure>, StoreFailure> {
-        let never_was_one = self.volume.make_lock().map_err(|f| self.failure(f))?;
+        let never_was_one = self
+            .volume
+            .create_lock_file()
+            .map_err(|f| self.failure(f))?;
         let remaining = claim.ttl.saturating_sub(unchanged);
         if !never_was_one && !remaining.is_zero() {
             return Ok(Err(self.missing(remaining)));
@@ -217,7 +220,7 @@ impl Shared {
         &self,
         claim: &Claim,
         token: Token,
-        change: impl FnOnce(Record) -> Record,
+        change: impl FnOnce(LeaseRecord) -> LeaseRecord,
     ) -> Result<Option<()>, TenureError> {
         let (bytes, record) = self.read(claim)?;
         let ours = record.filter(|r| r.held && r.owner == claim.owner && r.token == token);
@@ -226,9 +229,9 @@ impl Shared {
         Ok(done.then_some(()))
     }
 
-    fn read(&self, claim: &Claim) -> Result<(Option<Vec<u8>>, Option<Record>), StoreFailure> {
+    fn read(&self, claim: &Claim) -> Result<(Option<Vec<u8>>, Option<LeaseRecord>), StoreFailure> {
         let bytes = self.volume.read().map_err(|f| self.failure(f))?;
-        let record = bytes.as_deref().map(Record::parse).transpose();
+        let record = bytes.as_deref().map(LeaseRecord::parse).transpose();
         let record = record.map_err(|damage| self.damaged(&damage))?;
         match &record {
             Some(record) if record.name != claim.name => Err(StoreFailure::Unusable {
@@ -243,20 +246,20 @@ impl Shared {
     fn replace(
         &self,
         expected: Option<&[u8]>,
-        record: &Record,
+        record: &LeaseRecord,
         claim: &Claim,
     ) -> Result<bool, StoreFailure> {
         let replaced = self
             .volume
             .replace(expected, &record.to_text(), claim.owner.boot());
         let replaced = replaced.map_err(|f| self.failure(f))?;
-        if replaced != Replaced::Busy {
+        if replaced != ReplaceResult::Busy {
             self.busy.store(0, Ordering::Relaxed);
-        } else if self.busy.fetch_add(1, Ordering::Relaxed) >= TRIES {
-            self.busy.store(TRIES, Ordering::Relaxed);
+        } else if self.busy.fetch_add(1, Ordering::Relaxed) >= MAX_LOCK_ATTEMPTS {
+            self.busy.store(MAX_LOCK_ATTEMPTS, Ordering::Relaxed);
             return Err(self.locked());
         }
-        Ok(replaced == Replaced::Done)
+        Ok(replaced == ReplaceResult::Done)
     }
 
     fn missing(&self, remaining: Duration) -> StoreFailure {
@@ -279,7 +282,7 @@ impl Shared {
         }
     }
 
-    fn damaged(&self, damage: &Damage) -> StoreFailure {
+    fn damaged(&self, damage: &RecordParseError) -> StoreFailure {
         StoreFailure::Unusable {
             store: self.volume.record().display().to_string(),
             why: format!("the file is damaged: {damage}"),
@@ -289,8 +292,8 @@ impl Shared {
         }
     }
 
-    fn failure(&self, failure: Failure) -> StoreFailure {
-        let Failure { step, path, error } = failure;
+    fn failure(&self, failure: LeaseFileError) -> StoreFailure {
+        let LeaseFileError { step, path, error } = failure;
         let store = self.volume.record().display().to_string();
         let why = format!("cannot {step} {}: {error}", path.display());
         let folder = self.volume.folder().display();
@@ -315,9 +318,13 @@ impl Shared {
     }
 }
 
-/// The token of the next tenure, if the lease is free or ours. `unchanged` is how long the record
+/// The token of the next term, if the lease is free or ours. `unchanged` is how long the record
 /// has not changed.
-fn successor(record: &Record, claim: &Claim, unchanged: Duration) -> Result<Token, AcquireError> {
+fn next_token(
+    record: &LeaseRecord,
+    claim: &Claim,
+    unchanged: Duration,
+) -> Result<Token, AcquireError> {
     let remaining = record.ttl.saturating_sub(unchanged);
     if record.held && record.owner != claim.owner && !remaining.is_zero() {
         return Err(AcquireError::Held(Holder {

@@ -1,4 +1,4 @@
-//! The task that keeps a lease: it carries out the decisions of `tenure`.
+//! The task that keeps a lease: it carries out the decisions of [`LeaseState`].
 
 mod log;
 
@@ -11,20 +11,20 @@ use tokio::task::{AbortHandle, JoinError, JoinSet};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use self::log::Log;
+use self::log::KeeperLog;
+use crate::state::{LeaseRequest, LeaseResponse, LeaseState};
 use crate::store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
-use crate::tenure::{Outcome, Request, Tenure};
 use crate::{LeaseSettings, Owner};
 
 /// The longest time for giving the lease back, however long `step_down_grace` is.
-const PATIENCE: Duration = Duration::from_secs(5);
+const MAX_RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The role of a replica.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Role {
     /// The replica holds the lease and may connect its exclusive sessions.
     Active {
-        /// The number of its tenure.
+        /// The number of its term.
         token: Token,
     },
     /// The replica waits for the lease.
@@ -49,7 +49,7 @@ pub struct LeaseStats {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-struct View {
+struct KeeperStatus {
     permission: Permission,
     role: Role,
     stats: LeaseStats,
@@ -62,7 +62,7 @@ struct View {
 /// stays held until it runs out.
 #[derive(Debug)]
 pub struct Keeper {
-    view: watch::Receiver<View>,
+    status: watch::Receiver<KeeperStatus>,
     stop: CancellationToken,
     task: AbortHandle,
     clock: Arc<dyn Clock>,
@@ -84,7 +84,7 @@ impl Keeper {
         Self::begin(store, name, owner, settings, clock, false)
     }
 
-    /// The same for a lease that is not about sessions. It logs nothing.
+    /// Like [`Self::start`], for a lease that does not guard sessions. It logs nothing.
     ///
     /// # Panics
     /// Outside of a tokio runtime.
@@ -106,11 +106,11 @@ impl Keeper {
         clock: Arc<dyn Clock>,
         silent: bool,
     ) -> Arc<Self> {
-        let tenure = Tenure::new(settings, clock.monotonic());
-        let (view, watched) = watch::channel(view_of(&tenure));
+        let state = LeaseState::new(settings, clock.monotonic());
+        let (status, watched) = watch::channel(status_of(&state));
         let stop = CancellationToken::new();
-        let keeping = Keeping {
-            log: Log::new(&name, &owner, silent),
+        let keeping = KeeperTask {
+            log: KeeperLog::new(&name, &owner, silent),
             claim: Claim {
                 name,
                 owner,
@@ -119,14 +119,14 @@ impl Keeper {
             store,
             settings,
             clock: Arc::clone(&clock),
-            tenure,
-            view,
+            state,
+            status,
             stop: stop.clone(),
             give_up_at: None,
         };
         let task = tokio::spawn(process_task(clock.clone(), keeping.run())).abort_handle();
         Arc::new(Self {
-            view: watched,
+            status: watched,
             stop,
             task,
             clock,
@@ -135,7 +135,7 @@ impl Keeper {
 
     /// The current role of this replica.
     pub fn role(&self) -> Role {
-        let role = self.view.borrow().role.clone();
+        let role = self.status.borrow().role.clone();
         // The task has panicked. Its last role is out of date, because nobody renews the lease any
         // more.
         if self.task.is_finished() {
@@ -146,7 +146,7 @@ impl Keeper {
 
     /// The counters.
     pub fn stats(&self) -> LeaseStats {
-        self.view.borrow().stats
+        self.status.borrow().stats
     }
 
     /// Gives the lease back, so that another replica can become active at once. This keeper never
@@ -156,14 +156,14 @@ impl Keeper {
     /// whichever is shorter. Without a confirmation, the lease runs out by itself.
     pub async fn release(&self) {
         self.stop.cancel();
-        let mut view = self.view.clone();
+        let mut status = self.status.clone();
         // The channel closes when the task has ended.
-        while view.changed().await.is_ok() {}
+        while status.changed().await.is_ok() {}
     }
 
     /// Whether the task has ended and the last permission has run out. Until then the sessions can
     /// still disconnect properly.
-    fn has_outlived(&self, permission: Permission) -> bool {
+    fn has_expired(&self, permission: Permission) -> bool {
         let Permission::Granted { fence, .. } = permission else {
             return false;
         };
@@ -173,20 +173,20 @@ impl Keeper {
 
 impl Permit for Keeper {
     fn now(&self) -> Permission {
-        let permission = self.view.borrow().permission;
-        if self.has_outlived(permission) {
+        let permission = self.status.borrow().permission;
+        if self.has_expired(permission) {
             return Permission::Withheld;
         }
         permission
     }
 
     fn changed(&self, seen: Permission) -> BoxFuture<'_, Permission> {
-        let mut view = self.view.clone();
+        let mut status = self.status.clone();
         Box::pin(async move {
-            let changed = view.wait_for(|view| view.permission != seen).await;
-            let changed = changed.map(|view| view.permission);
+            let changed = status.wait_for(|status| status.permission != seen).await;
+            let changed = changed.map(|status| status.permission);
             match (changed, seen) {
-                (Ok(permission), _) if !self.has_outlived(permission) => permission,
+                (Ok(permission), _) if !self.has_expired(permission) => permission,
                 // The task has ended, so the last permission runs out by itself. Wait for that
                 // moment: if this returned earlier, the caller would see an unchanged permission
                 // and ask again at once.
@@ -206,120 +206,121 @@ impl Drop for Keeper {
     }
 }
 
-fn view_of(tenure: &Tenure) -> View {
-    View {
-        permission: tenure.permission(),
-        role: tenure.role(),
-        stats: tenure.stats(),
+fn status_of(state: &LeaseState) -> KeeperStatus {
+    KeeperStatus {
+        permission: state.permission(),
+        role: state.role(),
+        stats: state.stats(),
     }
 }
 
 /// The state of the task.
-struct Keeping {
+struct KeeperTask {
     store: Arc<dyn LeaseStore>,
     claim: Claim,
     settings: LeaseSettings,
     clock: Arc<dyn Clock>,
-    tenure: Tenure,
-    view: watch::Sender<View>,
+    state: LeaseState,
+    status: watch::Sender<KeeperStatus>,
     stop: CancellationToken,
-    log: Log,
+    log: KeeperLog,
     /// When the task gives up its requests after a stop; set when the stop begins.
     give_up_at: Option<Instant>,
 }
 
-impl Keeping {
+impl KeeperTask {
     async fn run(mut self) {
         while !self.stop.is_cancelled() {
-            let order = self.tenure.next(self.clock.monotonic());
+            let order = self.state.next(self.clock.monotonic());
             self.publish();
             match order {
-                Some(order) => self.ask(order.request, order.timeout).await,
+                Some(order) => self.request(order.request, order.timeout).await,
                 None => self.pause().await,
             }
         }
-        self.give_back().await;
+        self.release_lease().await;
     }
 
     /// Sends a request to the store. Updates the role while the store does not answer.
-    async fn ask(&mut self, request: Request, timeout: Duration) {
+    async fn request(&mut self, request: LeaseRequest, timeout: Duration) {
         let (store, claim) = (Arc::clone(&self.store), self.claim.clone());
         // In a separate task, so that a panic in the store is a failed request and does not end the
         // keeper.
         let mut asked = JoinSet::new();
-        let asking = ask(store, claim, request, timeout);
-        asked.spawn(process_task(self.clock.clone(), asking));
+        let sending = send_request(store, claim, request, timeout);
+        asked.spawn(process_task(self.clock.clone(), sending));
         let outcome = loop {
             tokio::select! {
                 Some(outcome) = asked.join_next() => break outcome,
                 () = self.stop.cancelled() => {
                     // A lease that is granted in this time is still given back; a later one runs
                     // out by itself. Half of the time is reserved for the release.
-                    let half = self.give_up_at() - self.patience() / 2;
+                    let half = self.give_up_at() - self.release_timeout() / 2;
                     match tokio::time::timeout_at(half, asked.join_next()).await {
                         Ok(Some(outcome)) => break outcome,
                         Ok(None) | Err(_) => return,
                     }
                 }
-                () = sleep_until(&*self.clock, self.tenure.wake_at()) => {}
+                () = sleep_until(&*self.clock, self.state.wake_at()) => {}
             }
-            self.tenure.advance(self.clock.monotonic());
+            self.state.advance(self.clock.monotonic());
             self.publish();
         };
-        let outcome = outcome.unwrap_or_else(|error| self.ended_by_a_defect(request, &error));
+        let outcome = outcome.unwrap_or_else(|error| self.ended_by_panic(request, &error));
         self.log.outcome(&outcome);
         let now = self.clock.monotonic();
-        self.tenure.answered(outcome, now, spread());
+        self.state.answered(outcome, now, jitter());
         self.publish();
     }
 
-    fn ended_by_a_defect(&self, request: Request, error: &JoinError) -> Outcome {
+    fn ended_by_panic(&self, request: LeaseRequest, error: &JoinError) -> LeaseResponse {
         let failure = StoreFailure::Unusable {
             store: self.store.to_string(),
             why: format!("a bug in the bridge ended the request: {error}"),
             remedy: "please report it".to_owned(),
         };
         match request {
-            Request::Acquire => Outcome::Acquired(Err(failure.into())),
-            Request::Renew(_) => Outcome::Renewed(Err(failure.into())),
+            LeaseRequest::Acquire => LeaseResponse::Acquired(Err(failure.into())),
+            LeaseRequest::Renew(_) => LeaseResponse::Renewed(Err(failure.into())),
         }
     }
 
     async fn pause(&self) {
         tokio::select! {
             () = self.stop.cancelled() => {}
-            () = sleep_until(&*self.clock, self.tenure.wake_at()) => {}
+            () = sleep_until(&*self.clock, self.state.wake_at()) => {}
         }
     }
 
     /// How long a stop may take.
-    fn patience(&self) -> Duration {
-        self.settings.step_down_grace().min(PATIENCE)
+    fn release_timeout(&self) -> Duration {
+        self.settings.step_down_grace().min(MAX_RELEASE_TIMEOUT)
     }
 
     /// The moment at which a stop gives up. The first call starts the time.
     fn give_up_at(&mut self) -> Instant {
-        let patience = self.patience();
+        let release_timeout = self.release_timeout();
         *self
             .give_up_at
-            .get_or_insert_with(|| Instant::now() + patience)
+            .get_or_insert_with(|| Instant::now() + release_timeout)
     }
 
     fn publish(&mut self) {
-        let view = view_of(&self.tenure);
-        self.log.role(&view.role, self.tenure.is_stepping_down());
-        self.view.send_if_modified(|current| {
-            let modified = *current != view;
-            *current = view;
+        let status = status_of(&self.state);
+        self.log.role(&status.role, self.state.is_stepping_down());
+        self.status.send_if_modified(|current| {
+            let modified = *current != status;
+            *current = status;
             modified
         });
     }
 
-    async fn give_back(mut self) {
-        let token = self.tenure.token();
-        self.tenure.end();
+    async fn release_lease(mut self) {
+        let token = self.state.token();
+        self.state.end();
         // Publish this before the store is told: after that, another replica may be active.
-        self.view.send_modify(|view| *view = view_of(&self.tenure));
+        self.status
+            .send_modify(|status| *status = status_of(&self.state));
         let Some(token) = token else {
             return;
         };
@@ -332,21 +333,21 @@ impl Keeping {
     }
 }
 
-async fn ask(
+async fn send_request(
     store: Arc<dyn LeaseStore>,
     claim: Claim,
-    request: Request,
+    request: LeaseRequest,
     timeout: Duration,
-) -> Outcome {
+) -> LeaseResponse {
     let late = || timed_out(&*store, timeout);
     match request {
-        Request::Acquire => {
+        LeaseRequest::Acquire => {
             let result = tokio::time::timeout(timeout, store.acquire(&claim)).await;
-            Outcome::Acquired(result.unwrap_or_else(|_| Err(AcquireError::Store(late()))))
+            LeaseResponse::Acquired(result.unwrap_or_else(|_| Err(AcquireError::Store(late()))))
         }
-        Request::Renew(token) => {
+        LeaseRequest::Renew(token) => {
             let result = tokio::time::timeout(timeout, store.renew(&claim, token)).await;
-            Outcome::Renewed(result.unwrap_or_else(|_| Err(TenureError::Store(late()))))
+            LeaseResponse::Renewed(result.unwrap_or_else(|_| Err(TenureError::Store(late()))))
         }
     }
 }
@@ -361,16 +362,16 @@ fn timed_out(store: &dyn LeaseStore, after: Duration) -> StoreFailure {
 /// Sleeps until `wake_at`, and looks at `clock` every second: the timers of the runtime stop while
 /// the machine is suspended, but this clock does not.
 async fn sleep_until(clock: &dyn Clock, wake_at: Duration) {
-    const GLANCE: Duration = Duration::from_secs(1);
+    const CLOCK_CHECK_INTERVAL: Duration = Duration::from_secs(1);
     loop {
         let left = wake_at.saturating_sub(clock.monotonic());
         if left.is_zero() {
             return;
         }
-        tokio::time::sleep(left.min(GLANCE)).await;
+        tokio::time::sleep(left.min(CLOCK_CHECK_INTERVAL)).await;
     }
 }
 
-fn spread() -> f64 {
+fn jitter() -> f64 {
     rand::random_range(0.9..1.1)
 }

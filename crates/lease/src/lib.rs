@@ -37,8 +37,8 @@ mod observation;
 mod owner;
 mod postgres;
 mod settings;
+mod state;
 mod store;
-mod tenure;
 
 pub use file::FileLease;
 pub use keeper::{Keeper, LeaseStats, Role};

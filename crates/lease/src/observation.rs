@@ -8,9 +8,9 @@ use std::time::Duration;
 /// record with every renewal, so a lease whose record has not changed for the `ttl` is free. This
 /// means that a new process has to watch the record for a whole `ttl` first.
 #[derive(Debug)]
-pub(crate) struct Observation<V>(Option<(V, Duration)>);
+pub(crate) struct ObservedValue<V>(Option<(V, Duration)>);
 
-impl<V: PartialEq> Observation<V> {
+impl<V: PartialEq> ObservedValue<V> {
     /// No value has been seen yet.
     pub(crate) const fn new() -> Self {
         Self(None)
@@ -48,7 +48,7 @@ mod tests {
     #[test]
     fn the_time_begins_anew_with_each_change() {
         let second = Duration::from_secs(1);
-        let mut observation = Observation::new();
+        let mut observation = ObservedValue::new();
         assert_eq!(observation.last(second), None);
         assert_eq!(observation.unchanged_for(1, second), Duration::ZERO);
         assert_eq!(observation.unchanged_for(1, 5 * second), 4 * second);

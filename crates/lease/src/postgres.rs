@@ -24,7 +24,7 @@ use tokio_postgres::types::{ToSql, Type};
 use uuid::Uuid;
 
 use crate::Owner;
-use crate::observation::Observation;
+use crate::observation::ObservedValue;
 use crate::store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
 
 /// The leases in the table `bridge_lease` of one database. The store creates the table if it is
@@ -36,27 +36,27 @@ pub struct PostgresLease {
     connector: Arc<Connector>,
     clock: Arc<dyn Clock>,
     connection: Arc<Mutex<Option<Connection>>>,
-    seen: Mutex<Seen>,
+    observed: Mutex<ObservedRow>,
     /// A lease that nobody has held yet if the first connection of this store creates the table.
     beside: Mutex<Option<Claim>>,
 }
 
 /// The row as it was last seen.
 #[derive(Debug)]
-struct Seen {
+struct ObservedRow {
     /// Token and renewals identify a version of the row; `None` if the row was missing.
-    version: Observation<Option<(i64, i64)>>,
+    version: ObservedValue<Option<(i64, i64)>>,
     /// How long this version has to stay unchanged before the lease is free.
     needed: Duration,
 }
 
-/// The result of the last look at the row.
-struct Look {
+/// The result of the last read of the row.
+struct RowCheck {
     /// Whether the store has never looked before.
     first: bool,
     version: Option<(i64, i64)>,
     /// Whether this version has been unchanged for long enough.
-    quiet: bool,
+    is_stale: bool,
 }
 
 impl PostgresLease {
@@ -66,8 +66,8 @@ impl PostgresLease {
             connector: Arc::new(Connector::new(settings)),
             clock,
             connection: Arc::default(),
-            seen: Mutex::new(Seen {
-                version: Observation::new(),
+            observed: Mutex::new(ObservedRow {
+                version: ObservedValue::new(),
                 needed: Duration::ZERO,
             }),
             beside: Mutex::default(),
@@ -82,14 +82,14 @@ impl PostgresLease {
             connector: self.connector.clone(),
             clock: self.clock.clone(),
             connection: self.connection.clone(),
-            seen: Mutex::new(Seen {
-                version: Observation::new(),
+            observed: Mutex::new(ObservedRow {
+                version: ObservedValue::new(),
                 needed: Duration::ZERO,
             }),
             beside: Mutex::default(),
         };
         // No lease has this version.
-        lease.note(Some((-1, -1)), Duration::MAX);
+        lease.observe(Some((-1, -1)), Duration::MAX);
         lease
     }
 
@@ -105,7 +105,7 @@ impl PostgresLease {
     ) -> Self {
         let mut lease = Self::new(settings, clock);
         lease.beside = Mutex::new(beside);
-        lease.note(None, Duration::ZERO);
+        lease.observe(None, Duration::ZERO);
         lease
     }
 
@@ -133,7 +133,7 @@ impl PostgresLease {
         self.change(claim, statements::FORGET, token, false).await
     }
 
-    /// Takes the connection out of `self`. The caller puts it back with `keep` after the request
+    /// Takes the connection out of `self`. The caller puts it back with `return_connection` after the request
     /// was answered. If the request is dropped, the connection closes with it.
     async fn connection(
         &self,
@@ -159,7 +159,7 @@ impl PostgresLease {
         self.beside.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn keep(&self, connection: Connection) {
+    fn return_connection(&self, connection: Connection) {
         let kept = self.connection.lock();
         *kept.unwrap_or_else(PoisonError::into_inner) = Some(connection);
     }
@@ -175,11 +175,11 @@ impl PostgresLease {
         let rows = connection.query_typed(statement, parameters).await;
         // After an error, use a new connection: this server may no longer be the primary.
         let rows = rows.map_err(|error| self.failure(&error))?;
-        self.keep(connection);
+        self.return_connection(connection);
         Ok(rows)
     }
 
-    /// Runs a statement that changes one row, or no row if the tenure has ended.
+    /// Runs a statement that changes one row, or no row if the term has ended.
     async fn change(
         &self,
         claim: &Claim,
@@ -218,11 +218,11 @@ impl PostgresLease {
 
     /// Returns `None` if another replica has just inserted the row. The next look sees this row.
     async fn try_take(&self, claim: &Claim) -> Result<Option<Token>, AcquireError> {
-        let Look {
+        let RowCheck {
             first,
             version,
-            quiet,
-        } = self.last_look();
+            is_stale: quiet,
+        } = self.last_check();
         let may_make = version.is_none() && quiet;
         let (token, renewals) = version.unzip();
         // If the row was missing at the last look, pass -1, a token that no row has.
@@ -249,11 +249,12 @@ impl PostgresLease {
             .await?;
         let row = rows
             .first()
-            .ok_or_else(|| self.odd("the answer is empty"))?;
+            .ok_or_else(|| self.unexpected_row("the answer is empty"))?;
         let acquired: Option<i64> = self.column(row, "acquired")?;
         if let Some(token) = acquired {
-            self.note(Some((token, 0)), claim.ttl);
-            let token = u64::try_from(token).map_err(|_| self.odd("the token is negative"))?;
+            self.observe(Some((token, 0)), claim.ttl);
+            let token =
+                u64::try_from(token).map_err(|_| self.unexpected_row("the token is negative"))?;
             return Ok(Some(token));
         }
         let seen: Option<i64> = self.column(row, "token")?;
@@ -264,19 +265,19 @@ impl PostgresLease {
     }
 
     /// The version from the last look, and whether it has been unchanged for long enough.
-    fn last_look(&self) -> Look {
-        let seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+    fn last_check(&self) -> RowCheck {
+        let seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
         let last = seen.version.last(self.clock.monotonic());
-        Look {
+        RowCheck {
             first: last.is_none(),
             version: last.and_then(|(version, _)| *version),
-            quiet: last.is_some_and(|(_, unchanged)| unchanged >= seen.needed),
+            is_stale: last.is_some_and(|(_, unchanged)| unchanged >= seen.needed),
         }
     }
 
     /// Remembers a new version, and how long it has to stay unchanged.
-    fn note(&self, version: Option<(i64, i64)>, needed: Duration) {
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+    fn observe(&self, version: Option<(i64, i64)>, needed: Duration) {
+        let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
         seen.version.unchanged_for(version, self.clock.monotonic());
         seen.needed = needed;
     }
@@ -285,7 +286,7 @@ impl PostgresLease {
     fn held(&self, claim: &Claim, row: &Row) -> Result<AcquireError, StoreFailure> {
         let token: Option<i64> = self.column(row, "token")?;
         let now = self.clock.monotonic();
-        let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
         let first_look = seen.version.last(now).is_none();
         let Some(token) = token else {
             if !seen.version.is(&None) {
@@ -305,7 +306,7 @@ impl PostgresLease {
         let ttl = from_millis(self.column(row, "ttl_ms")?);
         let version = Some((token, renewals));
         if !seen.version.is(&version) {
-            // At the first look, only the clock of the database can tell.
+            // At the first read, only the clock of the database can tell.
             seen.needed = if first_look {
                 from_millis(self.column(row, "remaining_ms")?).min(ttl)
             } else {
@@ -315,11 +316,13 @@ impl PostgresLease {
         let unchanged = seen.version.unchanged_for(version, now);
         let remaining = seen.needed.saturating_sub(unchanged);
         let boot: String = self.column(row, "boot")?;
-        let boot = Uuid::try_parse(&boot).map_err(|_| self.odd("the boot id is not a UUID"))?;
+        let boot =
+            Uuid::try_parse(&boot).map_err(|_| self.unexpected_row("the boot id is not a UUID"))?;
         let owner = Owner::of(self.column(row, "owner")?, boot);
         Ok(AcquireError::Held(Holder {
-            owner: owner.map_err(|error| self.odd(&error.to_string()))?,
-            token: u64::try_from(token).map_err(|_| self.odd("the token is negative"))?,
+            owner: owner.map_err(|error| self.unexpected_row(&error.to_string()))?,
+            token: u64::try_from(token)
+                .map_err(|_| self.unexpected_row("the token is negative"))?,
             remaining,
         }))
     }
@@ -336,7 +339,7 @@ impl PostgresLease {
         session::failure(&self.to_string(), error)
     }
 
-    fn odd(&self, why: &str) -> StoreFailure {
+    fn unexpected_row(&self, why: &str) -> StoreFailure {
         StoreFailure::Unusable {
             store: self.to_string(),
             why: format!("the row of the lease is damaged: {why}"),

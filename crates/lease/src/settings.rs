@@ -20,7 +20,7 @@ pub struct LeaseSettings {
 }
 
 /// An error repeats durations up to this length, so that its arithmetic cannot overflow.
-const SAYABLE: Duration = Duration::from_secs(24 * 3_600);
+const MAX_PRINTED_DURATION: Duration = Duration::from_secs(24 * 3_600);
 
 /// Why the times of a lease do not work.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -119,8 +119,8 @@ impl LeaseSettings {
         if needed > lease_ttl {
             return Err(InvalidSettings::DoNotFit {
                 lease_ttl,
-                renew_interval: renew_interval.min(SAYABLE),
-                step_down_grace: step_down_grace.min(SAYABLE),
+                renew_interval: renew_interval.min(MAX_PRINTED_DURATION),
+                step_down_grace: step_down_grace.min(MAX_PRINTED_DURATION),
             });
         }
         if step_down_grace < lease_ttl / 100 {
@@ -166,7 +166,7 @@ impl LeaseSettings {
         sent + self.lease_ttl.saturating_sub(self.step_down_grace / 4)
     }
 
-    /// How often a standby looks at the lease. A look costs little, and a takeover has to wait for
+    /// How often a standby polls the lease. A look costs little, and a takeover has to wait for
     /// the next look.
     pub(crate) fn poll_interval(self) -> Duration {
         (self.renew_interval / 2).min(Duration::from_secs(1))

@@ -18,7 +18,7 @@ pub struct Claim {
     pub ttl: Duration,
 }
 
-/// The number of a tenure. A tenure is the time for which one owner holds the lease; each tenure
+/// The number of a term. A term is the time for which one owner holds the lease; each term
 /// has a greater number than the one before, also if the owner is the same.
 pub type Token = u64;
 
@@ -27,7 +27,7 @@ pub type Token = u64;
 pub struct Holder {
     /// The owner.
     pub owner: Owner,
-    /// The number of its tenure.
+    /// The number of its term.
     pub token: Token,
     /// The time after which another owner can take the lease, unless it is renewed.
     pub remaining: Duration,
@@ -62,7 +62,7 @@ pub enum AcquireError {
 /// Why a lease was not renewed or released.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TenureError {
-    /// The store says that this tenure has ended. Another owner may hold the lease.
+    /// The store says that this term has ended. Another owner may hold the lease.
     #[error("the lease is lost: another replica may hold it")]
     Lost,
     /// The store failed, so the state of the lease is unknown.
@@ -116,9 +116,9 @@ pub enum StoreFailure {
 ///   owner acquires the lease for `ttl`, unless it is released. The time counts from the start of
 ///   the call. So a holder that measures the `ttl` on its own clock from before the call stops in
 ///   time.
-/// - **Each tenure has its own token**, greater than all earlier ones, also across restarts of the
+/// - **Each term has its own token**, greater than all earlier ones, also across restarts of the
 ///   store. An owner that acquires a lease which it already holds gets a new token too. So if a
-///   request was given up and takes effect late, it can only end its own tenure.
+///   request was given up and takes effect late, it can only end its own term.
 /// - **Takeover.** A lease that is not renewed can be acquired soon after its `ttl`, and a released
 ///   lease at once. An owner can acquire a lease that it already holds at once.
 /// - **A dropped future** is a request with an unknown outcome: it may take effect later.
@@ -127,24 +127,24 @@ pub enum StoreFailure {
 ///
 /// The `Display` output names the store in logs, without secrets.
 pub trait LeaseStore: Send + Sync + fmt::Debug + fmt::Display {
-    /// Acquires the lease and begins a new tenure.
+    /// Acquires the lease and begins a new term.
     fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>>;
 
-    /// Extends a tenure to `ttl` from the call.
+    /// Extends a term to `ttl` from the call.
     fn renew<'a>(
         &'a self,
         claim: &'a Claim,
         token: Token,
     ) -> BoxFuture<'a, Result<(), TenureError>>;
 
-    /// Ends a tenure, so that another owner can acquire the lease at once.
+    /// Ends a term, so that another owner can acquire the lease at once.
     fn release<'a>(
         &'a self,
         claim: &'a Claim,
         token: Token,
     ) -> BoxFuture<'a, Result<(), TenureError>>;
 
-    /// Ends a tenure of a lease that nobody needs any more, and deletes the lease if the store can.
+    /// Ends a term of a lease that nobody needs any more, and deletes the lease if the store can.
     fn delete<'a>(
         &'a self,
         claim: &'a Claim,

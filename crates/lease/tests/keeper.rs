@@ -9,26 +9,26 @@
     reason = "test code should fail loudly, and not every test uses all of it"
 )]
 
-#[path = "keeper/told.rs"]
-mod told;
+#[path = "keeper/scripted.rs"]
+mod scripted;
 
 use std::time::Duration;
 
 use bridge_core::{Permission, Permit as _};
+use scripted::{ScriptedLeaseStore, StoreBehaviour, keep, keep_for, token, until};
 use tokio::time::Instant;
-use told::{Mood, Told, keep, keep_for, token, until};
 
 #[tokio::test]
 async fn a_panic_in_the_store_is_a_failed_request_and_the_keeper_continues() {
-    let store = Told::new(Mood::Panics);
+    let store = ScriptedLeaseStore::new(StoreBehaviour::Panics);
     let keeper = keep(&store);
     until("it has failed twice", || keeper.stats().store_errors >= 2).await;
     assert_eq!(keeper.now(), Permission::Withheld);
-    store.set(Mood::Grants);
+    store.set(StoreBehaviour::Grants);
     until("it is active", || token(&keeper) == Some(1)).await;
-    store.set(Mood::Panics);
+    store.set(StoreBehaviour::Panics);
     until("a renewal has failed", || keeper.stats().renew_failures > 0).await;
-    store.set(Mood::Grants);
+    store.set(StoreBehaviour::Grants);
     let last = keeper.now();
     until("it is renewed", || keeper.now() != last).await;
     assert_eq!(token(&keeper), Some(1), "renewed, and not lost");
@@ -37,10 +37,10 @@ async fn a_panic_in_the_store_is_a_failed_request_and_the_keeper_continues() {
 
 /// Returns how long a stop takes while first a renewal hangs and then the release.
 async fn stop_while_the_store_hangs(times: [u64; 3]) -> Duration {
-    let store = Told::new(Mood::Grants);
+    let store = ScriptedLeaseStore::new(StoreBehaviour::Grants);
     let keeper = keep_for(&store, times.map(Duration::from_millis));
     until("it is active", || token(&keeper).is_some()).await;
-    store.set(Mood::Hangs);
+    store.set(StoreBehaviour::Hangs);
     store.hanging().await;
     tokio::time::pause();
     let stopped = Instant::now();
@@ -67,7 +67,7 @@ fn i18_a_keeper_whose_task_is_gone_permits_nothing_for_longer_than_it_did() {
     let runtime = || tokio::runtime::Runtime::new().unwrap();
     let (first, second) = (runtime(), runtime());
     let keeper = first.block_on(async {
-        let keeper = keep(&Told::new(Mood::Grants));
+        let keeper = keep(&ScriptedLeaseStore::new(StoreBehaviour::Grants));
         keeper.changed(Permission::Withheld).await;
         keeper
     });

@@ -10,21 +10,21 @@
     reason = "test code should fail loudly, and not every test uses all of it"
 )]
 
-#[path = "keeper/told.rs"]
-mod told;
+#[path = "keeper/scripted.rs"]
+mod scripted;
 
 use std::io;
 use std::sync::{Arc, Mutex};
 
 use bridge_core::{Permission, Permit as _};
-use told::{Mood, Told, keep, token, until};
+use scripted::{ScriptedLeaseStore, StoreBehaviour, keep, token, until};
 use tracing_subscriber::fmt::MakeWriter;
 
 /// Collects the log of this thread.
 #[derive(Clone, Default)]
-struct Lines(Arc<Mutex<Vec<u8>>>);
+struct LeaseLogCapture(Arc<Mutex<Vec<u8>>>);
 
-impl io::Write for Lines {
+impl io::Write for LeaseLogCapture {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.0.lock().unwrap().extend_from_slice(bytes);
         Ok(bytes.len())
@@ -35,14 +35,14 @@ impl io::Write for Lines {
     }
 }
 
-impl MakeWriter<'_> for Lines {
+impl MakeWriter<'_> for LeaseLogCapture {
     type Writer = Self;
     fn make_writer(&self) -> Self {
         self.clone()
     }
 }
 
-impl Lines {
+impl LeaseLogCapture {
     /// The level and the name of each event.
     fn events(&self) -> Vec<String> {
         let text = String::from_utf8(self.0.lock().unwrap().clone()).unwrap();
@@ -57,7 +57,7 @@ impl Lines {
 
 #[tokio::test]
 async fn case_22_each_change_is_logged_once_and_a_failing_store_until_it_has_recovered() {
-    let lines = Lines::default();
+    let lines = LeaseLogCapture::default();
     let subscriber = tracing_subscriber::fmt()
         .with_ansi(false)
         .without_time()
@@ -66,21 +66,21 @@ async fn case_22_each_change_is_logged_once_and_a_failing_store_until_it_has_rec
         .finish();
     let _guard = tracing::subscriber::set_default(subscriber);
 
-    let store = Told::new(Mood::Fails);
+    let store = ScriptedLeaseStore::new(StoreBehaviour::Fails);
     let keeper = keep(&store);
     until("it has failed", || keeper.stats().store_errors >= 3).await;
-    store.set(Mood::Grants);
+    store.set(StoreBehaviour::Grants);
     until("it is active", || token(&keeper) == Some(1)).await;
-    store.set(Mood::Lost);
+    store.set(StoreBehaviour::Lost);
     until("it was lost", || keeper.stats().lost >= 1).await;
-    store.set(Mood::Grants);
+    store.set(StoreBehaviour::Grants);
     until("it is active", || token(&keeper).is_some()).await;
-    store.set(Mood::Fails);
+    store.set(StoreBehaviour::Fails);
     until("it was not renewed", || {
         keeper.now() == Permission::Withheld
     })
     .await;
-    store.set(Mood::Grants);
+    store.set(StoreBehaviour::Grants);
     until("it is active", || token(&keeper).is_some()).await;
     keeper.release().await;
 

@@ -22,11 +22,11 @@ use crate::{Owner, Token};
 
 const FORMAT: &str = "bridge-lease 1";
 /// More than the longest possible record, in bytes.
-pub(super) const LARGEST: usize = 1_024;
+pub(super) const MAX_RECORD_BYTES: usize = 1_024;
 
 /// The lease as it was last written.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Record {
+pub(super) struct LeaseRecord {
     pub(super) name: Name,
     pub(super) owner: Owner,
     pub(super) token: Token,
@@ -38,18 +38,18 @@ pub(super) struct Record {
 
 /// Why a text is not a valid record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Damage {
+pub(super) enum RecordParseError {
     #[error("the first line is {0:?} instead of {FORMAT:?}")]
     Format(String),
     #[error("the line {0:?} is missing or wrong")]
     Field(&'static str),
     #[error("the checksum is {found:08x}, but should be {computed:08x}")]
     Checksum { found: u32, computed: u32 },
-    #[error("the content is not text, or is longer than {LARGEST} bytes")]
+    #[error("the content is not text, or is longer than {MAX_RECORD_BYTES} bytes")]
     NoText,
 }
 
-impl Record {
+impl LeaseRecord {
     pub(super) fn to_text(&self) -> String {
         let state = if self.held { "held" } else { "released" };
         let mut text = format!(
@@ -67,42 +67,46 @@ impl Record {
         text
     }
 
-    pub(super) fn parse(bytes: &[u8]) -> Result<Self, Damage> {
-        let text = std::str::from_utf8(bytes).map_err(|_| Damage::NoText)?;
-        if text.len() > LARGEST {
-            return Err(Damage::NoText);
+    pub(super) fn parse(bytes: &[u8]) -> Result<Self, RecordParseError> {
+        let text = std::str::from_utf8(bytes).map_err(|_| RecordParseError::NoText)?;
+        if text.len() > MAX_RECORD_BYTES {
+            return Err(RecordParseError::NoText);
         }
         let mut lines = text.lines();
         let format = lines.next().unwrap_or_default();
         if format != FORMAT {
-            return Err(Damage::Format(format.chars().take(40).collect()));
+            return Err(RecordParseError::Format(format.chars().take(40).collect()));
         }
         let (summed, sum) = text
             .split_once("\ncrc32c ")
-            .ok_or(Damage::Field("crc32c"))?;
+            .ok_or(RecordParseError::Field("crc32c"))?;
         let sum = sum.strip_suffix('\n').filter(|sum| sum.len() == 8);
         let found = sum.and_then(|sum| u32::from_str_radix(sum, 16).ok());
-        let found = found.ok_or(Damage::Field("crc32c"))?;
+        let found = found.ok_or(RecordParseError::Field("crc32c"))?;
         let computed = crc32c::crc32c_append(crc32c::crc32c(summed.as_bytes()), b"\n");
         if found != computed {
-            return Err(Damage::Checksum { found, computed });
+            return Err(RecordParseError::Checksum { found, computed });
         }
         let mut field = |name: &'static str| {
             let line = lines.next().and_then(|line| line.strip_prefix(name));
             let value = line.and_then(|line| line.strip_prefix(' '));
-            value.ok_or(Damage::Field(name))
+            value.ok_or(RecordParseError::Field(name))
         };
-        let name = Name::parse(field("lease")?).map_err(|_| Damage::Field("lease"))?;
+        let name = Name::parse(field("lease")?).map_err(|_| RecordParseError::Field("lease"))?;
         let instance = field("owner")?.to_owned();
-        let boot = Uuid::try_parse(field("boot")?).map_err(|_| Damage::Field("boot"))?;
-        let owner = Owner::of(instance, boot).map_err(|_| Damage::Field("owner"))?;
-        let mut number = |name| field(name)?.parse::<u64>().map_err(|_| Damage::Field(name));
+        let boot = Uuid::try_parse(field("boot")?).map_err(|_| RecordParseError::Field("boot"))?;
+        let owner = Owner::of(instance, boot).map_err(|_| RecordParseError::Field("owner"))?;
+        let mut number = |name| {
+            field(name)?
+                .parse::<u64>()
+                .map_err(|_| RecordParseError::Field(name))
+        };
         let (token, renewals) = (number("token")?, number("renewals")?);
         let ttl = Duration::from_millis(number("ttl_ms")?);
         let held = match field("state")? {
             "held" => true,
             "released" => false,
-            _ => return Err(Damage::Field("state")),
+            _ => return Err(RecordParseError::Field("state")),
         };
         Ok(Self {
             name,
@@ -121,8 +125,8 @@ mod tests {
 
     use super::*;
 
-    fn record() -> Record {
-        Record {
+    fn record() -> LeaseRecord {
+        LeaseRecord {
             name: Name::parse("plant-7").unwrap(),
             owner: Owner::new("bridge-0 of plant é").unwrap(),
             token: 17,
@@ -135,20 +139,20 @@ mod tests {
     #[test]
     fn a_record_reads_back() {
         for held in [true, false] {
-            let record = Record { held, ..record() };
-            assert_eq!(Record::parse(record.to_text().as_bytes()), Ok(record));
+            let record = LeaseRecord { held, ..record() };
+            assert_eq!(LeaseRecord::parse(record.to_text().as_bytes()), Ok(record));
         }
     }
 
     #[test]
     fn the_longest_record_is_within_the_bound() {
-        let record = Record {
+        let record = LeaseRecord {
             name: Name::parse(&"n".repeat(64)).unwrap(),
             owner: Owner::new("o".repeat(Owner::LONGEST)).unwrap(),
             token: u64::MAX,
             ..record()
         };
-        assert!(record.to_text().len() < LARGEST);
+        assert!(record.to_text().len() < MAX_RECORD_BYTES);
     }
 
     #[test]
@@ -157,22 +161,25 @@ mod tests {
         for at in 0..text.len() {
             let mut flipped = text.clone();
             flipped[at] ^= 0x04;
-            assert!(Record::parse(&flipped).is_err(), "byte {at}");
-            assert!(Record::parse(&text[..at]).is_err(), "cut at {at}");
+            assert!(LeaseRecord::parse(&flipped).is_err(), "byte {at}");
+            assert!(LeaseRecord::parse(&text[..at]).is_err(), "cut at {at}");
         }
     }
 
     #[test]
     fn a_record_of_a_later_version_is_refused() {
         let text = record().to_text().replace(FORMAT, "bridge-lease 2");
-        let damage = Record::parse(text.as_bytes()).unwrap_err();
-        assert_eq!(damage, Damage::Format("bridge-lease 2".to_owned()));
+        let damage = LeaseRecord::parse(text.as_bytes()).unwrap_err();
+        assert_eq!(
+            damage,
+            RecordParseError::Format("bridge-lease 2".to_owned())
+        );
     }
 
     proptest! {
         #[test]
         fn i25_no_bytes_make_it_panic(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
-            prop_assert!(Record::parse(&bytes).is_err());
+            prop_assert!(LeaseRecord::parse(&bytes).is_err());
         }
     }
 }

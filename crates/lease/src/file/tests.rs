@@ -36,7 +36,7 @@ fn an_error_that_a_person_can_fix_says_how() {
         ),
         (io::ErrorKind::NotFound, "create the folder /var/lib/shared"),
     ] {
-        let failure = lease.shared.failure(Failure {
+        let failure = lease.shared.failure(LeaseFileError {
             step: "write",
             path: "/var/lib/shared/lease.new".into(),
             error: kind.into(),
@@ -47,7 +47,7 @@ fn an_error_that_a_person_can_fix_says_how() {
         );
         assert!(failure.to_string().contains(remedy), "{failure}");
     }
-    let failure = lease.shared.failure(Failure {
+    let failure = lease.shared.failure(LeaseFileError {
         step: "read",
         path: "/var/lib/shared/lease".into(),
         error: io::Error::from_raw_os_error(116),
@@ -85,8 +85,8 @@ async fn a_renewal_waits_while_another_process_replaces_the_record() {
     let token = lease.acquire(&claim).await.unwrap();
     let lock = std::fs::File::open(folder.path().join("lease.lock")).unwrap();
     rustix::fs::flock(&lock, rustix::fs::FlockOperation::LockExclusive).unwrap();
-    let patience = Duration::from_millis(50);
-    let renewing = tokio::time::timeout(patience, lease.renew(&claim, token)).await;
+    let limit = Duration::from_millis(50);
+    let renewing = tokio::time::timeout(limit, lease.renew(&claim, token)).await;
     assert!(renewing.is_err(), "{renewing:?}");
     // If the lock stays taken for too long, the error names it.
     let said = lease.renew(&claim, token).await.unwrap_err().to_string();

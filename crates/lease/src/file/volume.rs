@@ -8,21 +8,21 @@ use std::path::{Path, PathBuf};
 use rustix::fs::{FlockOperation, flock};
 use uuid::Uuid;
 
-use super::record::LARGEST;
+use super::record::MAX_RECORD_BYTES;
 
 /// File mode: the user of the bridge reads and writes, its group reads.
 const MODE: u32 = 0o640;
 
 /// The paths of the record and of its lock file.
 #[derive(Debug, Clone)]
-pub(super) struct Volume {
+pub(super) struct LeaseFiles {
     record: PathBuf,
     lock: PathBuf,
 }
 
 /// The outcome of an attempt to replace the record.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Replaced {
+pub(super) enum ReplaceResult {
     Done,
     /// Another process holds the lock at the moment.
     Busy,
@@ -32,18 +32,18 @@ pub(super) enum Replaced {
 
 /// Which step failed, and at which file.
 #[derive(Debug)]
-pub(super) struct Failure {
+pub(super) struct LeaseFileError {
     pub(super) step: &'static str,
     pub(super) path: PathBuf,
     pub(super) error: io::Error,
 }
 
-fn failing(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Failure {
+fn failing(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> LeaseFileError {
     let path = path.to_owned();
-    move |error| Failure { step, path, error }
+    move |error| LeaseFileError { step, path, error }
 }
 
-impl Volume {
+impl LeaseFiles {
     pub(super) fn new(record: PathBuf) -> Self {
         let lock = beside(&record, ".lock");
         Self { record, lock }
@@ -64,10 +64,13 @@ impl Volume {
         }
     }
 
-    /// The bytes of the record, at most one more than [`LARGEST`]; `None` if there is no record.
-    pub(super) fn read(&self) -> Result<Option<Vec<u8>>, Failure> {
+    /// The bytes of the record, at most one more than [`MAX_RECORD_BYTES`]; `None` if there is no
+    /// record.
+    pub(super) fn read(&self) -> Result<Option<Vec<u8>>, LeaseFileError> {
         let mut bytes = Vec::new();
-        let limit = u64::try_from(LARGEST).unwrap_or(u64::MAX).saturating_add(1);
+        let limit = u64::try_from(MAX_RECORD_BYTES)
+            .unwrap_or(u64::MAX)
+            .saturating_add(1);
         match File::open(&self.record).and_then(|file| file.take(limit).read_to_end(&mut bytes)) {
             Ok(_) => Ok(Some(bytes)),
             // If the folder is missing, a volume may be unmounted: the record may still exist.
@@ -79,7 +82,7 @@ impl Volume {
     }
 
     /// Creates the lock file. Returns whether it was missing: then there never was a lease.
-    pub(super) fn make_lock(&self) -> Result<bool, Failure> {
+    pub(super) fn create_lock_file(&self) -> Result<bool, LeaseFileError> {
         let created = OpenOptions::new()
             .write(true)
             .create_new(true)
@@ -103,12 +106,12 @@ impl Volume {
         expected: Option<&[u8]>,
         text: &str,
         who: Uuid,
-    ) -> Result<Replaced, Failure> {
+    ) -> Result<ReplaceResult, LeaseFileError> {
         let fresh = beside(&self.record, &format!(".{who}.new"));
         let replaced = write_whole(&fresh, text)
             .and_then(|()| self.swap(expected, &fresh))
             .inspect_err(|_| drop(fs::remove_file(&fresh)))?;
-        if replaced != Replaced::Done {
+        if replaced != ReplaceResult::Done {
             return match fs::remove_file(&fresh) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     Err(failing("remove", &fresh)(error))
@@ -119,10 +122,10 @@ impl Volume {
         let folder = self.folder();
         let synced = File::open(folder).and_then(|folder| folder.sync_all());
         synced.map_err(failing("sync", folder))?;
-        Ok(Replaced::Done)
+        Ok(ReplaceResult::Done)
     }
 
-    fn swap(&self, expected: Option<&[u8]>, fresh: &Path) -> Result<Replaced, Failure> {
+    fn swap(&self, expected: Option<&[u8]>, fresh: &Path) -> Result<ReplaceResult, LeaseFileError> {
         let lock = OpenOptions::new()
             .write(true)
             .create(true)
@@ -132,27 +135,27 @@ impl Volume {
             .map_err(failing("open", &self.lock))?;
         match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
             Ok(()) => {}
-            Err(rustix::io::Errno::WOULDBLOCK) => return Ok(Replaced::Busy),
+            Err(rustix::io::Errno::WOULDBLOCK) => return Ok(ReplaceResult::Busy),
             Err(error) => return Err(failing("lock", &self.lock)(error.into())),
         }
         if self.read()?.as_deref() != expected {
-            return Ok(Replaced::Changed);
+            return Ok(ReplaceResult::Changed);
         }
         match fs::rename(fresh, &self.record) {
-            Ok(()) => Ok(Replaced::Done),
-            // Another process has removed the file in `sweep`, because its own tenure has just
+            Ok(()) => Ok(ReplaceResult::Done),
+            // Another process has removed the file in `remove_temporary_files`, because its own term has just
             // begun.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Replaced::Changed),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(ReplaceResult::Changed),
             Err(error) => Err(failing("replace", &self.record)(error)),
         }
     }
 
     /// Removes the temporary files of processes that were killed while they wrote.
-    pub(super) fn sweep(&self) {
+    pub(super) fn remove_temporary_files(&self) {
         let Some(name) = self.record.file_name().and_then(|name| name.to_str()) else {
             return;
         };
-        // A file that cannot be removed costs a few bytes; the next tenure tries again.
+        // A file that cannot be removed costs a few bytes; the next term tries again.
         for entry in fs::read_dir(self.folder()).into_iter().flatten().flatten() {
             let left = entry.file_name();
             let left = left.to_str().and_then(|left| left.strip_prefix(name));
@@ -164,7 +167,7 @@ impl Volume {
     }
 }
 
-fn write_whole(path: &Path, text: &str) -> Result<(), Failure> {
+fn write_whole(path: &Path, text: &str) -> Result<(), LeaseFileError> {
     let file = OpenOptions::new()
         .write(true)
         .create(true)

@@ -7,15 +7,15 @@ use tracing::{error, info, warn};
 
 use super::Role;
 use crate::Owner;
+use crate::state::LeaseResponse;
 use crate::store::{AcquireError, StoreFailure, TenureError};
-use crate::tenure::Outcome;
 
 /// Remembers what has been logged.
 #[derive(Debug)]
-pub(super) struct Log {
+pub(super) struct KeeperLog {
     lease: String,
     owner: String,
-    said: Option<Said>,
+    logged_role: Option<LoggedRole>,
     stepping_down: bool,
     failing: bool,
     /// The user of the lease logs what happens.
@@ -24,17 +24,17 @@ pub(super) struct Log {
 
 /// A role without the values that change all the time.
 #[derive(Debug, PartialEq)]
-enum Said {
+enum LoggedRole {
     Active(u64),
     Standby(Option<u64>),
 }
 
-impl Log {
+impl KeeperLog {
     pub(super) fn new(lease: &Name, owner: &Owner, silent: bool) -> Self {
         Self {
             lease: lease.to_string(),
             owner: owner.to_string(),
-            said: None,
+            logged_role: None,
             stepping_down: false,
             failing: false,
             silent,
@@ -55,13 +55,15 @@ impl Log {
         }
         self.stepping_down = stepping_down;
         let now = match role {
-            Role::Active { token } => Said::Active(*token),
-            Role::Standby { holder } => Said::Standby(holder.as_ref().map(|holder| holder.token)),
+            Role::Active { token } => LoggedRole::Active(*token),
+            Role::Standby { holder } => {
+                LoggedRole::Standby(holder.as_ref().map(|holder| holder.token))
+            }
         };
-        if self.said.as_ref() == Some(&now) {
+        if self.logged_role.as_ref() == Some(&now) {
             return;
         }
-        let was_active = matches!(self.said, Some(Said::Active(_)));
+        let was_active = matches!(self.logged_role, Some(LoggedRole::Active(_)));
         match role {
             Role::Active { token } => {
                 info!(
@@ -86,18 +88,18 @@ impl Log {
             // The holder is unknown. The next answer of the store is logged, or its failure.
             Role::Standby { holder: None } => return,
         }
-        self.said = Some(now);
+        self.logged_role = Some(now);
     }
 
     /// Logs the first failure of the store, and when it works again.
-    pub(super) fn outcome(&mut self, outcome: &Outcome) {
+    pub(super) fn outcome(&mut self, outcome: &LeaseResponse) {
         if self.silent {
             return;
         }
         let failure = match outcome {
-            Outcome::Acquired(Err(AcquireError::Store(failure)))
-            | Outcome::Renewed(Err(TenureError::Store(failure))) => Some(failure),
-            Outcome::Acquired(_) | Outcome::Renewed(_) => None,
+            LeaseResponse::Acquired(Err(AcquireError::Store(failure)))
+            | LeaseResponse::Renewed(Err(TenureError::Store(failure))) => Some(failure),
+            LeaseResponse::Acquired(_) | LeaseResponse::Renewed(_) => None,
         };
         let Self { lease, owner, .. } = &*self;
         match failure {

@@ -28,22 +28,22 @@ pub(super) async fn open(
         ttl.as_millis().max(1),
         statements::PREPARE_SESSION
     );
-    let session = Session { settings, first };
+    let session = LeaseSessionSetup { settings, first };
     let connection = connector.connect(ttl / 3, &session).await;
     connection.map_err(|failure| failure_at(connector.settings().to_string(), failure))
 }
 
-struct Session<'a> {
+struct LeaseSessionSetup<'a> {
     settings: String,
     first: Option<&'a Claim>,
 }
 
-impl Prepare for Session<'_> {
+impl Prepare for LeaseSessionSetup<'_> {
     fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
             let prepared = async {
                 client.batch_execute(&self.settings).await?;
-                make_table(client, self.first).await
+                create_table(client, self.first).await
             };
             prepared.await.map_err(|error| explained(&error))
         })
@@ -53,22 +53,22 @@ impl Prepare for Session<'_> {
 /// If several replicas do this at the same time, one of them creates the table, and the others find
 /// it complete. If a step fails or is given up, the connection closes, which also ends the
 /// transaction and releases the lock.
-async fn make_table(client: &Client, first: Option<&Claim>) -> Result<(), tokio_postgres::Error> {
+async fn create_table(client: &Client, first: Option<&Claim>) -> Result<(), tokio_postgres::Error> {
     if has_table(client).await? {
         return Ok(());
     }
     // Take the lock outside of the transaction: a transaction would not notice that another replica
     // has just created the table.
-    client.batch_execute(statements::LOCK_MAKING).await?;
+    client.batch_execute(statements::LOCK_SCHEMA).await?;
     if !has_table(client).await? {
         client.batch_execute("BEGIN").await?;
-        client.batch_execute(statements::MAKE_TABLE).await?;
+        client.batch_execute(statements::CREATE_TABLE).await?;
         if let Some(claim) = first {
-            make_free(client, claim).await?;
+            insert_free_lease(client, claim).await?;
         }
         client.batch_execute("COMMIT").await?;
     }
-    client.batch_execute(statements::UNLOCK_MAKING).await
+    client.batch_execute(statements::UNLOCK_SCHEMA).await
 }
 
 async fn has_table(client: &Client) -> Result<bool, tokio_postgres::Error> {
@@ -76,12 +76,12 @@ async fn has_table(client: &Client) -> Result<bool, tokio_postgres::Error> {
     rows.first().map_or(Ok(false), |row| row.try_get(0))
 }
 
-async fn make_free(client: &Client, claim: &Claim) -> Result<(), tokio_postgres::Error> {
+async fn insert_free_lease(client: &Client, claim: &Claim) -> Result<(), tokio_postgres::Error> {
     let (name, boot) = (claim.name.as_str(), claim.owner.boot().to_string());
     let (instance, ttl_ms) = (claim.owner.instance(), millis(claim.ttl));
     client
         .query_typed(
-            statements::MAKE_FREE,
+            statements::INSERT_FREE,
             &[
                 (&name, Type::TEXT),
                 (&instance, Type::TEXT),
@@ -111,7 +111,7 @@ fn explained(error: &tokio_postgres::Error) -> Failure {
         Some(code) if *code == SqlState::INSUFFICIENT_PRIVILEGE => format!(
             "grant SELECT, INSERT and UPDATE on the table bridge_lease to the bridge's user; \
              if this user may not create tables, create the table beforehand: {}",
-            statements::MAKE_TABLE
+            statements::CREATE_TABLE
         ),
         Some(code)
             if *code == SqlState::UNDEFINED_COLUMN || *code == SqlState::DATATYPE_MISMATCH =>

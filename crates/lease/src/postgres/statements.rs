@@ -1,10 +1,10 @@
 //! The SQL statements. Each request is one statement, so that it is atomic.
 
 /// The advisory lock for creating the table. Its number is the text `bridge` in ASCII.
-pub(super) const LOCK_MAKING: &str = "SELECT pg_advisory_lock(x'627269646765'::bigint)";
+pub(super) const LOCK_SCHEMA: &str = "SELECT pg_advisory_lock(x'627269646765'::bigint)";
 
-/// Releases the lock of [`LOCK_MAKING`].
-pub(super) const UNLOCK_MAKING: &str = "SELECT pg_advisory_unlock(x'627269646765'::bigint)";
+/// Releases the lock of [`LOCK_SCHEMA`].
+pub(super) const UNLOCK_SCHEMA: &str = "SELECT pg_advisory_unlock(x'627269646765'::bigint)";
 
 /// Runs in every new session. Stricter settings of the server's operator stay.
 pub(super) const PREPARE_SESSION: &str = "\
@@ -16,7 +16,7 @@ pub(super) const TABLE_EXISTS: &str = "SELECT to_regclass('bridge_lease') IS NOT
 
 /// The table. An administrator may create it beforehand. Then the bridge's user needs SELECT,
 /// INSERT and UPDATE on it, and no right to create anything.
-pub(super) const MAKE_TABLE: &str = "\
+pub(super) const CREATE_TABLE: &str = "\
 CREATE TABLE IF NOT EXISTS bridge_lease (
     name       text        PRIMARY KEY,
     held       boolean     NOT NULL,
@@ -30,7 +30,7 @@ CREATE TABLE IF NOT EXISTS bridge_lease (
 
 /// Inserts a lease that nobody has held yet, in the transaction that creates the table. `$1` name,
 /// `$2` owner, `$3` boot, `$4` ttl in ms.
-pub(super) const MAKE_FREE: &str = "\
+pub(super) const INSERT_FREE: &str = "\
 INSERT INTO bridge_lease (name, held, owner, boot, token, renewals, ttl_ms, expires_at)
 VALUES ($1, false, $2, $3, (extract(epoch FROM clock_timestamp()) * 1000)::bigint, 0, $4,
         clock_timestamp())";

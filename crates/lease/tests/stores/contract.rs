@@ -13,23 +13,23 @@ use bridge_testkit::wait_for;
 pub(crate) const TTL: Duration = Duration::from_secs(3);
 /// The `ttl` of a lease that does not run out during the test.
 pub(crate) const LONG: Duration = Duration::from_secs(60);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A place with leases, for example a folder or a database.
-pub(crate) trait Place {
+pub(crate) trait LeaseBackend {
     /// Opens a store as a separate process would: it shares nothing with other stores but the
     /// place.
     fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore>;
 }
 
 /// One replica with its own view of one lease.
-pub(crate) struct Party {
+pub(crate) struct LeaseCandidate {
     pub(crate) store: Arc<dyn LeaseStore>,
     pub(crate) claim: Claim,
 }
 
-impl Party {
-    pub(crate) fn new(place: &dyn Place, lease: &str) -> Self {
+impl LeaseCandidate {
+    pub(crate) fn new(place: &dyn LeaseBackend, lease: &str) -> Self {
         Self {
             store: place.open(Arc::new(SystemClock::new())),
             claim: Claim {
@@ -41,7 +41,7 @@ impl Party {
     }
 
     /// A replica whose lease does not run out during the test.
-    pub(crate) fn for_long(place: &dyn Place, lease: &str) -> Self {
+    pub(crate) fn for_long(place: &dyn LeaseBackend, lease: &str) -> Self {
         let mut party = Self::new(place, lease);
         party.claim.ttl = LONG;
         party
@@ -61,7 +61,7 @@ impl Party {
 
     /// Requests the lease until it is free.
     pub(crate) async fn acquire_in_time(&self) -> Token {
-        wait_for("the lease is free", PATIENCE, async || {
+        wait_for("the lease is free", TIMEOUT, async || {
             match self.acquire().await {
                 Ok(token) => Some(token),
                 Err(AcquireError::Held(_)) => None,
@@ -79,8 +79,14 @@ impl Party {
     }
 }
 
-pub(crate) async fn one_gets_the_lease_and_a_second_is_told_who_has_it(p: &dyn Place, lease: &str) {
-    let (a, b) = (Party::for_long(p, lease), Party::for_long(p, lease));
+pub(crate) async fn one_gets_the_lease_and_a_second_is_told_who_has_it(
+    p: &dyn LeaseBackend,
+    lease: &str,
+) {
+    let (a, b) = (
+        LeaseCandidate::for_long(p, lease),
+        LeaseCandidate::for_long(p, lease),
+    );
     assert_ne!(
         a.claim.owner, b.claim.owner,
         "a copied name is another owner"
@@ -91,8 +97,8 @@ pub(crate) async fn one_gets_the_lease_and_a_second_is_told_who_has_it(p: &dyn P
     assert!(holder.remaining <= LONG, "{holder}");
 }
 
-pub(crate) async fn i18_it_is_another_s_only_after_the_ttl(p: &dyn Place, lease: &str) {
-    let (a, b) = (Party::new(p, lease), Party::new(p, lease));
+pub(crate) async fn i18_it_is_another_s_only_after_the_ttl(p: &dyn LeaseBackend, lease: &str) {
+    let (a, b) = (LeaseCandidate::new(p, lease), LeaseCandidate::new(p, lease));
     let sent = Instant::now();
     let first = a.acquire().await.unwrap();
     let second = b.acquire_in_time().await;
@@ -100,8 +106,11 @@ pub(crate) async fn i18_it_is_another_s_only_after_the_ttl(p: &dyn Place, lease:
     assert!(second > first);
 }
 
-pub(crate) async fn i18_as_long_as_it_is_renewed_nobody_else_gets_it(p: &dyn Place, lease: &str) {
-    let (mut a, mut b) = (Party::new(p, lease), Party::new(p, lease));
+pub(crate) async fn i18_as_long_as_it_is_renewed_nobody_else_gets_it(
+    p: &dyn LeaseBackend,
+    lease: &str,
+) {
+    let (mut a, mut b) = (LeaseCandidate::new(p, lease), LeaseCandidate::new(p, lease));
     // The rest of the lease at each renewal has to be longer than any pause of a busy machine.
     let ttl = Duration::from_secs(5);
     (a.claim.ttl, b.claim.ttl) = (ttl, ttl);
@@ -121,8 +130,11 @@ pub(crate) async fn i18_as_long_as_it_is_renewed_nobody_else_gets_it(p: &dyn Pla
     assert!(last.elapsed() >= ttl, "after {:?}", last.elapsed());
 }
 
-pub(crate) async fn a_released_lease_is_another_s_at_once(p: &dyn Place, lease: &str) {
-    let (a, b) = (Party::for_long(p, lease), Party::for_long(p, lease));
+pub(crate) async fn a_released_lease_is_another_s_at_once(p: &dyn LeaseBackend, lease: &str) {
+    let (a, b) = (
+        LeaseCandidate::for_long(p, lease),
+        LeaseCandidate::for_long(p, lease),
+    );
     let first = a.acquire().await.unwrap();
     b.refused().await;
     a.release(first).await.unwrap();
@@ -130,11 +142,11 @@ pub(crate) async fn a_released_lease_is_another_s_at_once(p: &dyn Place, lease: 
     assert_eq!(a.refused().await.owner, b.claim.owner);
 }
 
-pub(crate) async fn i18_a_tenure_that_is_over_can_do_nothing_to_the_next(
-    p: &dyn Place,
+pub(crate) async fn i18_a_term_that_is_over_can_do_nothing_to_the_next(
+    p: &dyn LeaseBackend,
     lease: &str,
 ) {
-    let (a, mut b) = (Party::new(p, lease), Party::new(p, lease));
+    let (a, mut b) = (LeaseCandidate::new(p, lease), LeaseCandidate::new(p, lease));
     let first = a.acquire().await.unwrap();
     let second = b.acquire_in_time().await;
     // Until this renewal, no other replica requests the lease.
@@ -157,10 +169,13 @@ pub(crate) async fn i18_a_tenure_that_is_over_can_do_nothing_to_the_next(
 }
 
 pub(crate) async fn an_owner_that_asks_again_gets_it_at_once_with_a_new_token(
-    p: &dyn Place,
+    p: &dyn LeaseBackend,
     lease: &str,
 ) {
-    let (a, b) = (Party::for_long(p, lease), Party::for_long(p, lease));
+    let (a, b) = (
+        LeaseCandidate::for_long(p, lease),
+        LeaseCandidate::for_long(p, lease),
+    );
     let first = a.acquire().await.unwrap();
     let second = a.acquire().await.unwrap();
     assert!(second > first);
@@ -171,18 +186,18 @@ pub(crate) async fn an_owner_that_asks_again_gets_it_at_once_with_a_new_token(
     a.renew(second).await.unwrap();
 }
 
-pub(crate) async fn a_released_tenure_cannot_be_renewed(p: &dyn Place, lease: &str) {
-    let a = Party::for_long(p, lease);
+pub(crate) async fn a_released_term_cannot_be_renewed(p: &dyn LeaseBackend, lease: &str) {
+    let a = LeaseCandidate::for_long(p, lease);
     let token = a.acquire().await.unwrap();
     a.release(token).await.unwrap();
     assert_eq!(a.renew(token).await, Err(TenureError::Lost));
     assert_eq!(a.release(token).await, Err(TenureError::Lost));
 }
 
-pub(crate) async fn of_many_that_ask_at_once_one_gets_it(p: &dyn Place, lease: &str) {
+pub(crate) async fn of_many_that_ask_at_once_one_gets_it(p: &dyn LeaseBackend, lease: &str) {
     const ROUNDS: usize = 10;
     let parties: Vec<_> = (0..6)
-        .map(|_| Arc::new(Party::for_long(p, lease)))
+        .map(|_| Arc::new(LeaseCandidate::for_long(p, lease)))
         .collect();
     let mut tokens = BTreeSet::new();
     for round in 0..ROUNDS {
@@ -210,16 +225,19 @@ pub(crate) async fn of_many_that_ask_at_once_one_gets_it(p: &dyn Place, lease: &
 }
 
 pub(crate) async fn a_request_that_is_given_up_at_any_moment_harms_nothing(
-    p: &dyn Place,
+    p: &dyn LeaseBackend,
     lease: &str,
 ) {
-    let (a, b) = (Party::for_long(p, lease), Party::for_long(p, lease));
+    let (a, b) = (
+        LeaseCandidate::for_long(p, lease),
+        LeaseCandidate::for_long(p, lease),
+    );
     for micros in (0..8_000).step_by(400) {
-        let patience = Duration::from_micros(micros);
-        let _ = tokio::time::timeout(patience, a.acquire()).await;
+        let limit = Duration::from_micros(micros);
+        let _ = tokio::time::timeout(limit, a.acquire()).await;
     }
-    // A late request from above could end this tenure; then acquire a new token.
-    let token = wait_for("the late requests have arrived", PATIENCE, async || {
+    // A late request from above could end this term; then acquire a new token.
+    let token = wait_for("the late requests have arrived", TIMEOUT, async || {
         let token = a.acquire().await.unwrap();
         tokio::time::sleep(Duration::from_millis(20)).await;
         a.renew(token).await.ok().map(|()| token)
@@ -238,9 +256,9 @@ macro_rules! requirements {
             i18_it_is_another_s_only_after_the_ttl,
             i18_as_long_as_it_is_renewed_nobody_else_gets_it,
             a_released_lease_is_another_s_at_once,
-            i18_a_tenure_that_is_over_can_do_nothing_to_the_next,
+            i18_a_term_that_is_over_can_do_nothing_to_the_next,
             an_owner_that_asks_again_gets_it_at_once_with_a_new_token,
-            a_released_tenure_cannot_be_renewed,
+            a_released_term_cannot_be_renewed,
             of_many_that_ask_at_once_one_gets_it,
             a_request_that_is_given_up_at_any_moment_harms_nothing,
         );

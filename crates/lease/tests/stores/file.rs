@@ -9,12 +9,12 @@ use bridge_core::{Clock, ManualClock, Timestamp};
 use bridge_lease::{AcquireError, FileLease, LeaseStore, StoreFailure, TenureError};
 use tempfile::TempDir;
 
-use super::contract::{self, Party, Place, TTL, requirements};
+use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, requirements};
 
 /// A folder that all replicas share.
-pub(crate) struct Folder(TempDir);
+pub(crate) struct FileBackend(TempDir);
 
-impl Folder {
+impl FileBackend {
     pub(crate) fn new() -> Self {
         Self(tempfile::tempdir().unwrap())
     }
@@ -23,15 +23,15 @@ impl Folder {
         self.0.path().join("lease")
     }
 
-    fn party(&self, clock: &Arc<ManualClock>) -> Party {
+    fn party(&self, clock: &Arc<ManualClock>) -> LeaseCandidate {
         let clock: Arc<dyn Clock> = Arc::clone(clock) as _;
-        let mut party = Party::new(self, "plant-7");
+        let mut party = LeaseCandidate::new(self, "plant-7");
         party.store = self.open(clock);
         party
     }
 }
 
-impl Place for Folder {
+impl LeaseBackend for FileBackend {
     fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
         Arc::new(FileLease::new(self.record(), clock))
     }
@@ -41,7 +41,7 @@ macro_rules! conforms {
     ($($requirement:ident),* $(,)?) => {
         $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
         async fn $requirement() {
-            contract::$requirement(&Folder::new(), "plant-7").await;
+            contract::$requirement(&FileBackend::new(), "plant-7").await;
         })*
     };
 }
@@ -60,7 +60,7 @@ fn unusable(error: &AcquireError) -> String {
 
 #[tokio::test]
 async fn i18_no_wall_clock_makes_a_lease_run_out() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let (a_clock, b_clock) = (clock(), clock());
     let (a, b) = (folder.party(&a_clock), folder.party(&b_clock));
     let token = a.acquire().await.unwrap();
@@ -79,7 +79,7 @@ async fn i18_no_wall_clock_makes_a_lease_run_out() {
 
 #[tokio::test]
 async fn i18_a_damaged_file_is_given_to_nobody_and_says_what_to_do() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let (a_clock, b_clock) = (clock(), clock());
     let (a, b) = (folder.party(&a_clock), folder.party(&b_clock));
     let first = a.acquire().await.unwrap();
@@ -106,17 +106,23 @@ async fn i18_a_damaged_file_is_given_to_nobody_and_says_what_to_do() {
 
 #[tokio::test]
 async fn a_file_that_holds_another_lease_is_not_taken() {
-    let folder = Folder::new();
-    Party::new(&folder, "plant-7").acquire().await.unwrap();
-    let error = Party::new(&folder, "plant-8").acquire().await.unwrap_err();
+    let folder = FileBackend::new();
+    LeaseCandidate::new(&folder, "plant-7")
+        .acquire()
+        .await
+        .unwrap();
+    let error = LeaseCandidate::new(&folder, "plant-8")
+        .acquire()
+        .await
+        .unwrap_err();
     assert!(unusable(&error).contains("use a separate file"), "{error}");
 }
 
 #[tokio::test]
 async fn a_folder_that_is_missing_is_said_with_the_remedy_and_works_once_it_is_there() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let missing = folder.0.path().join("volume");
-    let mut a = Party::new(&folder, "plant-7");
+    let mut a = LeaseCandidate::new(&folder, "plant-7");
     let store = FileLease::new(missing.join("lease"), clock());
     a.store = Arc::new(store);
     let said = unusable(&a.acquire().await.unwrap_err());
@@ -127,9 +133,9 @@ async fn a_folder_that_is_missing_is_said_with_the_remedy_and_works_once_it_is_t
 
 #[tokio::test]
 async fn a_place_where_no_file_can_be_is_said() {
-    let folder = Folder::new();
-    let a = Party::new(&folder, "plant-7");
-    let mut b = Party::new(&folder, "plant-7");
+    let folder = FileBackend::new();
+    let a = LeaseCandidate::new(&folder, "plant-7");
+    let mut b = LeaseCandidate::new(&folder, "plant-7");
     let store = FileLease::new("/dev/full/lease", clock());
     b.store = Arc::new(store);
     let said = unusable(&b.acquire().await.unwrap_err());
@@ -141,8 +147,8 @@ async fn a_place_where_no_file_can_be_is_said() {
 
 #[tokio::test]
 async fn the_files_are_for_the_bridge_s_user_and_group_and_nothing_else_is_left_behind() {
-    let folder = Folder::new();
-    let a = Party::new(&folder, "plant-7");
+    let folder = FileBackend::new();
+    let a = LeaseCandidate::new(&folder, "plant-7");
     let left = folder
         .0
         .path()

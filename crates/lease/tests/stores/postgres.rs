@@ -9,16 +9,16 @@ use bridge_lease::{AcquireError, LeaseStore, PostgresLease, StoreFailure};
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_testkit::{Authority, Postgres, wait_for};
 
-use super::contract::{self, Party, Place, TTL, requirements};
+use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, requirements};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(crate) struct Database<'a> {
+pub(crate) struct PostgresBackend<'a> {
     pub(crate) url: String,
     pub(crate) server: &'a Postgres,
 }
 
-impl<'a> Database<'a> {
+impl<'a> PostgresBackend<'a> {
     pub(crate) fn of(server: &'a Postgres) -> Self {
         Self {
             url: server.url(),
@@ -34,27 +34,27 @@ impl<'a> Database<'a> {
     }
 }
 
-impl Place for Database<'_> {
+impl LeaseBackend for PostgresBackend<'_> {
     fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
         Arc::new(PostgresLease::new(self.settings(), clock))
     }
 }
 
-fn with(settings: PostgresSettings) -> Party {
+fn with(settings: PostgresSettings) -> LeaseCandidate {
     struct Nowhere(PostgresSettings);
-    impl Place for Nowhere {
+    impl LeaseBackend for Nowhere {
         fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
             Arc::new(PostgresLease::new(self.0.clone(), clock))
         }
     }
-    Party::new(&Nowhere(settings), "plant-7")
+    LeaseCandidate::new(&Nowhere(settings), "plant-7")
 }
 
 /// One server for all contract tests; each test creates a new table.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn it_passes_the_contract_tests() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
+    let place = PostgresBackend::of(&server);
     macro_rules! conforms {
         ($($requirement:ident),* $(,)?) => {
             $(println!("{}", stringify!($requirement));
@@ -75,12 +75,12 @@ fn store_failure(error: AcquireError) -> StoreFailure {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn replicas_that_start_at_once_on_an_empty_database_make_one_table() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
+    let place = PostgresBackend::of(&server);
     for round in 0..5 {
         server.sql("DROP TABLE IF EXISTS bridge_lease").await;
         let asking: Vec<_> = (0..8)
             .map(|_| {
-                let party = Party::for_long(&place, "plant-7");
+                let party = LeaseCandidate::for_long(&place, "plant-7");
                 tokio::spawn(async move { party.acquire().await })
             })
             .collect();
@@ -129,10 +129,10 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_a_database_whose_clock_jumps_takes_the_lease_from_nobody_who_was_seen_renewing() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
+    let place = PostgresBackend::of(&server);
     let (mut a, b) = (
-        Party::for_long(&place, "plant-7"),
-        Party::new(&place, "plant-7"),
+        LeaseCandidate::for_long(&place, "plant-7"),
+        LeaseCandidate::new(&place, "plant-7"),
     );
     let token = a.acquire().await.unwrap();
     b.refused().await;
@@ -153,21 +153,30 @@ async fn i18_a_database_whose_clock_jumps_takes_the_lease_from_nobody_who_was_se
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_lease_that_ran_out_while_nobody_looked_is_had_at_the_first_look() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
-    let first = Party::new(&place, "plant-7").acquire().await.unwrap();
+    let place = PostgresBackend::of(&server);
+    let first = LeaseCandidate::new(&place, "plant-7")
+        .acquire()
+        .await
+        .unwrap();
     server
         .sql("UPDATE bridge_lease SET expires_at = clock_timestamp()")
         .await;
-    assert!(Party::new(&place, "plant-7").acquire().await.unwrap() > first);
+    assert!(
+        LeaseCandidate::new(&place, "plant-7")
+            .acquire()
+            .await
+            .unwrap()
+            > first
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_deleted_row_is_not_written_again_under_its_holder() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
+    let place = PostgresBackend::of(&server);
     let (a, b) = (
-        Party::for_long(&place, "plant-7"),
-        Party::new(&place, "plant-7"),
+        LeaseCandidate::for_long(&place, "plant-7"),
+        LeaseCandidate::new(&place, "plant-7"),
     );
     let token = a.acquire().await.unwrap();
     b.refused().await;
@@ -183,12 +192,12 @@ async fn a_deleted_row_is_not_written_again_under_its_holder() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_a_deleted_row_is_not_written_at_once_by_who_looks_for_the_first_time() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
-    let a = Party::new(&place, "plant-7");
+    let place = PostgresBackend::of(&server);
+    let a = LeaseCandidate::new(&place, "plant-7");
     let token = a.acquire().await.unwrap();
     let deleted = Instant::now();
     server.sql("DELETE FROM bridge_lease").await;
-    let late = Party::new(&place, "plant-7");
+    let late = LeaseCandidate::new(&place, "plant-7");
     let failure = store_failure(late.acquire().await.unwrap_err());
     assert!(failure.to_string().contains("was deleted"), "{failure}");
     assert!(written_in_time(&late).await > token);
@@ -198,10 +207,10 @@ async fn i18_a_deleted_row_is_not_written_at_once_by_who_looks_for_the_first_tim
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_a_dropped_table_is_made_without_a_lease_by_who_has_looked_before() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
+    let place = PostgresBackend::of(&server);
     let (a, b) = (
-        Party::for_long(&place, "plant-7"),
-        Party::new(&place, "plant-7"),
+        LeaseCandidate::for_long(&place, "plant-7"),
+        LeaseCandidate::new(&place, "plant-7"),
     );
     let token = a.acquire().await.unwrap();
     b.refused().await;
@@ -218,10 +227,10 @@ async fn i18_a_dropped_table_is_made_without_a_lease_by_who_has_looked_before() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_process_that_creates_the_table_for_one_lease_frees_the_other_that_it_waits_for() {
     let server = Postgres::start().await;
-    let place = Database::of(&server);
+    let place = PostgresBackend::of(&server);
     let (mut own, shared) = (
-        Party::for_long(&place, "replica-1"),
-        Party::new(&place, "plant-7"),
+        LeaseCandidate::for_long(&place, "replica-1"),
+        LeaseCandidate::new(&place, "plant-7"),
     );
     let clock = Arc::new(SystemClock::new());
     let store = PostgresLease::new_lease(place.settings(), clock, Some(shared.claim.clone()));
@@ -233,14 +242,14 @@ async fn a_process_that_creates_the_table_for_one_lease_frees_the_other_that_it_
     server.sql("DROP TABLE bridge_lease").await;
     own.acquire().await.unwrap_err();
     own.acquire().await.unwrap_err();
-    let late = Party::new(&place, "plant-7");
+    let late = LeaseCandidate::new(&place, "plant-7");
     let failure = store_failure(late.acquire().await.unwrap_err());
     assert!(failure.to_string().contains("was deleted"), "{failure}");
 }
 
 /// Requests the lease until the store has written its missing row.
-async fn written_in_time(party: &Party) -> u64 {
-    wait_for("a ttl has passed", PATIENCE, async || {
+async fn written_in_time(party: &LeaseCandidate) -> u64 {
+    wait_for("a ttl has passed", TIMEOUT, async || {
         party.acquire().await.ok()
     })
     .await
@@ -249,7 +258,7 @@ async fn written_in_time(party: &Party) -> u64 {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_lease_survives_a_stop_a_crash_and_a_hang_of_the_database() {
     let mut server = Postgres::start().await;
-    let a = Party::new(&Database::of(&server), "plant-7");
+    let a = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7");
     let token = a.acquire().await.unwrap();
     for round in 0..3 {
         match round {
@@ -257,15 +266,15 @@ async fn the_lease_survives_a_stop_a_crash_and_a_hang_of_the_database() {
             1 => server.kill().await,
             _ => server.pause(),
         }
-        let patience = Duration::from_millis(500);
-        let renewed = tokio::time::timeout(patience, a.store.renew(&a.claim, token)).await;
+        let limit = Duration::from_millis(500);
+        let renewed = tokio::time::timeout(limit, a.store.renew(&a.claim, token)).await;
         assert!(!matches!(renewed, Ok(Ok(()))), "{renewed:?}");
         match round {
             2 => server.resume(),
             _ => server.restart().await,
         }
         // The database still has the token.
-        let again = wait_for("the database answers", PATIENCE, async || {
+        let again = wait_for("the database answers", TIMEOUT, async || {
             a.store.renew(&a.claim, token).await.ok()
         });
         again.await;
@@ -287,7 +296,7 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
             "ALTER DATABASE bridge SET synchronous_commit = {weak}"
         ))
         .await;
-    let mut a = Party::new(&Database::of(&server), "plant-7");
+    let mut a = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7");
     a.claim.ttl = Duration::from_secs(2);
     let token = a.acquire().await.unwrap();
     server
@@ -295,7 +304,7 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
         .await;
     server.sql("SELECT pg_reload_conf()").await;
     let setting = "SHOW synchronous_standby_names";
-    wait_for("it waits for a standby", PATIENCE, async || {
+    wait_for("it waits for a standby", TIMEOUT, async || {
         (server.sql(setting).await == "away").then_some(())
     })
     .await;
@@ -307,7 +316,7 @@ async fn waits_for_the_synchronous_standby(weak: &str) {
         .sql("ALTER SYSTEM RESET synchronous_standby_names")
         .await;
     server.sql("SELECT pg_reload_conf()").await;
-    wait_for("the renewal succeeds", PATIENCE, async || {
+    wait_for("the renewal succeeds", TIMEOUT, async || {
         a.store.renew(&a.claim, token).await.ok()
     })
     .await;
@@ -363,7 +372,7 @@ async fn case_12_an_attempt_that_was_given_up_at_a_silent_host_is_made_anew_at_t
     a.claim.ttl = Duration::from_secs(300);
     let given_up = tokio::time::timeout(Duration::from_millis(500), a.acquire()).await;
     assert!(given_up.is_err(), "{given_up:?}");
-    let again = tokio::time::timeout(PATIENCE, a.acquire()).await;
+    let again = tokio::time::timeout(TIMEOUT, a.acquire()).await;
     assert!(matches!(again, Ok(Ok(_))), "{again:?}");
 }
 
@@ -388,7 +397,7 @@ async fn the_password_is_read_for_each_connection_and_a_wrong_one_is_said_but_no
     server.sql("ALTER USER bridge PASSWORD 'another'").await;
     fs::write(&file, "another").unwrap();
     server.restart().await;
-    wait_for("the new password is used", PATIENCE, async || {
+    wait_for("the new password is used", TIMEOUT, async || {
         a.store.renew(&a.claim, token).await.ok()
     })
     .await;
@@ -433,7 +442,7 @@ async fn a_server_without_tls_never_gets_the_password_of_a_url_that_asks_for_it(
     let password = DatabasePassword::Text(Postgres::PASSWORD.to_owned());
     let clock = Arc::new(SystemClock::new());
     let store = PostgresLease::new(settings.with_password(password), clock);
-    let claim = Party::new(&Database::of(&server), "plant-7").claim;
+    let claim = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7").claim;
     let failure = store_failure(store.acquire(&claim).await.unwrap_err());
     assert!(failure.to_string().contains("TLS"), "{failure}");
 }

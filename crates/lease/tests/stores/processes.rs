@@ -15,9 +15,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use rustix::time::{ClockId, clock_gettime};
 use tokio::process::{Child, Command};
 
-use super::contract::{Party, Place};
+use super::contract::{LeaseBackend, LeaseCandidate};
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const FOLDER: &str = "BRIDGE_TEST_LEASE_FOLDER";
 const NUMBER: &str = "BRIDGE_TEST_LEASE_NUMBER";
 /// The `ttl` in the test that writes the record all the time. Each new process waits until the
@@ -82,26 +82,26 @@ async fn run_as_a_child_process() {
 }
 
 /// A folder that several processes share.
-struct Shared(PathBuf);
+struct SharedFolder(PathBuf);
 
-impl Place for Shared {
+impl LeaseBackend for SharedFolder {
     fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
         Arc::new(FileLease::new(self.0.join("lease"), clock))
     }
 }
 
-fn party(folder: &Path) -> Party {
-    let mut party = Party::new(&Shared(folder.to_owned()), "plant-7");
+fn party(folder: &Path) -> LeaseCandidate {
+    let mut party = LeaseCandidate::new(&SharedFolder(folder.to_owned()), "plant-7");
     party.claim.ttl = TTL;
     party
 }
 
-struct Process {
+struct ChildProcess {
     child: Child,
     log: PathBuf,
 }
 
-impl Process {
+impl ChildProcess {
     fn start(folder: &Path, number: impl Display) -> Self {
         let out = File::create(folder.join(format!("out-{number}"))).unwrap();
         let child = Command::new(std::env::current_exe().unwrap())
@@ -152,9 +152,9 @@ impl Process {
 }
 
 /// Waits until a process other than `but` writes. Returns its index and the time.
-async fn writer(processes: &[Process], but: Option<usize>) -> (usize, u64) {
+async fn writer(processes: &[ChildProcess], but: Option<usize>) -> (usize, u64) {
     let since = machine_time();
-    wait_for("a process writes", PATIENCE, async || {
+    wait_for("a process writes", TIMEOUT, async || {
         processes
             .iter()
             .enumerate()
@@ -166,8 +166,8 @@ async fn writer(processes: &[Process], but: Option<usize>) -> (usize, u64) {
 
 /// Checks that the tokens never decrease over time: no earlier holder wrote after a later one had
 /// begun. Returns the number of tokens.
-fn check(processes: &[Process]) -> usize {
-    let mut all: Vec<_> = processes.iter().flat_map(Process::written).collect();
+fn check(processes: &[ChildProcess]) -> usize {
+    let mut all: Vec<_> = processes.iter().flat_map(ChildProcess::written).collect();
     all.sort_unstable();
     for pair in all.windows(2) {
         assert!(pair[0].1 <= pair[1].1, "two at once: {pair:?}");
@@ -182,7 +182,7 @@ async fn i18_a_process_that_is_stopped_past_its_lease_and_goes_on_writes_nothing
     const ROUNDS: usize = 6;
     let folder = tempfile::tempdir().unwrap();
     let processes: Vec<_> = (0..3)
-        .map(|number| Process::start(folder.path(), number))
+        .map(|number| ChildProcess::start(folder.path(), number))
         .collect();
     for _ in 0..ROUNDS {
         let (active, _) = writer(&processes, None).await;
@@ -204,7 +204,7 @@ async fn i18_when_the_active_process_is_killed_another_is_active_within_the_ttl_
     const ROUNDS: usize = 5;
     let folder = tempfile::tempdir().unwrap();
     let mut processes: Vec<_> = (0..2)
-        .map(|number| Process::start(folder.path(), number))
+        .map(|number| ChildProcess::start(folder.path(), number))
         .collect();
     for round in 0..ROUNDS {
         let (active, _) = writer(&processes, None).await;
@@ -219,7 +219,7 @@ async fn i18_when_the_active_process_is_killed_another_is_active_within_the_ttl_
             "{took:?}"
         );
         // The new process appends to the same log.
-        processes[active] = Process::start(folder.path(), active);
+        processes[active] = ChildProcess::start(folder.path(), active);
     }
     assert!(check(&processes) > ROUNDS);
 }
@@ -230,8 +230,8 @@ async fn i18_a_process_that_is_killed_at_any_moment_leaves_a_whole_record_and_no
     let record = folder.path().join("lease");
     for round in 0..10_u32 {
         let before = fs::read(&record).unwrap_or_default();
-        let mut process = Process::start(folder.path(), BUSY);
-        wait_for("it writes", PATIENCE, async || {
+        let mut process = ChildProcess::start(folder.path(), BUSY);
+        wait_for("it writes", TIMEOUT, async || {
             (fs::read(&record).unwrap_or_default() != before).then_some(())
         })
         .await;

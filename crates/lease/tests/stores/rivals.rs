@@ -10,11 +10,11 @@ use bridge_lease::{
 };
 use bridge_testkit::{Postgres, wait_for, wait_until};
 
-use super::contract::Place;
-use super::file::Folder;
-use super::postgres::Database;
+use super::contract::LeaseBackend;
+use super::file::FileBackend;
+use super::postgres::PostgresBackend;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn settings() -> LeaseSettings {
     let [ttl, renew, grace] = [800, 200, 200].map(Duration::from_millis);
@@ -29,18 +29,18 @@ fn long() -> LeaseSettings {
 
 /// A connection to a store that the test can cut for a single replica.
 #[derive(Debug)]
-struct Line {
+struct PartitionedStore {
     store: Arc<dyn LeaseStore>,
     cut: Arc<AtomicBool>,
 }
 
-impl std::fmt::Display for Line {
+impl std::fmt::Display for PartitionedStore {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.store.fmt(f)
     }
 }
 
-impl Line {
+impl PartitionedStore {
     /// A cut line lets nothing through and reports no error.
     async fn pass(&self) {
         if self.cut.load(Ordering::Relaxed) {
@@ -49,7 +49,7 @@ impl Line {
     }
 }
 
-impl LeaseStore for Line {
+impl LeaseStore for PartitionedStore {
     fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
         Box::pin(async move {
             self.pass().await;
@@ -92,13 +92,13 @@ struct Rivals {
 }
 
 impl Rivals {
-    fn start(place: &dyn Place, count: usize, settings: LeaseSettings) -> Self {
+    fn start(place: &dyn LeaseBackend, count: usize, settings: LeaseSettings) -> Self {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let cuts: Vec<_> = (0..count).map(|_| Arc::<AtomicBool>::default()).collect();
         let keepers: Vec<_> = cuts
             .iter()
             .map(|cut| {
-                let line = Line {
+                let line = PartitionedStore {
                     store: place.open(Arc::clone(&clock)),
                     cut: Arc::clone(cut),
                 };
@@ -129,7 +129,7 @@ impl Rivals {
     }
 
     async fn one_is_active(&self) -> usize {
-        wait_for("one is active", PATIENCE, async || self.active()).await
+        wait_for("one is active", TIMEOUT, async || self.active()).await
     }
 
     /// Ends the test. Returns how many times the witness has looked; at most one replica was
@@ -175,13 +175,13 @@ async fn witness(clock: Arc<dyn Clock>, keepers: Vec<Arc<Keeper>>, done: Arc<Ato
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 3, settings());
     for _ in 0..3 {
         let first = rivals.one_is_active().await;
         let cut = Instant::now();
         rivals.cuts[first].store(true, Ordering::Relaxed);
-        let second = wait_for("another is active", PATIENCE, async || {
+        let second = wait_for("another is active", TIMEOUT, async || {
             let is_active = |n: &usize| matches!(rivals.keepers[*n].role(), Role::Active { .. });
             rivals.active().filter(|n| *n != first).filter(is_active)
         })
@@ -192,7 +192,7 @@ async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active
             "{took:?}"
         );
         rivals.cuts[first].store(false, Ordering::Relaxed);
-        wait_until("it knows who has it", PATIENCE, || {
+        wait_until("it knows who has it", TIMEOUT, || {
             let Role::Standby {
                 holder: Some(holder),
             } = rivals.keepers[first].role()
@@ -211,13 +211,13 @@ async fn i18_who_loses_its_line_to_the_store_steps_down_before_another_is_active
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn case_35_a_stop_in_order_hands_the_lease_over_at_once() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 2, long());
     let first = rivals.one_is_active().await;
     let other = Arc::clone(&rivals.keepers[1 - first]);
     let released = Instant::now();
     rivals.keepers[first].release().await;
-    wait_until("the other is active", PATIENCE, || {
+    wait_until("the other is active", TIMEOUT, || {
         matches!(other.role(), Role::Active { .. })
     })
     .await;
@@ -233,7 +233,7 @@ async fn case_35_a_stop_in_order_hands_the_lease_over_at_once() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 2, settings());
     let first = rivals.one_is_active().await;
     for cut in &rivals.cuts {
@@ -245,7 +245,7 @@ async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
         let took = stopped.elapsed();
         // Time for the request in flight and for the release.
         assert!(
-            took < settings().step_down_grace() + PATIENCE / 2,
+            took < settings().step_down_grace() + TIMEOUT / 2,
             "{took:?}"
         );
         keeper.release().await;
@@ -255,7 +255,7 @@ async fn a_stop_in_order_does_not_wait_for_a_store_that_is_away() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_change_of_the_permission_wakes_those_who_wait() {
-    let folder = Folder::new();
+    let folder = FileBackend::new();
     let rivals = Rivals::start(&folder, 1, long());
     let keeper = Arc::clone(&rivals.keepers[0]);
     let granted = keeper.changed(Permission::Withheld).await;
@@ -274,7 +274,7 @@ async fn a_change_of_the_permission_wakes_those_who_wait() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i18_a_database_that_stops_crashes_or_hangs_never_makes_two_active() {
     let mut server = Postgres::start().await;
-    let rivals = Rivals::start(&Database::of(&server), 3, settings());
+    let rivals = Rivals::start(&PostgresBackend::of(&server), 3, settings());
     let ttl = settings().lease_ttl();
     for round in 0..9 {
         let active = rivals.one_is_active().await;
@@ -291,7 +291,7 @@ async fn i18_a_database_that_stops_crashes_or_hangs_never_makes_two_active() {
         if long {
             // The database is away for longer than the lease lasts, so no replica stays active.
             let gone = Instant::now();
-            wait_until("all step down", PATIENCE, || rivals.active().is_none()).await;
+            wait_until("all step down", TIMEOUT, || rivals.active().is_none()).await;
             let took = gone.elapsed();
             assert!(took < ttl + Duration::from_secs(5), "after {took:?}");
         }

@@ -12,11 +12,11 @@ use bridge_lease::{
 use bridge_testkit::wait_until;
 use tokio::sync::Notify;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
-/// The reaction of a [`Told`] store to a request.
+/// The reaction of a [`ScriptedLeaseStore`] store to a request.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Mood {
+pub(crate) enum StoreBehaviour {
     Grants,
     Fails,
     Panics,
@@ -26,20 +26,20 @@ pub(crate) enum Mood {
 }
 
 #[derive(Debug)]
-pub(crate) struct Told {
-    state: Mutex<(Mood, Token)>,
+pub(crate) struct ScriptedLeaseStore {
+    state: Mutex<(StoreBehaviour, Token)>,
     hanging: Notify,
 }
 
-impl Told {
-    pub(crate) fn new(mood: Mood) -> Arc<Self> {
+impl ScriptedLeaseStore {
+    pub(crate) fn new(mood: StoreBehaviour) -> Arc<Self> {
         Arc::new(Self {
             state: Mutex::new((mood, 0)),
             hanging: Notify::new(),
         })
     }
 
-    pub(crate) fn set(&self, mood: Mood) {
+    pub(crate) fn set(&self, mood: StoreBehaviour) {
         self.state.lock().unwrap().0 = mood;
     }
 
@@ -48,14 +48,14 @@ impl Told {
         self.hanging.notified().await;
     }
 
-    async fn mood(&self) -> Result<Mood, StoreFailure> {
+    async fn mood(&self) -> Result<StoreBehaviour, StoreFailure> {
         let mood = self.state.lock().unwrap().0;
-        if mood == Mood::Hangs {
+        if mood == StoreBehaviour::Hangs {
             self.hanging.notify_one();
             std::future::pending::<()>().await;
         }
-        assert!(mood != Mood::Panics, "as it was told");
-        if mood == Mood::Fails {
+        assert!(mood != StoreBehaviour::Panics, "as it was told");
+        if mood == StoreBehaviour::Fails {
             return Err(StoreFailure::Unreachable {
                 store: self.to_string(),
                 why: "it is away".to_owned(),
@@ -65,13 +65,13 @@ impl Told {
     }
 }
 
-impl fmt::Display for Told {
+impl fmt::Display for ScriptedLeaseStore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("a store that is told what to do")
     }
 }
 
-impl LeaseStore for Told {
+impl LeaseStore for ScriptedLeaseStore {
     fn acquire<'a>(&'a self, _: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
         Box::pin(async {
             self.mood().await?;
@@ -84,7 +84,7 @@ impl LeaseStore for Told {
     fn renew<'a>(&'a self, _: &'a Claim, _: Token) -> BoxFuture<'a, Result<(), TenureError>> {
         Box::pin(async {
             match self.mood().await? {
-                Mood::Lost => Err(TenureError::Lost),
+                StoreBehaviour::Lost => Err(TenureError::Lost),
                 _ => Ok(()),
             }
         })
@@ -99,12 +99,15 @@ impl LeaseStore for Told {
 }
 
 /// A keeper with a `lease_ttl` that is longer than any pause of a busy machine.
-pub(crate) fn keep(store: &Arc<Told>) -> Arc<Keeper> {
+pub(crate) fn keep(store: &Arc<ScriptedLeaseStore>) -> Arc<Keeper> {
     keep_for(store, [5_000, 100, 200].map(Duration::from_millis))
 }
 
 /// A keeper with the given `lease_ttl`, `renew_interval` and `step_down_grace`.
-pub(crate) fn keep_for(store: &Arc<Told>, [ttl, renew, grace]: [Duration; 3]) -> Arc<Keeper> {
+pub(crate) fn keep_for(
+    store: &Arc<ScriptedLeaseStore>,
+    [ttl, renew, grace]: [Duration; 3],
+) -> Arc<Keeper> {
     Keeper::start(
         Arc::clone(store) as _,
         Name::parse("plant-7").unwrap(),
@@ -122,5 +125,5 @@ pub(crate) fn token(keeper: &Keeper) -> Option<Token> {
 }
 
 pub(crate) async fn until(what: &str, condition: impl FnMut() -> bool) {
-    wait_until(what, PATIENCE, condition).await;
+    wait_until(what, TIMEOUT, condition).await;
 }

@@ -23,27 +23,27 @@ use crate::{LeaseSettings, LeaseStats, Role};
 
 /// A request to the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Request {
+pub(crate) enum LeaseRequest {
     Acquire,
     Renew(Token),
 }
 
 /// A request, and how long to wait for the answer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Order {
-    pub(crate) request: Request,
+pub(crate) struct TimedRequest {
+    pub(crate) request: LeaseRequest,
     pub(crate) timeout: Duration,
 }
 
 /// The answer of the store to a request.
 #[derive(Debug, Clone)]
-pub(crate) enum Outcome {
+pub(crate) enum LeaseResponse {
     Acquired(Result<Token, AcquireError>),
     Renewed(Result<(), TenureError>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Phase {
+enum LeasePhase {
     /// Another replica has the lease, or the holder is unknown.
     Standby { try_at: Duration },
     /// This replica holds the lease for one `ttl` from `sent`.
@@ -58,21 +58,21 @@ enum Phase {
 
 /// The state of the lease from the view of one replica.
 #[derive(Debug)]
-pub(crate) struct Tenure {
+pub(crate) struct LeaseState {
     settings: LeaseSettings,
-    phase: Phase,
+    phase: LeasePhase,
     /// When the unanswered request was sent, if there is one.
     in_flight: Option<Duration>,
     holder: Option<Holder>,
     stats: LeaseStats,
 }
 
-impl Tenure {
+impl LeaseState {
     /// Begins on standby; the first request is due at once.
     pub(crate) fn new(settings: LeaseSettings, now: Duration) -> Self {
         Self {
             settings,
-            phase: Phase::Standby { try_at: now },
+            phase: LeasePhase::Standby { try_at: now },
             in_flight: None,
             holder: None,
             stats: LeaseStats::default(),
@@ -81,16 +81,16 @@ impl Tenure {
 
     /// Applies the changes that are due at `now`.
     pub(crate) fn advance(&mut self, now: Duration) {
-        if let Phase::Active { token, sent, .. } = self.phase
+        if let LeasePhase::Active { token, sent, .. } = self.phase
             && now >= self.settings.until(sent)
         {
-            self.phase = Phase::SteppingDown { token, sent };
+            self.phase = LeasePhase::SteppingDown { token, sent };
             self.stats.lost += 1;
         }
-        if let Phase::SteppingDown { sent, .. } = self.phase
+        if let LeasePhase::SteppingDown { sent, .. } = self.phase
             && now >= self.settings.fence(sent)
         {
-            self.phase = Phase::Standby { try_at: now };
+            self.phase = LeasePhase::Standby { try_at: now };
         }
     }
 
@@ -98,24 +98,24 @@ impl Tenure {
     ///
     /// The caller has to read `now` before it sends the request: the time of the lease begins
     /// there.
-    pub(crate) fn next(&mut self, now: Duration) -> Option<Order> {
+    pub(crate) fn next(&mut self, now: Duration) -> Option<TimedRequest> {
         self.advance(now);
         if self.in_flight.is_some() {
             return None;
         }
         let order = match self.phase {
-            Phase::Standby { try_at } if now >= try_at => Order {
-                request: Request::Acquire,
+            LeasePhase::Standby { try_at } if now >= try_at => TimedRequest {
+                request: LeaseRequest::Acquire,
                 timeout: self.settings.acquire_timeout(),
             },
-            Phase::Active {
+            LeasePhase::Active {
                 token,
                 sent,
                 renew_at,
             } if now >= renew_at => {
                 let left = self.settings.until(sent).saturating_sub(now);
-                Order {
-                    request: Request::Renew(token),
+                TimedRequest {
+                    request: LeaseRequest::Renew(token),
                     timeout: self.settings.renew_timeout(left),
                 }
             }
@@ -127,14 +127,14 @@ impl Tenure {
 
     /// Handles the answer to the request in flight. Pauses are multiplied by `spread`, a value near
     /// 1, so that the replicas do not all ask at the same moments.
-    pub(crate) fn answered(&mut self, outcome: Outcome, now: Duration, spread: f64) {
+    pub(crate) fn answered(&mut self, outcome: LeaseResponse, now: Duration, spread: f64) {
         self.advance(now);
         let Some(sent) = self.in_flight.take() else {
             return;
         };
         match outcome {
-            Outcome::Acquired(result) => self.acquired(result, sent, now, spread),
-            Outcome::Renewed(result) => self.renewed(result, sent, now, spread),
+            LeaseResponse::Acquired(result) => self.acquired(result, sent, now, spread),
+            LeaseResponse::Renewed(result) => self.renewed(result, sent, now, spread),
         }
     }
 
@@ -150,7 +150,7 @@ impl Tenure {
         let pause = match result {
             Ok(token) if now < self.settings.until(sent) => {
                 self.stats.acquired += 1;
-                self.phase = Phase::Active {
+                self.phase = LeasePhase::Active {
                     token,
                     sent,
                     renew_at: sent + self.settings.renew_interval(),
@@ -170,7 +170,7 @@ impl Tenure {
                 pause
             }
         };
-        self.phase = Phase::Standby {
+        self.phase = LeasePhase::Standby {
             try_at: now + pause,
         };
     }
@@ -187,22 +187,22 @@ impl Tenure {
             self.stats.store_errors += u64::from(matches!(error, TenureError::Store(_)));
         }
         match (&mut self.phase, result) {
-            (Phase::Active { sent, renew_at, .. }, Ok(())) => {
+            (LeasePhase::Active { sent, renew_at, .. }, Ok(())) => {
                 *sent = was_sent;
                 *renew_at = was_sent + self.settings.renew_interval();
             }
-            (Phase::Active { renew_at, .. }, Err(TenureError::Store(_))) => {
+            (LeasePhase::Active { renew_at, .. }, Err(TenureError::Store(_))) => {
                 *renew_at = now + self.settings.retry_interval().mul_f64(spread);
             }
-            (Phase::Active { .. }, Err(TenureError::Lost)) => {
+            (LeasePhase::Active { .. }, Err(TenureError::Lost)) => {
                 self.stats.lost += 1;
-                self.phase = Phase::Standby { try_at: now };
+                self.phase = LeasePhase::Standby { try_at: now };
             }
-            (Phase::SteppingDown { .. }, Err(TenureError::Lost)) => {
-                self.phase = Phase::Standby { try_at: now };
+            (LeasePhase::SteppingDown { .. }, Err(TenureError::Lost)) => {
+                self.phase = LeasePhase::Standby { try_at: now };
             }
             // The answer came too late: the sessions are closing, or have closed.
-            (Phase::SteppingDown { .. } | Phase::Standby { .. }, _) => {}
+            (LeasePhase::SteppingDown { .. } | LeasePhase::Standby { .. }, _) => {}
         }
     }
 
@@ -210,9 +210,9 @@ impl Tenure {
     pub(crate) fn wake_at(&self) -> Duration {
         match self.phase {
             // The request in flight has its own timeout.
-            Phase::Standby { .. } if self.in_flight.is_some() => Duration::MAX,
-            Phase::Standby { try_at } => try_at,
-            Phase::Active { sent, renew_at, .. } => {
+            LeasePhase::Standby { .. } if self.in_flight.is_some() => Duration::MAX,
+            LeasePhase::Standby { try_at } => try_at,
+            LeasePhase::Active { sent, renew_at, .. } => {
                 let until = self.settings.until(sent);
                 if self.in_flight.is_some() {
                     until
@@ -220,15 +220,15 @@ impl Tenure {
                     until.min(renew_at)
                 }
             }
-            Phase::SteppingDown { sent, .. } => self.settings.fence(sent),
+            LeasePhase::SteppingDown { sent, .. } => self.settings.fence(sent),
         }
     }
 
     /// The permission for the sessions.
     pub(crate) fn permission(&self) -> Permission {
         match self.phase {
-            Phase::Standby { .. } => Permission::Withheld,
-            Phase::Active { token, sent, .. } | Phase::SteppingDown { token, sent } => {
+            LeasePhase::Standby { .. } => Permission::Withheld,
+            LeasePhase::Active { token, sent, .. } | LeasePhase::SteppingDown { token, sent } => {
                 Permission::Granted {
                     token,
                     until: self.settings.until(sent),
@@ -241,10 +241,10 @@ impl Tenure {
     /// The role of this replica, for health and metrics.
     pub(crate) fn role(&self) -> Role {
         match self.phase {
-            Phase::Standby { .. } => Role::Standby {
+            LeasePhase::Standby { .. } => Role::Standby {
                 holder: self.holder.clone(),
             },
-            Phase::Active { token, .. } | Phase::SteppingDown { token, .. } => {
+            LeasePhase::Active { token, .. } | LeasePhase::SteppingDown { token, .. } => {
                 Role::Active { token }
             }
         }
@@ -252,14 +252,16 @@ impl Tenure {
 
     /// Whether the lease was not renewed in time and the sessions are closing.
     pub(crate) fn is_stepping_down(&self) -> bool {
-        matches!(self.phase, Phase::SteppingDown { .. })
+        matches!(self.phase, LeasePhase::SteppingDown { .. })
     }
 
-    /// The tenure that the store may still record for this replica.
+    /// The term that the store may still record for this replica.
     pub(crate) fn token(&self) -> Option<Token> {
         match self.phase {
-            Phase::Standby { .. } => None,
-            Phase::Active { token, .. } | Phase::SteppingDown { token, .. } => Some(token),
+            LeasePhase::Standby { .. } => None,
+            LeasePhase::Active { token, .. } | LeasePhase::SteppingDown { token, .. } => {
+                Some(token)
+            }
         }
     }
 
@@ -268,9 +270,9 @@ impl Tenure {
         self.stats
     }
 
-    /// Ends the tenure at an orderly stop.
+    /// Ends the term at an orderly stop.
     pub(crate) fn end(&mut self) {
-        self.phase = Phase::Standby {
+        self.phase = LeasePhase::Standby {
             try_at: Duration::MAX,
         };
         self.holder = None;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use bridge_core::Name;
 
-use super::super::{Order, Outcome, Request, Tenure};
+use super::super::{LeaseRequest, LeaseResponse, LeaseState, TimedRequest};
 use super::{ms, unreachable};
-use crate::observation::Observation;
+use crate::observation::ObservedValue;
 use crate::store::{AcquireError, Claim, Holder, StoreFailure, TenureError, Token};
 use crate::{LeaseSettings, LeaseStats, Owner, Role};
 
@@ -16,7 +16,7 @@ pub(super) const TICK: u64 = 5;
 
 /// The faults in the simulation.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Faults {
+pub(super) struct StoreFaults {
     /// The longest delivery time of a request or an answer, in ms.
     pub(super) delay: u64,
     /// The percentage of requests that get lost, and of answers.
@@ -27,7 +27,7 @@ pub(super) struct Faults {
 
 /// The record in the store.
 #[derive(Debug, Clone)]
-struct Record {
+struct ModelRecord {
     owner: Owner,
     token: Token,
     renewals: u64,
@@ -37,27 +37,27 @@ struct Record {
 /// A request on its way to the store. It takes effect even if the keeper has stopped waiting for
 /// it.
 #[derive(Debug)]
-struct Letter {
+struct InFlightRequest {
     from: usize,
     number: u64,
-    request: Request,
+    request: LeaseRequest,
     arrives: u64,
 }
 
-/// An answer on its way back.
+/// A response of the store that has not reached the replica yet.
 #[derive(Debug)]
-struct Reply {
+struct InFlightResponse {
     to: usize,
     number: u64,
-    outcome: Outcome,
+    outcome: LeaseResponse,
     arrives: u64,
 }
 
 #[derive(Debug)]
-struct Instance {
-    tenure: Tenure,
+struct ModelReplica {
+    lease_state: LeaseState,
     claim: Claim,
-    seen: Observation<(Token, u64)>,
+    seen: ObservedValue<(Token, u64)>,
     /// The clock of this replica: its start value, and how many ms it counts in a million ms.
     offset: Duration,
     pace: u64,
@@ -65,34 +65,34 @@ struct Instance {
     waiting: Option<(u64, Duration)>,
 }
 
-impl Instance {
+impl ModelReplica {
     fn clock(&self, now: u64) -> Duration {
         self.offset + Duration::from_micros(now * self.pace / 1_000)
     }
 }
 
 #[derive(Debug)]
-pub(super) struct World {
+pub(super) struct LeaseWorld {
     now: u64,
     chance: u64,
     numbers: u64,
     by_database: bool,
-    faults: Faults,
-    record: Option<Record>,
-    letters: Vec<Letter>,
-    replies: Vec<Reply>,
-    instances: Vec<Instance>,
+    faults: StoreFaults,
+    record: Option<ModelRecord>,
+    letters: Vec<InFlightRequest>,
+    replies: Vec<InFlightResponse>,
+    instances: Vec<ModelReplica>,
     /// The latest token that was used to write, and the replicas that have ever written.
     wrote: Token,
     writers: BTreeSet<usize>,
 }
 
-impl World {
+impl LeaseWorld {
     pub(super) fn new(
         seed: u64,
         keepers: usize,
         by_database: bool,
-        faults: Faults,
+        faults: StoreFaults,
         settings: LeaseSettings,
         name: &Name,
     ) -> Self {
@@ -113,14 +113,14 @@ impl World {
             let offset = ms(world.below(1_000_000));
             // Up to a thousandth too fast or too slow, which is far worse than any real clock.
             let pace = 999_000 + world.below(2_000);
-            world.instances.push(Instance {
-                tenure: Tenure::new(settings, offset),
+            world.instances.push(ModelReplica {
+                lease_state: LeaseState::new(settings, offset),
                 claim: Claim {
                     name: name.clone(),
                     owner: Owner::new("copied").unwrap(),
                     ttl: settings.lease_ttl(),
                 },
-                seen: Observation::new(),
+                seen: ObservedValue::new(),
                 offset,
                 pace,
                 paused_until: 0,
@@ -149,7 +149,7 @@ impl World {
 
     /// Ends all faults.
     pub(super) fn mend(&mut self) {
-        self.faults = Faults {
+        self.faults = StoreFaults {
             delay: 2,
             loss: 0,
             pauses: 0,
@@ -179,12 +179,12 @@ impl World {
         self.answer(at);
         let instance = &mut self.instances[at];
         let local = instance.clock(self.now);
-        let Some(Order { request, timeout }) = instance.tenure.next(local) else {
+        let Some(TimedRequest { request, timeout }) = instance.lease_state.next(local) else {
             return;
         };
         self.numbers += 1;
         instance.waiting = Some((self.numbers, local + timeout));
-        let letter = Letter {
+        let letter = InFlightRequest {
             from: at,
             number: self.numbers,
             request,
@@ -208,16 +208,16 @@ impl World {
             .position(|reply| reply.to == at && reply.number == number && reply.arrives <= now);
         let outcome = match arrived {
             Some(index) => self.replies.swap_remove(index).outcome,
-            None if local >= deadline => match self.instances[at].tenure.token() {
-                Some(_) => Outcome::Renewed(Err(unreachable().into())),
-                None => Outcome::Acquired(Err(unreachable().into())),
+            None if local >= deadline => match self.instances[at].lease_state.token() {
+                Some(_) => LeaseResponse::Renewed(Err(unreachable().into())),
+                None => LeaseResponse::Acquired(Err(unreachable().into())),
             },
             None => return,
         };
         let spread = 0.9 + f64::from(u32::try_from(self.below(200)).unwrap()) / 1_000.0;
         let instance = &mut self.instances[at];
         instance.waiting = None;
-        instance.tenure.answered(outcome, local, spread);
+        instance.lease_state.answered(outcome, local, spread);
     }
 
     fn deliver(&mut self) {
@@ -225,12 +225,14 @@ impl World {
         while let Some(index) = self.letters.iter().position(|letter| letter.arrives <= now) {
             let letter = self.letters.swap_remove(index);
             let outcome = match letter.request {
-                Request::Acquire => Outcome::Acquired(self.acquire(letter.from)),
-                Request::Renew(token) => Outcome::Renewed(self.renew(letter.from, token)),
+                LeaseRequest::Acquire => LeaseResponse::Acquired(self.acquire(letter.from)),
+                LeaseRequest::Renew(token) => {
+                    LeaseResponse::Renewed(self.renew(letter.from, token))
+                }
             };
             if self.below(100) >= self.faults.loss {
                 let arrives = now + self.way();
-                self.replies.push(Reply {
+                self.replies.push(InFlightResponse {
                     to: letter.from,
                     number: letter.number,
                     outcome,
@@ -265,7 +267,7 @@ impl World {
             }
         }
         let token = self.record.as_ref().map_or(1, |record| record.token + 1);
-        self.record = Some(Record {
+        self.record = Some(ModelRecord {
             owner: claim.owner.clone(),
             token,
             renewals: 0,
@@ -295,9 +297,9 @@ impl World {
     /// be halted just before a write: what matters is what its own clock permits.
     fn check(&mut self) {
         let now = self.now;
-        let may_write = |instance: &Instance| {
-            let token = instance.tenure.token()?;
-            let permission = instance.tenure.permission();
+        let may_write = |instance: &ModelReplica| {
+            let token = instance.lease_state.token()?;
+            let permission = instance.lease_state.permission();
             permission
                 .may_write(token, instance.clock(now))
                 .then_some(token)
@@ -315,7 +317,10 @@ impl World {
     }
 
     pub(super) fn active(&self) -> usize {
-        let roles = self.instances.iter().map(|instance| instance.tenure.role());
+        let roles = self
+            .instances
+            .iter()
+            .map(|instance| instance.lease_state.role());
         roles
             .filter(|role| matches!(role, Role::Active { .. }))
             .count()
@@ -330,7 +335,7 @@ impl World {
         let all = self
             .instances
             .iter()
-            .map(|instance| instance.tenure.stats());
+            .map(|instance| instance.lease_state.stats());
         all.reduce(|a, b| LeaseStats {
             acquired: a.acquired + b.acquired,
             lost: a.lost + b.lost,
