@@ -23,7 +23,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let millions: u64 = args.next().ok_or("MILLIONS")?.parse()?;
     let rate: u64 = args.next().ok_or("RATE")?.parse()?;
     let name = |text: &str| Name::parse(text);
-    let ways = (0..1_000)
+    let paths = (0..1_000)
         .map(|n| {
             Ok(Way {
                 binding: BindingKey::new(name("telemetry")?, name("cloud")?),
@@ -51,11 +51,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let count = millions * 1_000_000;
     let began = Instant::now();
     let mut writer =
-        bridge_trail::testing::Writer::open(&folder, limits, Timestamp::from_millis(start))?;
+        bridge_trail::testing::TrailWriter::open(&folder, limits, Timestamp::from_millis(start))?;
     let mut n = 0;
     let rare = Way {
         topic: Topic::parse("rare/one")?,
-        ..ways[0].clone()
+        ..paths[0].clone()
     };
     while n < count {
         let records: Vec<Record> = (0..rate)
@@ -70,7 +70,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                     way: if n + i == 1_234_567 {
                         rare.clone()
                     } else {
-                        ways[(next() % 1_000) as usize].clone()
+                        paths[(next() % 1_000) as usize].clone()
                     },
                     ended: at.after(took),
                     took,

@@ -5,9 +5,9 @@
 //! |---|---|
 //! | number of records, of those that were not delivered, of lost ones before this block | varint |
 //! | earliest arrival, latest end | varint, in milliseconds; the second counts from the first |
-//! | number of ways that the file had before this block | varint |
-//! | new ways | packed; each is route, binding, session (short), topic, topic at the destination (long) |
-//! | way of each record | packed varints; they count the ways from the beginning of the file |
+//! | number of paths that the file had before this block | varint |
+//! | new paths | packed; each is route, binding, session (short), topic, topic at the destination (long) |
+//! | path of each record | packed varints; they count the paths from the beginning of the file |
 //! | the other columns | packed; see [`write_columns`] |
 //! | digests | eight bytes for each record |
 //!
@@ -24,21 +24,21 @@ use bridge_core::{BindingKey, MessageId, Name, Seq, Timestamp, Topic};
 use crate::record::{Digest, End, Outcome, Record, Way};
 
 /// The highest number of records in a block.
-pub(crate) const MOST_RECORDS: usize = 1 << 16;
+pub(crate) const MAX_RECORDS: usize = 1 << 16;
 /// The highest length of a column. A damaged length must not cause a larger allocation.
-const LONGEST: u64 = 256 << 20;
+const MAX_COLUMN_BYTES: u64 = 256 << 20;
 /// Fast, and for columns like these nearly as small as the best level.
-const LEVEL: u8 = 3;
+const COMPRESSION_LEVEL: u8 = 3;
 
-/// The ways that the blocks of one file refer to by their numbers.
+/// The paths that the blocks of one file refer to by their numbers.
 #[derive(Debug, Default)]
-pub(crate) struct Ways {
+pub(crate) struct PathDictionary {
     numbers: HashMap<Way, u64>,
     /// The length of their texts.
     pub(crate) bytes: usize,
 }
 
-impl Ways {
+impl PathDictionary {
     /// The number of `way`. A new way is appended to `added`.
     fn number(&mut self, way: &Way, added: &mut Vec<u8>) -> u64 {
         if let Some(number) = self.numbers.get(way) {
@@ -59,7 +59,7 @@ impl Ways {
 
 /// What a search knows about a block before it reads the columns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Summary {
+pub(crate) struct BlockSummary {
     pub(crate) records: usize,
     /// How many of the records were not delivered.
     pub(crate) failed: u64,
@@ -69,7 +69,7 @@ pub(crate) struct Summary {
     pub(crate) latest: Timestamp,
 }
 
-impl Summary {
+impl BlockSummary {
     fn of(records: &[Record], lost: u64, now: Timestamp) -> Self {
         // An imported dead letter ended before it arrived.
         let ended = records.iter().map(|r| r.ended.max(r.received()));
@@ -95,7 +95,7 @@ impl Summary {
 
     fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
         let records = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-        if records > MOST_RECORDS {
+        if records > MAX_RECORDS {
             return Err(Malformed("a block has too many records"));
         }
         let (failed, lost) = (reader.varint()?, reader.varint()?);
@@ -111,17 +111,22 @@ impl Summary {
     }
 }
 
-/// Encodes `records`, at most [`MOST_RECORDS`], as a block that is written at `now`.
-pub(crate) fn encode(records: &[Record], lost: u64, now: Timestamp, ways: &mut Ways) -> Vec<u8> {
-    let summary = Summary::of(records, lost, now);
-    let first_way = ways.numbers.len() as u64;
+/// Encodes `records`, at most [`MAX_RECORDS`], as a block that is written at `now`.
+pub(crate) fn encode(
+    records: &[Record],
+    lost: u64,
+    now: Timestamp,
+    paths: &mut PathDictionary,
+) -> Vec<u8> {
+    let summary = BlockSummary::of(records, lost, now);
+    let first_path = paths.numbers.len() as u64;
     let (mut added, mut numbers) = (Vec::new(), Vec::new());
     for record in records {
-        put_varint(&mut numbers, ways.number(&record.way, &mut added));
+        put_varint(&mut numbers, paths.number(&record.way, &mut added));
     }
     let mut out = Vec::new();
     summary.write(&mut out);
-    put_varint(&mut out, first_way);
+    put_varint(&mut out, first_path);
     pack(&mut out, &added);
     pack(&mut out, &numbers);
     pack(&mut out, &write_columns(records, summary.earliest));
@@ -138,7 +143,7 @@ pub(crate) fn encode(records: &[Record], lost: u64, now: Timestamp, ways: &mut W
 fn write_columns(records: &[Record], earliest: Timestamp) -> Vec<u8> {
     let mut columns: [Vec<u8>; 5] = Default::default();
     let [ends, durations, arrivals, ids, sizes] = &mut columns;
-    let (mut before, mut origins) = (earliest.as_millis(), Origins::default());
+    let (mut before, mut origins) = (earliest.as_millis(), IdCompressor::default());
     for record in records {
         let end = record.ended.as_millis();
         let took = u64::try_from(record.took.as_micros()).unwrap_or(u64::MAX);
@@ -212,7 +217,7 @@ fn read_exceptions<'a>(
 /// Compresses message ids. The bridge numbers the messages of a source, so their ids differ only in
 /// the last four bytes. The six bytes before them are written once in a block.
 #[derive(Debug, Default)]
-struct Origins {
+struct IdCompressor {
     numbers: HashMap<[u8; 6], usize>,
     /// The latest message number of each source.
     latest: Vec<([u8; 6], u32)>,
@@ -222,7 +227,7 @@ struct Origins {
     clippy::many_single_char_names,
     reason = "the bytes of an id, in their order"
 )]
-impl Origins {
+impl IdCompressor {
     fn write(&mut self, out: &mut Vec<u8>, id: MessageId) {
         let [_, _, _, _, _, _, a, b, c, d, e, f, n0, n1, n2, n3] = id.to_bytes();
         let (origin, count) = ([a, b, c, d, e, f], u32::from_be_bytes([n0, n1, n2, n3]));
@@ -258,44 +263,44 @@ impl Origins {
 
 /// A block whose columns are read only when they are needed.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Block<'a> {
-    pub(crate) summary: Summary,
-    first_way: u64,
-    added: Packed<'a>,
-    numbers: Packed<'a>,
-    columns: Packed<'a>,
+pub(crate) struct TrailBlock<'a> {
+    pub(crate) summary: BlockSummary,
+    first_path: u64,
+    added: CompressedBytes<'a>,
+    numbers: CompressedBytes<'a>,
+    columns: CompressedBytes<'a>,
     digests: &'a [u8],
 }
 
-impl<'a> Block<'a> {
+impl<'a> TrailBlock<'a> {
     pub(crate) fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
         let mut reader = Reader::new(bytes);
         Ok(Self {
-            summary: Summary::read(&mut reader)?,
-            first_way: reader.varint()?,
-            added: Packed::read(&mut reader)?,
-            numbers: Packed::read(&mut reader)?,
-            columns: Packed::read(&mut reader)?,
+            summary: BlockSummary::read(&mut reader)?,
+            first_path: reader.varint()?,
+            added: CompressedBytes::read(&mut reader)?,
+            numbers: CompressedBytes::read(&mut reader)?,
+            columns: CompressedBytes::read(&mut reader)?,
             digests: reader.rest(),
         })
     }
 
-    /// Adds the ways that are new in this block. If a way is not `wanted`, or was in a damaged
+    /// Adds the paths that are new in this block. If a path is not `wanted`, or was in a damaged
     /// block, it is added as `None`.
-    pub(crate) fn add_ways(
+    pub(crate) fn add_paths(
         &self,
-        ways: &mut Vec<Option<Way>>,
+        paths: &mut Vec<Option<Way>>,
         wanted: impl Fn(&Way) -> bool,
     ) -> Result<(), Malformed> {
         let bytes = self.added.unpack()?;
         if bytes.is_empty() {
             return Ok(());
         }
-        let first = usize::try_from(self.first_way).unwrap_or(usize::MAX);
-        if first < ways.len() || first - ways.len() > MOST_RECORDS * 16 {
+        let first = usize::try_from(self.first_path).unwrap_or(usize::MAX);
+        if first < paths.len() || first - paths.len() > MAX_RECORDS * 16 {
             return Err(Malformed("the ways of a block are not the next ones"));
         }
-        ways.resize(first, None);
+        paths.resize(first, None);
         let mut reader = Reader::new(&bytes);
         while !reader.is_empty() {
             let mut name = || {
@@ -311,27 +316,27 @@ impl<'a> Block<'a> {
                 topic: topic()?,
                 sent_to: topic()?,
             };
-            ways.push(Some(way).filter(&wanted));
+            paths.push(Some(way).filter(&wanted));
         }
         Ok(())
     }
 
-    /// The records whose ways are wanted, with their positions in the block. `ways` are the ways of
-    /// the file; `None` stands for a way that is not wanted.
-    pub(crate) fn records(&self, ways: &[Option<Way>]) -> Result<Vec<(usize, Record)>, Malformed> {
+    /// The records whose paths are wanted, with their positions in the block. `paths` are the paths
+    /// of the file; `None` stands for a path that is not wanted.
+    pub(crate) fn records(&self, paths: &[Option<Way>]) -> Result<Vec<(usize, Record)>, Malformed> {
         let numbers = self.numbers.unpack()?;
         let mut reader = Reader::new(&numbers);
         let mut wanted = Vec::new();
         for at in 0..self.summary.records {
             let number = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-            if let Some(Some(way)) = ways.get(number) {
+            if let Some(Some(way)) = paths.get(number) {
                 wanted.push((at, way));
             }
         }
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
-        let columns = Columns::read(&self.columns.unpack()?, &self.summary)?;
+        let columns = BlockColumns::read(&self.columns.unpack()?, &self.summary)?;
         let record = |(at, way): (usize, &Way)| {
             let digest = self.digests.get(at * 8..).and_then(|d| d.first_chunk());
             let (ended, took) = columns.times.get(at)?;
@@ -356,7 +361,7 @@ impl<'a> Block<'a> {
 }
 
 /// The columns that [`write_columns`] has written.
-struct Columns {
+struct BlockColumns {
     times: Vec<(Timestamp, Duration)>,
     ids: Vec<MessageId>,
     sizes: Vec<u64>,
@@ -369,8 +374,8 @@ struct Columns {
     clippy::many_single_char_names,
     reason = "the bytes of an id, in their order"
 )]
-impl Columns {
-    fn read(bytes: &[u8], summary: &Summary) -> Result<Self, Malformed> {
+impl BlockColumns {
+    fn read(bytes: &[u8], summary: &BlockSummary) -> Result<Self, Malformed> {
         let (count, mut reader) = (summary.records, Reader::new(bytes));
         let mut end = summary.earliest.as_millis();
         let mut ends = Vec::with_capacity(count);
@@ -386,7 +391,7 @@ impl Columns {
         for (end, took) in &times {
             arrivals.push(read_difference(&mut reader, arrival(*end, *took))?);
         }
-        let (mut ids, mut origins) = (Vec::with_capacity(count), Origins::default());
+        let (mut ids, mut origins) = (Vec::with_capacity(count), IdCompressor::default());
         for arrived in arrivals {
             let [_, _, m0, m1, m2, m3, m4, m5] = arrived.to_be_bytes();
             let [a, b, c, d, e, f, g, h, i, j] = origins.read(&mut reader)?;
@@ -435,13 +440,13 @@ impl Columns {
 
 /// Compressed bytes, and their original length.
 #[derive(Debug, Clone, Copy)]
-struct Packed<'a> {
+struct CompressedBytes<'a> {
     length: usize,
     bytes: &'a [u8],
 }
 
 fn pack(out: &mut Vec<u8>, bytes: &[u8]) {
-    let packed = miniz_oxide::deflate::compress_to_vec(bytes, LEVEL);
+    let packed = miniz_oxide::deflate::compress_to_vec(bytes, COMPRESSION_LEVEL);
     // If compression saves little, the bytes are stored uncompressed, because they can be read
     // faster.
     let packed = if packed.len() < bytes.len() / 4 * 3 {
@@ -454,11 +459,11 @@ fn pack(out: &mut Vec<u8>, bytes: &[u8]) {
     out.extend_from_slice(packed);
 }
 
-impl<'a> Packed<'a> {
+impl<'a> CompressedBytes<'a> {
     fn read(reader: &mut Reader<'a>) -> Result<Self, Malformed> {
         let too_long = Malformed("a column is too long");
         let mut length = || match reader.varint()? {
-            length if length > LONGEST => Err(too_long),
+            length if length > MAX_COLUMN_BYTES => Err(too_long),
             length => usize::try_from(length).map_err(|_| too_long),
         };
         let (length, packed) = (length()?, length()?);

@@ -24,19 +24,19 @@ use bridge_core::codec::{Malformed, Reader};
 const MAGIC: &[u8; 8] = b"BRDGTRL1";
 pub(crate) const HEADER: usize = 61;
 /// The length of the part of a block before its body.
-const FRONT: usize = 44;
+const BLOCK_PREFIX: usize = 44;
 /// How much is read at once when blocks are read backwards.
-const WINDOW: usize = 1 << 20;
+const READ_BACK_BYTES: usize = 1 << 20;
 /// The highest length of a block. A damaged length must not cause a larger allocation.
-const LONGEST: usize = 1 << 30;
+const MAX_BLOCK_BYTES: usize = 1 << 30;
 
 /// The digest of a block and of all blocks before it.
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-pub struct Chain([u8; 32]);
+pub struct ChainHash([u8; 32]);
 
-impl Chain {
+impl ChainHash {
     /// The chain after a block with this body.
-    fn then(self, body: &[u8]) -> Self {
+    fn extend(self, body: &[u8]) -> Self {
         let mut context = ring::digest::Context::new(&ring::digest::SHA256);
         context.update(&self.0);
         context.update(body);
@@ -44,13 +44,13 @@ impl Chain {
     }
 }
 
-impl fmt::Display for Chain {
+impl fmt::Display for ChainHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 
-impl fmt::Debug for Chain {
+impl fmt::Debug for ChainHash {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -69,7 +69,7 @@ pub struct Gap {
 
 /// The header of file `number`. Its first block follows `chain`, and `gap` is the period without
 /// records before the file.
-pub(crate) fn header(number: u64, chain: Chain, gap: Option<Gap>) -> Vec<u8> {
+pub(crate) fn header(number: u64, chain: ChainHash, gap: Option<Gap>) -> Vec<u8> {
     let from = gap.map_or(0, |gap| gap.from.as_millis());
     let mut out = [
         &MAGIC[..],
@@ -84,9 +84,9 @@ pub(crate) fn header(number: u64, chain: Chain, gap: Option<Gap>) -> Vec<u8> {
 }
 
 /// Appends a block to `out` and returns its chain.
-pub(crate) fn append(out: &mut Vec<u8>, before: Chain, body: &[u8]) -> io::Result<Chain> {
+pub(crate) fn append(out: &mut Vec<u8>, before: ChainHash, body: &[u8]) -> io::Result<ChainHash> {
     let length = u32::try_from(body.len()).map_err(io::Error::other)?;
-    let chain = before.then(body);
+    let chain = before.extend(body);
     let sum = crc32c::crc32c(body).to_le_bytes();
     let front = [&length.to_le_bytes()[..], &chain.0, &sum].concat();
     out.extend_from_slice(&front);
@@ -119,12 +119,12 @@ pub(crate) fn path(folder: &Path, number: u64) -> PathBuf {
 
 /// Reads the blocks of a file, one after the other.
 #[derive(Debug)]
-pub(crate) struct Blocks {
+pub(crate) struct BlockReader {
     file: BufReader<File>,
     at: u64,
     pub(crate) length: u64,
     /// `None` if the header was changed, or belongs to another file.
-    pub(crate) header: Option<Header>,
+    pub(crate) header: Option<TrailFileHeader>,
     /// The body of the latest block.
     pub(crate) body: Vec<u8>,
     /// A part of the file, with its position.
@@ -133,21 +133,21 @@ pub(crate) struct Blocks {
 
 /// The content of a file header.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Header {
+pub(crate) struct TrailFileHeader {
     number: u64,
     /// The chain before the first block.
-    pub(crate) before: Chain,
+    pub(crate) before: ChainHash,
     /// The period without records before this file.
     pub(crate) gap: Option<Gap>,
 }
 
-/// What [`Blocks::next`] has found.
+/// What [`BlockReader::next`] has found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Next {
+pub(crate) enum NextBlock {
     /// A complete block.
     Block {
         at: u64,
-        chain: Chain,
+        chain: ChainHash,
     },
     /// Damaged bytes. The next intact block is behind them.
     Damaged {
@@ -160,7 +160,7 @@ pub(crate) enum Next {
     End,
 }
 
-impl Blocks {
+impl BlockReader {
     /// Opens the file with this number. A file with an incomplete header counts as missing: its
     /// writer was killed, or is still writing.
     pub(crate) fn open(folder: &Path, number: u64) -> io::Result<Self> {
@@ -185,14 +185,14 @@ impl Blocks {
         })
     }
 
-    /// The body of a block that [`Blocks::next`] has found earlier. This is fast if blocks are read
-    /// backwards.
+    /// The body of a block that [`BlockReader::next`] has found earlier. This is fast if blocks are
+    /// read backwards.
     pub(crate) fn body_at(&mut self, (at, length): (u64, usize)) -> io::Result<&[u8]> {
-        let from = at + FRONT as u64;
+        let from = at + BLOCK_PREFIX as u64;
         let end = from + length as u64;
         let (start, window) = &mut self.window;
         if from < *start || end > *start + window.len() as u64 {
-            let most = length.max(WINDOW) as u64;
+            let most = length.max(READ_BACK_BYTES) as u64;
             *start = end.saturating_sub(most);
             window.resize(usize::try_from(end - *start).unwrap_or(length), 0);
             self.file.get_ref().read_exact_at(window, *start)?;
@@ -204,61 +204,61 @@ impl Blocks {
             .unwrap_or_default())
     }
 
-    /// Reads the next block into [`Blocks::body`].
-    pub(crate) fn next(&mut self) -> io::Result<Next> {
+    /// Reads the next block into [`BlockReader::body`].
+    pub(crate) fn next(&mut self) -> io::Result<NextBlock> {
         let at = self.at;
         let left = usize::try_from(self.length.saturating_sub(at)).unwrap_or(usize::MAX);
         if left == 0 {
-            return Ok(Next::End);
+            return Ok(NextBlock::End);
         }
-        if left < FRONT {
+        if left < BLOCK_PREFIX {
             self.at = self.length;
-            return Ok(Next::Unfinished { at });
+            return Ok(NextBlock::Unfinished { at });
         }
-        let mut front = [0; FRONT];
+        let mut front = [0; BLOCK_PREFIX];
         self.file.read_exact(&mut front)?;
-        let Ok((length, chain, sum)) = read_front(&front) else {
+        let Ok((length, chain, sum)) = read_prefix(&front) else {
             let is_empty = self.find_next_block(at)?;
             // After a power cut, a file can end with zeros.
             return Ok(if is_empty {
-                Next::Unfinished { at }
+                NextBlock::Unfinished { at }
             } else {
-                Next::Damaged { at }
+                NextBlock::Damaged { at }
             });
         };
         let body = usize::try_from(length).unwrap_or(usize::MAX);
-        if body > left - FRONT || body > LONGEST {
+        if body > left - BLOCK_PREFIX || body > MAX_BLOCK_BYTES {
             self.at = self.length;
-            return Ok(Next::Unfinished { at });
+            return Ok(NextBlock::Unfinished { at });
         }
         self.body.resize(body, 0);
         self.file.read_exact(&mut self.body)?;
-        self.at = at + (FRONT + body) as u64;
+        self.at = at + (BLOCK_PREFIX + body) as u64;
         Ok(if crc32c::crc32c(&self.body) == sum {
-            Next::Block { at, chain }
+            NextBlock::Block { at, chain }
         } else {
-            Next::Damaged { at }
+            NextBlock::Damaged { at }
         })
     }
 
     /// Searches for the next block after a damaged position. Returns whether there are only zeros
     /// up to the end of the file.
     fn find_next_block(&mut self, mut at: u64) -> io::Result<bool> {
-        let (mut is_empty, mut bytes) = (true, vec![0; WINDOW]);
+        let (mut is_empty, mut bytes) = (true, vec![0; READ_BACK_BYTES]);
         let next = loop {
             let left = usize::try_from(self.length - at).unwrap_or(usize::MAX);
-            if left < FRONT {
+            if left < BLOCK_PREFIX {
                 break self.length;
             }
             bytes.truncate(left);
             self.file.get_ref().read_exact_at(&mut bytes, at)?;
             is_empty &= bytes.iter().all(|byte| *byte == 0);
-            let mut fronts = bytes.windows(FRONT).filter_map(<[u8]>::first_chunk);
-            if let Some(found) = fronts.position(|front| read_front(front).is_ok()) {
+            let mut fronts = bytes.windows(BLOCK_PREFIX).filter_map(<[u8]>::first_chunk);
+            if let Some(found) = fronts.position(|front| read_prefix(front).is_ok()) {
                 break at + found as u64;
             }
             // The next block may begin in the last bytes of this part.
-            at += (bytes.len() - FRONT + 1) as u64;
+            at += (bytes.len() - BLOCK_PREFIX + 1) as u64;
         };
         self.at = next;
         self.file.seek(SeekFrom::Start(next))?;
@@ -266,15 +266,15 @@ impl Blocks {
     }
 
     /// Whether the latest block follows `before`.
-    pub(crate) fn follows(&self, before: Chain, chain: Chain) -> bool {
-        before.then(&self.body) == chain
+    pub(crate) fn follows(&self, before: ChainHash, chain: ChainHash) -> bool {
+        before.extend(&self.body) == chain
     }
 }
 
-fn read_header(bytes: &[u8; HEADER]) -> Result<Header, Malformed> {
+fn read_header(bytes: &[u8; HEADER]) -> Result<TrailFileHeader, Malformed> {
     let mut reader = Reader::new(bytes);
     let magic: [u8; 8] = reader.array()?;
-    let (number, before) = (reader.u64()?, Chain(reader.array()?));
+    let (number, before) = (reader.u64()?, ChainHash(reader.array()?));
     let (from, [killed]) = (reader.u64()?, reader.array()?);
     let gap = (from > 0).then(|| Gap {
         from: Timestamp::from_millis(from),
@@ -285,17 +285,17 @@ fn read_header(bytes: &[u8; HEADER]) -> Result<Header, Malformed> {
     if magic != *MAGIC || reader.u32()? != crc32c::crc32c(covered) {
         return Err(Malformed("the file does not belong to a trail"));
     }
-    Ok(Header {
+    Ok(TrailFileHeader {
         number,
         before,
         gap,
     })
 }
 
-fn read_front(bytes: &[u8; FRONT]) -> Result<(u32, Chain, u32), Malformed> {
+fn read_prefix(bytes: &[u8; BLOCK_PREFIX]) -> Result<(u32, ChainHash, u32), Malformed> {
     let mut reader = Reader::new(bytes);
-    let front = (reader.u32()?, Chain(reader.array()?), reader.u32()?);
-    let covered = bytes.get(..FRONT - 4).unwrap_or_default();
+    let front = (reader.u32()?, ChainHash(reader.array()?), reader.u32()?);
+    let covered = bytes.get(..BLOCK_PREFIX - 4).unwrap_or_default();
     if reader.u32()? != crc32c::crc32c(covered) {
         return Err(Malformed("the front of a block was changed"));
     }

@@ -17,7 +17,7 @@ mod verify;
 mod writer;
 #[doc(hidden)]
 pub mod testing {
-    pub use crate::writer::Writer;
+    pub use crate::writer::TrailWriter;
 }
 
 use std::collections::VecDeque;
@@ -32,55 +32,55 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 use tracing::{error, info, warn};
 
-pub use self::file::{Chain, Gap};
+pub use self::file::{ChainHash, Gap};
 pub use self::record::{Digest, DropPolicy, End, Outcome, Record, UnknownOutcome, Way};
-pub use self::search::{Found, InvalidPosition, Position, Query, visit};
-pub use self::verify::{Problem, ProblemKind, Verified, verify};
+pub use self::search::{Found, InvalidTrailPosition, Position, Query, visit};
+pub use self::verify::{IntegrityError, IntegrityErrorKind, Verified, verify};
 pub use self::writer::Limits;
-use self::writer::Writer;
+use self::writer::TrailWriter;
 
 /// How long records wait in memory. If the bridge is killed, these records are lost.
-const PAUSE: Duration = Duration::from_secs(1);
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 /// How many records may wait in memory while the disk is slow. Further ones are lost.
-const MOST_WAITING: usize = 4 * block::MOST_RECORDS;
+const MAX_BUFFERED_RECORDS: usize = 4 * block::MAX_RECORDS;
 /// How many bytes of payloads may wait for their digests.
-const MOST_BYTES: usize = 32 << 20;
+const MAX_BUFFERED_BYTES: usize = 32 << 20;
 
 /// Records and finds messages of a running bridge. Cheap to clone. The default records nothing.
 #[derive(Debug, Clone, Default)]
 pub struct Trail {
     folder: Option<Arc<Path>>,
-    writer: Option<Arc<Shared>>,
+    writer: Option<Arc<TrailShared>>,
     /// Whether a bridge is writing the trail.
     is_written: bool,
 }
 
 #[derive(Debug, Default)]
-struct Shared {
-    waiting: Mutex<Waiting>,
+struct TrailShared {
+    buffer: Mutex<RecordBuffer>,
     changed: Condvar,
 }
 
 #[derive(Debug, Default)]
-struct Waiting {
+struct RecordBuffer {
     /// The records, with their payloads if the digests are still missing.
     records: VecDeque<(Record, Option<Bytes>)>,
     /// The size of these payloads in bytes.
     bytes: usize,
     /// How many records were lost since the last block.
     lost: u64,
-    lost_in_all: u64,
+    lost_total: u64,
     /// Callers of [`Trail::flush`] that wait.
     flushes: Vec<oneshot::Sender<()>>,
-    ends: bool,
+    closing: bool,
     /// The writer has ended, so nothing is recorded any more.
-    is_over: bool,
+    has_ended: bool,
 }
 
 /// The thread that writes a trail. Dropping this value writes the remaining records.
 #[derive(Debug)]
 pub struct Keeper {
-    shared: Arc<Shared>,
+    shared: Arc<TrailShared>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -95,7 +95,7 @@ impl Trail {
         limits: Limits,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, Keeper)> {
-        let writer = Writer::open(folder, limits, clock.wall())?;
+        let writer = TrailWriter::open(folder, limits, clock.wall())?;
         if writer.was_killed {
             warn!(
                 event = "trail_cut_short",
@@ -103,13 +103,13 @@ impl Trail {
                  be missing"
             );
         }
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(TrailShared::default());
         let thread = std::thread::Builder::new()
             .name("trail".to_owned())
             .spawn({
                 let shared = shared.clone();
                 move || {
-                    let _over = EndGuard(&shared);
+                    let _over = WriterExitGuard(&shared);
                     shared.write(writer, &*clock);
                 }
             })?;
@@ -159,11 +159,11 @@ impl Trail {
         let Some(shared) = &self.writer else { return };
         let mut record = record();
         let mut waiting = shared.lock();
-        if waiting.records.len() >= MOST_WAITING || waiting.is_over {
+        if waiting.records.len() >= MAX_BUFFERED_RECORDS || waiting.has_ended {
             waiting.lost += 1;
             return;
         }
-        let payload = if waiting.bytes + payload.len() <= MOST_BYTES {
+        let payload = if waiting.bytes + payload.len() <= MAX_BUFFERED_BYTES {
             waiting.bytes += payload.len();
             Some(payload.clone())
         } else {
@@ -173,7 +173,7 @@ impl Trail {
             None
         };
         waiting.records.push_back((record, payload));
-        let wakes = waiting.records.len() == 1 || waiting.hurries();
+        let wakes = waiting.records.len() == 1 || waiting.should_flush();
         drop(waiting);
         if wakes {
             shared.changed.notify_one();
@@ -189,7 +189,7 @@ impl Trail {
         let (sender, written) = oneshot::channel();
         {
             let mut waiting = shared.lock();
-            if waiting.is_over {
+            if waiting.has_ended {
                 return true;
             }
             waiting.flushes.push(sender);
@@ -204,14 +204,14 @@ impl Trail {
     pub fn lost(&self) -> u64 {
         self.writer.as_ref().map_or(0, |shared| {
             let waiting = shared.lock();
-            waiting.lost_in_all + waiting.lost
+            waiting.lost_total + waiting.lost
         })
     }
 }
 
 impl Drop for Keeper {
     fn drop(&mut self) {
-        self.shared.lock().ends = true;
+        self.shared.lock().closing = true;
         self.shared.changed.notify_one();
         if let Some(thread) = self.thread.take() {
             // A panic of the writer was logged when it happened.
@@ -221,9 +221,9 @@ impl Drop for Keeper {
 }
 
 /// Marks the writer as ended, also when it has panicked.
-struct EndGuard<'a>(&'a Shared);
+struct WriterExitGuard<'a>(&'a TrailShared);
 
-impl Drop for EndGuard<'_> {
+impl Drop for WriterExitGuard<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             error!(
@@ -233,38 +233,39 @@ impl Drop for EndGuard<'_> {
             );
         }
         let mut waiting = self.0.lock();
-        waiting.is_over = true;
+        waiting.has_ended = true;
         // Dropping the senders ends the calls that wait.
         waiting.flushes.clear();
     }
 }
 
-impl Waiting {
+impl RecordBuffer {
     /// Whether to write the records at once.
-    fn hurries(&self) -> bool {
-        self.ends
+    fn should_flush(&self) -> bool {
+        self.closing
             || !self.flushes.is_empty()
-            || self.records.len() >= block::MOST_RECORDS
-            || self.bytes >= MOST_BYTES / 2
+            || self.records.len() >= block::MAX_RECORDS
+            || self.bytes >= MAX_BUFFERED_BYTES / 2
     }
 }
 
-impl Shared {
-    fn lock(&self) -> MutexGuard<'_, Waiting> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+impl TrailShared {
+    fn lock(&self) -> MutexGuard<'_, RecordBuffer> {
+        self.buffer.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn write(&self, mut writer: Writer, clock: &dyn Clock) {
+    fn write(&self, mut writer: TrailWriter, clock: &dyn Clock) {
         let mut fails = false;
         loop {
-            let idle = |waiting: &mut Waiting| waiting.records.is_empty() && !waiting.hurries();
+            let idle =
+                |waiting: &mut RecordBuffer| waiting.records.is_empty() && !waiting.should_flush();
             let waiting = self.changed.wait_while(self.lock(), idle);
             let waiting = waiting.unwrap_or_else(PoisonError::into_inner);
             let collected = self
                 .changed
-                .wait_timeout_while(waiting, PAUSE, |waiting| !waiting.hurries());
+                .wait_timeout_while(waiting, FLUSH_INTERVAL, |waiting| !waiting.should_flush());
             let (mut waiting, _) = collected.unwrap_or_else(PoisonError::into_inner);
-            let count = waiting.records.len().min(block::MOST_RECORDS);
+            let count = waiting.records.len().min(block::MAX_RECORDS);
             let taken: Vec<_> = waiting.records.drain(..count).collect();
             let bytes: usize = taken
                 .iter()
@@ -278,7 +279,7 @@ impl Shared {
             } else {
                 Vec::new()
             };
-            let ends = waiting.ends && is_all;
+            let ends = waiting.closing && is_all;
             let lost = if taken.is_empty() && !ends {
                 0
             } else {
@@ -308,7 +309,7 @@ impl Shared {
                 }
             });
             if ends || !records.is_empty() {
-                self.tell(&written, records.len() as u64, lost, &mut fails);
+                self.log_result(&written, records.len() as u64, lost, &mut fails);
             }
             for flush in flushes {
                 let _ = flush.send(());
@@ -319,10 +320,10 @@ impl Shared {
         }
     }
 
-    fn tell(&self, written: &io::Result<()>, records: u64, lost: u64, fails: &mut bool) {
+    fn log_result(&self, written: &io::Result<()>, records: u64, lost: u64, fails: &mut bool) {
         match written {
             Ok(()) => {
-                self.lock().lost_in_all += lost;
+                self.lock().lost_total += lost;
                 if std::mem::take(fails) {
                     info!(event = "trail_recovered", "the trail is written again");
                 }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, Name, Timestamp, TopicSearch};
 
-use crate::block::{Block, Summary};
-use crate::file::{self, Blocks, Gap, Next};
+use crate::block::{BlockSummary, TrailBlock};
+use crate::file::{self, BlockReader, Gap, NextBlock};
 use crate::record::{End, Record, Way};
 
 /// Selects records. Every field narrows the search. The default selects all records.
@@ -52,13 +52,13 @@ impl Query {
     }
 
     /// Whether the query may match messages whose records are missing because of `gap`.
-    fn is_about(&self, gap: &Gap) -> bool {
+    fn overlaps_gap(&self, gap: &Gap) -> bool {
         let since = self.begins();
         since.is_none_or(|since| gap.to.is_none_or(|to| to >= since))
             && self.until.is_none_or(|until| gap.from < until)
     }
 
-    fn takes_way(&self, way: &Way) -> bool {
+    fn matches_path(&self, way: &Way) -> bool {
         self.takes_binding(&way.binding) && self.topics.take(&way.topic, Some(&way.sent_to))
     }
 
@@ -74,7 +74,7 @@ impl Query {
     }
 
     /// Whether a block can contain a matching record.
-    fn may_be_in(&self, block: &Summary) -> bool {
+    fn may_be_in(&self, block: &BlockSummary) -> bool {
         let since = self.begins();
         block.records > 0
             && since.is_none_or(|since| block.latest >= since)
@@ -104,16 +104,21 @@ impl fmt::Display for Position {
 /// The text is not a [`Position`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid position in the trail: use a position that a search has returned")]
-pub struct InvalidPosition;
+pub struct InvalidTrailPosition;
 
 impl FromStr for Position {
-    type Err = InvalidPosition;
+    type Err = InvalidTrailPosition;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let mut numbers = text.split('-').map(str::parse::<u64>);
-        let mut next = || numbers.next().and_then(Result::ok).ok_or(InvalidPosition);
+        let mut next = || {
+            numbers
+                .next()
+                .and_then(Result::ok)
+                .ok_or(InvalidTrailPosition)
+        };
         let (file, block, record) = (next()?, next()?, next()?);
-        let record = usize::try_from(record).map_err(|_| InvalidPosition)?;
+        let record = usize::try_from(record).map_err(|_| InvalidTrailPosition)?;
         Ok(Self {
             file,
             block,
@@ -142,16 +147,16 @@ pub struct Found {
 
 /// When this time is over, a search ends after the current file. But a search for an id continues:
 /// a record in an older file may name another id, which then has to be searched in newer files too.
-const BUDGET: Duration = Duration::from_secs(5);
+const TIME_BUDGET: Duration = Duration::from_secs(5);
 /// The highest number of gaps in a result.
-const MOST_GAPS: usize = 3;
+const MAX_GAPS: usize = 3;
 
-/// Searches for at most `most` records in the trail of `folder`. `is_written` says whether a bridge
-/// is writing the trail.
+/// Searches for at most `limit` records in the trail of `folder`. `is_written` says whether a
+/// bridge is writing the trail.
 pub(crate) fn search(
     folder: &Path,
     query: &Query,
-    most: usize,
+    limit: usize,
     is_written: bool,
 ) -> io::Result<Found> {
     let mut found = Found::default();
@@ -171,9 +176,9 @@ pub(crate) fn search(
                 .is_none_or(|before| beginning(*number) < before)
     });
     for (at, number) in files.iter().enumerate().rev() {
-        let searched = match search_file(folder, *number, query, most, &mut found) {
+        let searched = match search_file(folder, *number, query, limit, &mut found) {
             // The writer has just deleted this file.
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Searched::default(),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => FileSummary::default(),
             other => other?,
         };
         if at + 1 == files.len() {
@@ -188,11 +193,11 @@ pub(crate) fn search(
             .behind
             .filter(|_| at + 1 == files.len() && !is_written);
         let gaps = behind.into_iter().chain(searched.before);
-        let room = MOST_GAPS.saturating_sub(found.gaps.len());
+        let room = MAX_GAPS.saturating_sub(found.gaps.len());
         found
             .gaps
-            .extend(gaps.filter(|gap| query.is_about(gap)).take(room));
-        if found.records.len() >= most {
+            .extend(gaps.filter(|gap| query.overlaps_gap(gap)).take(room));
+        if found.records.len() >= limit {
             found.next = found.records.last().map(|(at, _)| *at);
             return Ok(found);
         }
@@ -201,7 +206,7 @@ pub(crate) fn search(
         if at > 0 && since.is_some_and(|since| since.as_millis() > *number) {
             return Ok(found);
         }
-        if at > 0 && query.ids.is_empty() && began.elapsed() >= BUDGET {
+        if at > 0 && query.ids.is_empty() && began.elapsed() >= TIME_BUDGET {
             found.next = Some(beginning(*number));
             return Ok(found);
         }
@@ -219,25 +224,25 @@ pub(crate) fn search(
 pub fn visit(folder: &Path, mut each: impl FnMut(Record) -> bool) -> io::Result<u64> {
     let mut damaged = 0;
     for number in file::list(folder)? {
-        let mut blocks = match Blocks::open(folder, number) {
+        let mut blocks = match BlockReader::open(folder, number) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             blocks => blocks?,
         };
         damaged += u64::from(blocks.header.is_none());
-        let mut ways = Vec::new();
+        let mut paths = Vec::new();
         loop {
             match blocks.next()? {
-                Next::Block { .. } => {}
-                Next::Damaged { .. } => {
+                NextBlock::Block { .. } => {}
+                NextBlock::Damaged { .. } => {
                     damaged += 1;
                     continue;
                 }
-                Next::Unfinished { .. } | Next::End => break,
+                NextBlock::Unfinished { .. } | NextBlock::End => break,
             }
-            let records = Block::read(&blocks.body).and_then(|block| {
-                block.add_ways(&mut ways, |_| true)?;
-                // Records whose way was in a damaged block are omitted.
-                let records = block.records(&ways)?;
+            let records = TrailBlock::read(&blocks.body).and_then(|block| {
+                block.add_paths(&mut paths, |_| true)?;
+                // Records whose path was in a damaged block are omitted.
+                let records = block.records(&paths)?;
                 damaged += u64::from(records.len() < block.summary.records);
                 Ok(records)
             });
@@ -255,10 +260,11 @@ pub fn visit(folder: &Path, mut each: impl FnMut(Record) -> bool) -> io::Result<
 /// When the trail begins: the arrival of its first message, or the start of its first file.
 pub(crate) fn earliest(folder: &Path) -> Option<Timestamp> {
     let files = file::list(folder).ok()?.into_iter();
-    let mut opened = files.filter_map(|number| Some((number, Blocks::open(folder, number).ok()?)));
+    let mut opened =
+        files.filter_map(|number| Some((number, BlockReader::open(folder, number).ok()?)));
     let (first, mut blocks) = opened.next()?;
     let summary = match blocks.next().ok()? {
-        Next::Block { .. } => Block::read(&blocks.body).ok(),
+        NextBlock::Block { .. } => TrailBlock::read(&blocks.body).ok(),
         _ => None,
     };
     let earliest = summary.map(|block| block.summary.earliest);
@@ -267,7 +273,7 @@ pub(crate) fn earliest(folder: &Path) -> Option<Timestamp> {
 
 /// What a search has found out about a file.
 #[derive(Default)]
-struct Searched {
+struct FileSummary {
     /// The position of the next block.
     length: u64,
     /// The gap before the file, and the gap after it if it is the last one.
@@ -275,16 +281,16 @@ struct Searched {
     behind: Option<Gap>,
 }
 
-/// Searches one file: first finds the blocks and the ways, then reads the blocks backwards.
+/// Searches one file: first finds the blocks and the paths, then reads the blocks backwards.
 fn search_file(
     folder: &Path,
     number: u64,
     query: &Query,
-    most: usize,
+    limit: usize,
     found: &mut Found,
-) -> io::Result<Searched> {
-    let mut searched = Searched::default();
-    let mut blocks = Blocks::open(folder, number)?;
+) -> io::Result<FileSummary> {
+    let mut searched = FileSummary::default();
+    let mut blocks = BlockReader::open(folder, number)?;
     found.damaged += u64::from(blocks.header.is_none());
     searched.before = blocks.header.and_then(|header| header.gap);
     searched.behind = Some(Gap {
@@ -292,7 +298,7 @@ fn search_file(
         to: None,
         was_killed: true,
     });
-    let (mut ways, mut places) = (Vec::new(), Vec::new());
+    let (mut paths, mut places) = (Vec::new(), Vec::new());
     let before = query.before.filter(|before| before.file == number);
     let is_asked = |at| {
         (number > query.from.file || at >= query.from.block)
@@ -300,22 +306,22 @@ fn search_file(
     };
     loop {
         let at = match blocks.next()? {
-            Next::Block { at, .. } => at,
-            Next::Damaged { .. } => {
+            NextBlock::Block { at, .. } => at,
+            NextBlock::Damaged { .. } => {
                 found.damaged += 1;
                 continue;
             }
-            Next::Unfinished { at } => {
+            NextBlock::Unfinished { at } => {
                 searched.length = at;
                 break;
             }
-            Next::End => {
+            NextBlock::End => {
                 searched.length = blocks.length;
                 break;
             }
         };
-        let read = Block::read(&blocks.body).and_then(|block| {
-            block.add_ways(&mut ways, |way| query.takes_way(way))?;
+        let read = TrailBlock::read(&blocks.body).and_then(|block| {
+            block.add_paths(&mut paths, |way| query.matches_path(way))?;
             Ok(block.summary)
         });
         let Ok(summary) = read else {
@@ -332,12 +338,12 @@ fn search_file(
             places.push((at, blocks.body.len()));
         }
     }
-    if ways.iter().all(Option::is_none) {
+    if paths.iter().all(Option::is_none) {
         return Ok(searched);
     }
     for place in places.into_iter().rev() {
         let body = blocks.body_at(place)?;
-        let Ok(records) = Block::read(body).and_then(|block| block.records(&ways)) else {
+        let Ok(records) = TrailBlock::read(body).and_then(|block| block.records(&paths)) else {
             found.damaged += 1;
             continue;
         };
@@ -349,7 +355,7 @@ fn search_file(
             };
             if query.before.is_none_or(|before| position < before) && query.takes(&content) {
                 found.records.push((position, content));
-                if found.records.len() >= most {
+                if found.records.len() >= limit {
                     return Ok(searched);
                 }
             }

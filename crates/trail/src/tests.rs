@@ -48,7 +48,7 @@ fn record(n: u64, topic: &str, outcome: Outcome) -> Record {
 /// Writes a trail with these records, a hundred in each block.
 fn write(folder: &Path, records: impl IntoIterator<Item = Record>, limits: Limits) {
     let records: Vec<Record> = records.into_iter().collect();
-    let mut writer = Writer::open(folder, limits, records[0].received()).unwrap();
+    let mut writer = TrailWriter::open(folder, limits, records[0].received()).unwrap();
     for block in records.chunks(100) {
         writer.write(block, 0, block.last().unwrap().ended).unwrap();
     }
@@ -164,9 +164,9 @@ fn a_changed_and_a_removed_block_are_named() {
     let chain = verified.chain.to_string();
     assert!(verify(folder.path(), Some(&chain)).unwrap().has_asked);
 
-    let mut blocks = file::Blocks::open(folder.path(), START).unwrap();
+    let mut blocks = file::BlockReader::open(folder.path(), START).unwrap();
     let places: Vec<u64> = std::iter::from_fn(|| match blocks.next().unwrap() {
-        file::Next::Block { at, .. } => Some(at),
+        file::NextBlock::Block { at, .. } => Some(at),
         _ => None,
     })
     .collect();
@@ -178,7 +178,7 @@ fn a_changed_and_a_removed_block_are_named() {
     let problems = verify(folder.path(), None).unwrap().problems;
     assert_eq!(
         (problems[0].at, problems[0].kind),
-        (places[4], ProblemKind::Changed)
+        (places[4], IntegrityErrorKind::Changed)
     );
     assert_eq!(
         find(folder.path(), "t").len(),
@@ -210,7 +210,7 @@ fn a_changed_and_a_removed_block_are_named() {
     let problems = verify(folder.path(), None).unwrap().problems;
     assert_eq!(
         (problems.len(), problems[0].kind),
-        (1, ProblemKind::Changed)
+        (1, IntegrityErrorKind::Changed)
     );
     assert_eq!(find(folder.path(), "t").len(), 1_000);
     fs::rename(&other, &file).unwrap();
@@ -218,7 +218,10 @@ fn a_changed_and_a_removed_block_are_named() {
     let removed = [&sound[..place(4)], &sound[place(5)..]].concat();
     fs::write(&file, &removed).unwrap();
     let problems = verify(folder.path(), None).unwrap().problems;
-    assert_eq!((problems.len(), problems[0].kind), (1, ProblemKind::Gap));
+    assert_eq!(
+        (problems.len(), problems[0].kind),
+        (1, IntegrityErrorKind::Gap)
+    );
     assert_eq!(problems[0].at, places[4]);
 }
 
@@ -295,7 +298,7 @@ fn a_file_whose_only_block_was_changed_is_kept_and_named() {
         assert_eq!(fs::read(&file).unwrap(), changed);
         let problems = verify(folder.path(), None).unwrap().problems;
         let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
-        assert_eq!(kinds, [ProblemKind::Changed]);
+        assert_eq!(kinds, [IntegrityErrorKind::Changed]);
     }
 }
 
@@ -317,7 +320,7 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     // Dropping a writer leaves the same files as a kill.
     let killed = |millis| {
         let now = Timestamp::from_millis(millis);
-        drop(Writer::open(folder.path(), LIMITS, now).unwrap());
+        drop(TrailWriter::open(folder.path(), LIMITS, now).unwrap());
     };
     killed(START - 9);
     assert_eq!(gaps(false, &all), [(-9, None, true)]);

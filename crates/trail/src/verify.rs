@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use bridge_core::Timestamp;
 
-use crate::block::Block;
-use crate::file::{self, Blocks, Chain, Next};
+use crate::block::TrailBlock;
+use crate::file::{self, BlockReader, ChainHash, NextBlock};
 
 /// The result of checking the whole trail.
 #[derive(Debug, Clone, Default)]
@@ -23,16 +23,16 @@ pub struct Verified {
     pub span: Option<(Timestamp, Timestamp)>,
     /// The chain of the last block. Keep it elsewhere to prove later that nothing before it was
     /// changed.
-    pub chain: Chain,
+    pub chain: ChainHash,
     /// Whether the trail has a block with the given chain.
     pub has_asked: bool,
     /// All problems, oldest first.
-    pub problems: Vec<Problem>,
+    pub problems: Vec<IntegrityError>,
 }
 
 /// A change that the writer did not make.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Problem {
+pub struct IntegrityError {
     /// The file.
     pub file: PathBuf,
     /// The position of the block in bytes.
@@ -40,23 +40,25 @@ pub struct Problem {
     /// When the last message before the block ended.
     pub after: Option<Timestamp>,
     /// The kind of the problem.
-    pub kind: ProblemKind,
+    pub kind: IntegrityErrorKind,
 }
 
 /// What is wrong with a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ProblemKind {
+pub enum IntegrityErrorKind {
     /// The bytes of the block are not those that were written.
     Changed,
     /// The block does not follow the block before it, which was changed or removed.
     Gap,
 }
 
-impl fmt::Display for Problem {
+impl fmt::Display for IntegrityError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let what = match self.kind {
-            ProblemKind::Changed => "was changed",
-            ProblemKind::Gap => "does not follow the block before it, which was changed or removed",
+            IntegrityErrorKind::Changed => "was changed",
+            IntegrityErrorKind::Gap => {
+                "does not follow the block before it, which was changed or removed"
+            }
         };
         write!(
             f,
@@ -82,20 +84,20 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<Verified> {
     let mut last = None;
     for number in file::list(folder)? {
         let path = file::path(folder, number);
-        let problem = |at, after, kind| Problem {
+        let problem = |at, after, kind| IntegrityError {
             file: path.clone(),
             at,
             after,
             kind,
         };
-        let mut blocks = match Blocks::open(folder, number) {
+        let mut blocks = match BlockReader::open(folder, number) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             blocks => blocks?,
         };
         let after = verified.span.map(|(_, to)| to);
         let kind = match (blocks.header, last) {
-            (None, _) => Some(ProblemKind::Changed),
-            (Some(header), Some(last)) if header.before != last => Some(ProblemKind::Gap),
+            (None, _) => Some(IntegrityErrorKind::Changed),
+            (Some(header), Some(last)) if header.before != last => Some(IntegrityErrorKind::Gap),
             // If this is the first file, older ones were deleted because of their age.
             _ => None,
         };
@@ -106,13 +108,15 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<Verified> {
         loop {
             let after = verified.span.map(|(_, to)| to);
             match blocks.next()? {
-                Next::Block { at, chain } => {
+                NextBlock::Block { at, chain } => {
                     if !blocks.follows(before, chain) {
-                        verified.problems.push(problem(at, after, ProblemKind::Gap));
+                        verified
+                            .problems
+                            .push(problem(at, after, IntegrityErrorKind::Gap));
                     }
                     before = chain;
                     verified.has_asked |= asked.is_some_and(|asked| asked == chain.to_string());
-                    if let Ok(block) = Block::read(&blocks.body) {
+                    if let Ok(block) = TrailBlock::read(&blocks.body) {
                         let summary = block.summary;
                         verified.records += summary.records as u64;
                         verified.lost += summary.lost;
@@ -122,16 +126,16 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<Verified> {
                         }
                     }
                 }
-                Next::Damaged { at } => {
+                NextBlock::Damaged { at } => {
                     verified
                         .problems
-                        .push(problem(at, after, ProblemKind::Changed));
+                        .push(problem(at, after, IntegrityErrorKind::Changed));
                 }
-                Next::Unfinished { at } => {
+                NextBlock::Unfinished { at } => {
                     verified.unfinished += blocks.length.saturating_sub(at);
                     break;
                 }
-                Next::End => break,
+                NextBlock::End => break,
             }
         }
         last = Some(before);

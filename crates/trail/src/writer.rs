@@ -10,15 +10,15 @@ use std::time::Duration;
 use bridge_core::Timestamp;
 use tracing::error;
 
-use crate::block::{self, Block, Ways};
-use crate::file::{self, Blocks, Chain, Gap, Next};
+use crate::block::{self, PathDictionary, TrailBlock};
+use crate::file::{self, BlockReader, ChainHash, Gap, NextBlock};
 use crate::record::Record;
 
 /// The trail is split into about this many files, so that its oldest part can be deleted.
-const PARTS: u32 = 16;
-/// A new file begins when the ways of the current one have more text than this. The writer and each
-/// search keep them in memory.
-const MOST_TEXT: usize = 16 << 20;
+const TARGET_FILE_COUNT: u32 = 16;
+/// A new file begins when the paths of the current one have more text than this. The writer and
+/// each search keep them in memory.
+const MAX_DICTIONARY_BYTES: usize = 16 << 20;
 
 /// The same permissions as for the journal: other users of the machine must not read the messages.
 const FILE_MODE: u32 = 0o640;
@@ -35,14 +35,14 @@ pub struct Limits {
 
 /// The only writer of a trail.
 #[derive(Debug)]
-pub struct Writer {
+pub struct TrailWriter {
     folder: PathBuf,
     limits: Limits,
     /// The numbers and lengths of the finished files.
     complete: VecDeque<(u64, u64)>,
-    current: Option<Current>,
+    current: Option<CurrentFile>,
     /// The chain of the last block.
-    chain: Chain,
+    chain: ChainHash,
     /// The period without records before the next file.
     gap: Option<Gap>,
     /// Whether the previous run was killed.
@@ -50,16 +50,16 @@ pub struct Writer {
 }
 
 #[derive(Debug)]
-struct Current {
+struct CurrentFile {
     file: File,
     number: u64,
     length: u64,
-    ways: Ways,
+    paths: PathDictionary,
     /// The period without records that the header of the file contains.
     gap: Option<Gap>,
 }
 
-impl Current {
+impl CurrentFile {
     /// Whether the file has no block yet.
     const fn is_empty(&self) -> bool {
         self.length <= file::HEADER as u64
@@ -78,14 +78,14 @@ impl Current {
     }
 }
 
-impl Writer {
+impl TrailWriter {
     /// Continues the trail in `folder`.
     ///
     /// # Errors
     ///
     /// Fails if the folder cannot be created, or if it or one of its files cannot be read.
     pub fn open(folder: &Path, limits: Limits, now: Timestamp) -> io::Result<Self> {
-        make_folder(folder)?;
+        create_folder(folder)?;
         let mut complete = VecDeque::new();
         for number in file::list(folder)? {
             complete.push_back((number, fs::metadata(file::path(folder, number))?.len()));
@@ -133,18 +133,18 @@ impl Writer {
     /// Writes a block without records. It shows that no records are missing after the last one of
     /// this run. A run that has recorded nothing leaves no file.
     pub(crate) fn end(&mut self, lost: u64, now: Timestamp) -> io::Result<()> {
-        if lost == 0 && self.current.as_ref().is_none_or(Current::is_empty) {
+        if lost == 0 && self.current.as_ref().is_none_or(CurrentFile::is_empty) {
             self.close();
             return Ok(());
         }
         self.append(&[], lost, now)
     }
 
-    fn is_full(&self, file: &Current, now: Timestamp) -> bool {
+    fn is_full(&self, file: &CurrentFile, now: Timestamp) -> bool {
         let age = now.since(Timestamp::from_millis(file.number));
-        file.length >= self.limits.max_bytes / u64::from(PARTS)
-            || age >= self.limits.keep / PARTS
-            || file.ways.bytes > MOST_TEXT
+        file.length >= self.limits.max_bytes / u64::from(TARGET_FILE_COUNT)
+            || age >= self.limits.keep / TARGET_FILE_COUNT
+            || file.paths.bytes > MAX_DICTIONARY_BYTES
     }
 
     fn append(&mut self, records: &[Record], lost: u64, now: Timestamp) -> io::Result<()> {
@@ -166,7 +166,7 @@ impl Writer {
             return Ok(());
         };
         let mut bytes = Vec::new();
-        let body = block::encode(records, lost, now, &mut current.ways);
+        let body = block::encode(records, lost, now, &mut current.paths);
         let chain = file::append(&mut bytes, self.chain, &body)?;
         current.file.write_all(&bytes)?;
         current.file.sync_data()?;
@@ -180,7 +180,7 @@ impl Writer {
         // Numbers increase even if the clock was set back.
         let next = self.complete.back().map_or(0, |(number, _)| number + 1);
         let mut number = now.as_millis().max(next);
-        make_folder(&self.folder)?;
+        create_folder(&self.folder)?;
         let mut options = OpenOptions::new();
         let options = options.write(true).create_new(true).mode(FILE_MODE);
         let file = loop {
@@ -190,11 +190,11 @@ impl Writer {
                 opened => break opened?,
             }
         };
-        let mut current = Current {
+        let mut current = CurrentFile {
             file,
             number,
             length: file::HEADER as u64,
-            ways: Ways::default(),
+            paths: PathDictionary::default(),
             gap: self.gap.take(),
         };
         let header = file::header(number, self.chain, current.gap);
@@ -258,10 +258,13 @@ impl Writer {
 
 /// Returns the chain of the last intact block, and since when nothing was recorded. Removes files
 /// without a block, which were left by killed runs. Keeps damaged files as evidence.
-fn last_state(folder: &Path, files: &mut VecDeque<(u64, u64)>) -> io::Result<(Chain, Option<Gap>)> {
+fn last_state(
+    folder: &Path,
+    files: &mut VecDeque<(u64, u64)>,
+) -> io::Result<(ChainHash, Option<Gap>)> {
     let mut killed = None;
     while let Some((number, _)) = files.back().copied() {
-        let mut blocks = match Blocks::open(folder, number) {
+        let mut blocks = match BlockReader::open(folder, number) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             blocks => Some(blocks?),
         };
@@ -270,12 +273,12 @@ fn last_state(folder: &Path, files: &mut VecDeque<(u64, u64)>) -> io::Result<(Ch
         let mut last = None;
         while let Some(blocks) = &mut blocks {
             match blocks.next()? {
-                Next::Block { chain, .. } => {
-                    let summary = Block::read(&blocks.body).map(|block| block.summary);
+                NextBlock::Block { chain, .. } => {
+                    let summary = TrailBlock::read(&blocks.body).map(|block| block.summary);
                     last = Some((chain, summary));
                 }
-                Next::Damaged { .. } => is_damaged = true,
-                Next::Unfinished { .. } | Next::End => break,
+                NextBlock::Damaged { .. } => is_damaged = true,
+                NextBlock::Unfinished { .. } | NextBlock::End => break,
             }
         }
         if let Some((chain, summary)) = last {
@@ -298,10 +301,10 @@ fn last_state(folder: &Path, files: &mut VecDeque<(u64, u64)>) -> io::Result<(Ch
         fs::remove_file(file::path(folder, number))?;
         files.pop_back();
     }
-    Ok((Chain::default(), killed))
+    Ok((ChainHash::default(), killed))
 }
 
-fn make_folder(folder: &Path) -> io::Result<()> {
+fn create_folder(folder: &Path) -> io::Result<()> {
     DirBuilder::new()
         .recursive(true)
         .mode(FOLDER_MODE)

@@ -39,12 +39,12 @@ proptest! {
     fn what_is_written_reads_back(
         first in prop::collection::vec(record(), 0..20), then in prop::collection::vec(record(), 0..20),
     ) {
-        let (mut ways, mut known) = (Ways::default(), Vec::new());
+        let (mut paths, mut known) = (PathDictionary::default(), Vec::new());
         for records in [first, then] {
-            let bytes = encode(&records, 7, Timestamp::default(), &mut ways);
-            let block = Block::read(&bytes).unwrap();
+            let bytes = encode(&records, 7, Timestamp::default(), &mut paths);
+            let block = TrailBlock::read(&bytes).unwrap();
             prop_assert_eq!(block.summary.lost, 7);
-            block.add_ways(&mut known, |_| true).unwrap();
+            block.add_paths(&mut known, |_| true).unwrap();
             let read: Vec<Record> =
                 block.records(&known).unwrap().into_iter().map(|(_, record)| record).collect();
             prop_assert_eq!(read, records);
@@ -55,13 +55,13 @@ proptest! {
     fn damage_is_an_error_and_no_panic(
         records in prop::collection::vec(record(), 1..9), at in any::<prop::sample::Index>(), byte: u8,
     ) {
-        let mut bytes = encode(&records, 0, Timestamp::default(), &mut Ways::default());
+        let mut bytes = encode(&records, 0, Timestamp::default(), &mut PathDictionary::default());
         let at = at.index(bytes.len());
         bytes[at] ^= byte;
-        if let Ok(block) = Block::read(&bytes) {
-            let mut ways = Vec::new();
-            let _ = block.add_ways(&mut ways, |_| true);
-            let _ = block.records(&ways);
+        if let Ok(block) = TrailBlock::read(&bytes) {
+            let mut paths = Vec::new();
+            let _ = block.add_paths(&mut paths, |_| true);
+            let _ = block.records(&paths);
         }
     }
 }
