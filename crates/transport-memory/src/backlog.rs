@@ -33,7 +33,7 @@ pub struct NativeDeadLetter {
 
 /// The state of a subscription.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct SubscriptionStats {
     /// Whether a runtime owns the subscription: then the runtime counts attempts and writes dead
     /// letters.
     pub owned: bool,
@@ -54,7 +54,7 @@ pub struct Standing {
 
 /// The result of a sweep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Swept {
+pub struct SweepResult {
     /// Messages that can now be delivered again.
     pub redelivered: u64,
     /// Stale messages of owned subscriptions. The owner still has them, so they are not delivered
@@ -64,33 +64,33 @@ pub struct Swept {
     pub dead_lettered: u64,
 }
 
-/// Identifies one delivery. Each delivery of a message has a new ticket, and the old one is no
+/// Identifies one delivery. Each delivery of a message has a new tag, and the old one is no
 /// longer valid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Ticket(pub(crate) u64);
+pub(crate) struct DeliveryTag(pub(crate) u64);
 
 /// Identifies one source.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Consumer(pub(crate) u64);
+pub(crate) struct ConsumerId(pub(crate) u64);
 
 #[derive(Debug, Clone, Copy)]
-enum Place {
+enum EntryState {
     Ready,
-    Resting {
+    Delayed {
         until: Duration,
     },
     InFlight {
         until: Duration,
-        ticket: Ticket,
-        consumer: Consumer,
+        tag: DeliveryTag,
+        consumer: ConsumerId,
     },
 }
 
 #[derive(Debug)]
-struct Entry {
+struct BacklogEntry {
     message: Arc<Message>,
     received: Timestamp,
-    place: Place,
+    state: EntryState,
     redelivered: bool,
     /// How often the delivery failed; stays 0 if the subscription is owned.
     failures: u32,
@@ -98,7 +98,7 @@ struct Entry {
 
 /// A message to deliver.
 #[derive(Debug)]
-pub(crate) struct Taken {
+pub(crate) struct DeliveredMessage {
     pub(crate) message: Arc<Message>,
     pub(crate) received: Timestamp,
     pub(crate) redelivered: bool,
@@ -106,45 +106,45 @@ pub(crate) struct Taken {
 
 #[derive(Debug, Default)]
 pub(crate) struct Backlog {
-    entries: BTreeMap<u64, Entry>,
+    entries: BTreeMap<u64, BacklogEntry>,
     ready: BTreeSet<u64>,
-    resting: BTreeSet<(Duration, u64)>,
+    delayed: BTreeSet<(Duration, u64)>,
     in_flight: BTreeSet<(Duration, u64)>,
     dead_letters: VecDeque<NativeDeadLetter>,
     dead_bytes: u64,
-    standing: Standing,
+    stats: SubscriptionStats,
 }
 
 impl Backlog {
-    pub(crate) fn standing(&self) -> Standing {
-        Standing {
+    pub(crate) fn stats(&self) -> SubscriptionStats {
+        SubscriptionStats {
             in_flight: self.in_flight.len() as u64,
             dead_letters: self.dead_letters.len() as u64,
-            ..self.standing
+            ..self.stats
         }
     }
 
     /// The subscription is owned from now on: its owner counts, so the counts here are reset (I19).
     pub(crate) fn own(&mut self) {
-        self.standing.owned = true;
+        self.stats.owned = true;
         for entry in self.entries.values_mut() {
             entry.failures = 0;
         }
     }
 
     pub(crate) const fn has_room(&self, size: u64, options: &Options) -> bool {
-        options.waiting.have_room(self.standing.held, size)
+        options.waiting.have_room(self.stats.held, size)
     }
 
     /// Adds a message. The caller checks first that there is room.
     pub(crate) fn push(&mut self, number: u64, message: Arc<Message>, received: Timestamp) {
-        self.standing.held.entries += 1;
-        self.standing.held.bytes += message.size();
+        self.stats.held.entries += 1;
+        self.stats.held.bytes += message.size();
         self.ready.insert(number);
-        let entry = Entry {
+        let entry = BacklogEntry {
             message,
             received,
-            place: Place::Ready,
+            state: EntryState::Ready,
             redelivered: false,
             failures: 0,
         };
@@ -152,7 +152,7 @@ impl Backlog {
     }
 
     pub(crate) fn drop_one(&mut self) {
-        self.standing.dropped += 1;
+        self.stats.dropped += 1;
     }
 
     /// The oldest message that can be delivered. Expired messages are removed, unless the
@@ -162,10 +162,10 @@ impl Backlog {
             let number = *self.ready.first()?;
             let entry = self.entries.get(&number)?;
             let over = entry.message.expiry_left(entry.received, wall) == Expiry::Expired;
-            if self.standing.owned || !over {
+            if self.stats.owned || !over {
                 return Some(number);
             }
-            self.standing.expired += 1;
+            self.stats.expired += 1;
             self.remove(number);
         }
     }
@@ -179,11 +179,11 @@ impl Backlog {
         &mut self,
         number: u64,
         qos: QoS,
-        by: (Consumer, Ticket),
+        by: (ConsumerId, DeliveryTag),
         until: Duration,
-    ) -> Option<Taken> {
+    ) -> Option<DeliveredMessage> {
         let entry = self.entries.get_mut(&number)?;
-        let taken = Taken {
+        let taken = DeliveredMessage {
             message: entry.message.clone(),
             received: entry.received,
             redelivered: std::mem::replace(&mut entry.redelivered, true),
@@ -191,12 +191,12 @@ impl Backlog {
         if qos == QoS::AtMostOnce {
             self.remove(number);
         } else {
-            let (consumer, ticket) = by;
+            let (consumer, tag) = by;
             self.put(
                 number,
-                Place::InFlight {
+                EntryState::InFlight {
                     until,
-                    ticket,
+                    tag,
                     consumer,
                 },
             );
@@ -204,21 +204,21 @@ impl Backlog {
         Some(taken)
     }
 
-    /// The source that has the message `number`, if `ticket` is still valid.
-    fn holder(&self, number: u64, ticket: Ticket) -> Option<Consumer> {
-        match self.entries.get(&number)?.place {
-            Place::InFlight {
-                ticket: current,
+    /// The source that has the message `number`, if `tag` is still valid.
+    fn holder(&self, number: u64, tag: DeliveryTag) -> Option<ConsumerId> {
+        match self.entries.get(&number)?.state {
+            EntryState::InFlight {
+                tag: current,
                 consumer,
                 ..
-            } if current == ticket => Some(consumer),
+            } if current == tag => Some(consumer),
             _ => None,
         }
     }
 
     /// Removes a settled message. Returns the source whose window has a free place now.
-    pub(crate) fn settle(&mut self, number: u64, ticket: Ticket) -> Option<Consumer> {
-        let holder = self.holder(number, ticket)?;
+    pub(crate) fn settle(&mut self, number: u64, tag: DeliveryTag) -> Option<ConsumerId> {
+        let holder = self.holder(number, tag)?;
         self.remove(number);
         Some(holder)
     }
@@ -228,62 +228,63 @@ impl Backlog {
     pub(crate) fn leave(
         &mut self,
         number: u64,
-        ticket: Ticket,
+        tag: DeliveryTag,
         now: Duration,
         options: &Options,
-    ) -> Option<Consumer> {
-        let holder = self.holder(number, ticket)?;
+    ) -> Option<ConsumerId> {
+        let holder = self.holder(number, tag)?;
         if !self.is_given_up(number, options) {
             let until = now.saturating_add(options.redelivery_delay);
-            self.put(number, Place::Resting { until });
+            self.put(number, EntryState::Delayed { until });
         }
         Some(holder)
     }
 
     /// Makes the unsettled messages of `consumer` ready for another source. This does not count as
     /// a failed delivery.
-    pub(crate) fn release(&mut self, consumer: Consumer) {
+    pub(crate) fn release(&mut self, consumer: ConsumerId) {
         let of_this = |number: &u64| {
-            let place = self.entries.get(number).map(|entry| entry.place);
-            matches!(place, Some(Place::InFlight { consumer: held, .. }) if held == consumer)
+            let place = self.entries.get(number).map(|entry| entry.state);
+            matches!(place, Some(EntryState::InFlight { consumer: held, .. }) if held == consumer)
         };
         let numbers = self.in_flight.iter().map(|(_, number)| *number);
         for number in numbers.filter(of_this).collect::<Vec<_>>() {
-            self.put(number, Place::Ready);
+            self.put(number, EntryState::Ready);
         }
     }
 
     /// Handles all messages whose time is over. Returns the sources whose windows have free places
     /// now.
-    pub(crate) fn sweep(&mut self, now: Duration, options: &Options) -> (Swept, Vec<Consumer>) {
-        let mut swept = Swept::default();
+    pub(crate) fn sweep(
+        &mut self,
+        now: Duration,
+        options: &Options,
+    ) -> (SweepResult, Vec<ConsumerId>) {
+        let mut swept = SweepResult::default();
         let mut freed = Vec::new();
-        while let Some((until, number)) = self.resting.first().copied()
+        while let Some((until, number)) = self.delayed.first().copied()
             && until <= now
         {
-            self.put(number, Place::Ready);
+            self.put(number, EntryState::Ready);
             swept.redelivered += 1;
         }
         while let Some((until, number)) = self.in_flight.first().copied()
             && until <= now
         {
-            let place = self.entries.get(&number).map(|entry| entry.place);
-            let Some(Place::InFlight {
-                ticket, consumer, ..
-            }) = place
-            else {
+            let place = self.entries.get(&number).map(|entry| entry.state);
+            let Some(EntryState::InFlight { tag, consumer, .. }) = place else {
                 break;
             };
-            if self.standing.owned {
+            if self.stats.owned {
                 // The owner still has the message, because its right to acknowledge exists.
                 // Delivering it again would duplicate it. When the right is dropped, the message
                 // returns by itself.
-                let until = now.saturating_add(options.stale_after.max(SHORTEST));
+                let until = now.saturating_add(options.stale_after.max(MIN_SWEEP_INTERVAL));
                 self.put(
                     number,
-                    Place::InFlight {
+                    EntryState::InFlight {
                         until,
-                        ticket,
+                        tag,
                         consumer,
                     },
                 );
@@ -294,7 +295,7 @@ impl Backlog {
             if self.is_given_up(number, options) {
                 swept.dead_lettered += 1;
             } else {
-                self.put(number, Place::Ready);
+                self.put(number, EntryState::Ready);
                 swept.redelivered += 1;
             }
         }
@@ -303,9 +304,9 @@ impl Backlog {
 
     /// When the next sweep is due.
     pub(crate) fn next_sweep(&self) -> Option<Duration> {
-        let resting = self.resting.first().map(|(until, _)| *until);
+        let delayed = self.delayed.first().map(|(until, _)| *until);
         let in_flight = self.in_flight.first().map(|(until, _)| *until);
-        resting.into_iter().chain(in_flight).min()
+        delayed.into_iter().chain(in_flight).min()
     }
 
     pub(crate) fn dead_letters(&self) -> impl Iterator<Item = &NativeDeadLetter> {
@@ -315,7 +316,7 @@ impl Backlog {
     /// Counts a failed delivery, and gives up the message after `max_deliveries`. Does nothing if
     /// the subscription is owned.
     fn is_given_up(&mut self, number: u64, options: &Options) -> bool {
-        if self.standing.owned {
+        if self.stats.owned {
             return false;
         }
         let Some(entry) = self.entries.get_mut(&number) else {
@@ -340,29 +341,31 @@ impl Backlog {
             self.dead_bytes += size;
             self.dead_letters.push_back(letter);
         } else {
-            self.standing.discarded += 1;
+            self.stats.discarded += 1;
         }
         true
     }
 
-    fn put(&mut self, number: u64, place: Place) {
+    fn put(&mut self, number: u64, place: EntryState) {
         self.unlink(number);
         match place {
-            Place::Ready => drop(self.ready.insert(number)),
-            Place::Resting { until } => drop(self.resting.insert((until, number))),
-            Place::InFlight { until, .. } => drop(self.in_flight.insert((until, number))),
+            EntryState::Ready => drop(self.ready.insert(number)),
+            EntryState::Delayed { until } => drop(self.delayed.insert((until, number))),
+            EntryState::InFlight { until, .. } => drop(self.in_flight.insert((until, number))),
         }
         if let Some(entry) = self.entries.get_mut(&number) {
-            entry.place = place;
+            entry.state = place;
         }
     }
 
     /// Removes the number from the set of its current state.
     fn unlink(&mut self, number: u64) {
-        match self.entries.get(&number).map(|entry| entry.place) {
-            Some(Place::Ready) => drop(self.ready.remove(&number)),
-            Some(Place::Resting { until }) => drop(self.resting.remove(&(until, number))),
-            Some(Place::InFlight { until, .. }) => drop(self.in_flight.remove(&(until, number))),
+        match self.entries.get(&number).map(|entry| entry.state) {
+            Some(EntryState::Ready) => drop(self.ready.remove(&number)),
+            Some(EntryState::Delayed { until }) => drop(self.delayed.remove(&(until, number))),
+            Some(EntryState::InFlight { until, .. }) => {
+                self.in_flight.remove(&(until, number));
+            }
             None => {}
         }
     }
@@ -370,15 +373,15 @@ impl Backlog {
     fn remove(&mut self, number: u64) {
         self.unlink(number);
         if let Some(entry) = self.entries.remove(&number) {
-            self.standing.held.entries -= 1;
-            self.standing.held.bytes -= entry.message.size();
+            self.stats.held.entries -= 1;
+            self.stats.held.bytes -= entry.message.size();
         }
     }
 }
 
 /// The shortest time before a sweep checks an owned message again. Without it, a sweep would never
 /// end if `stale_after` is zero.
-const SHORTEST: Duration = Duration::from_millis(1);
+const MIN_SWEEP_INTERVAL: Duration = Duration::from_millis(1);
 
 #[cfg(test)]
 mod tests;

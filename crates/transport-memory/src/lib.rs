@@ -54,9 +54,9 @@ mod sink;
 mod source;
 mod state;
 
-pub use backlog::{NativeDeadLetter, Standing, Swept};
+pub use backlog::{NativeDeadLetter, SubscriptionStats, SweepResult};
 pub use broker::MemoryBroker;
-pub use options::{Bounds, Options};
+pub use options::{MemoryLimits, Options};
 pub use sink::MemorySink;
 pub use source::MemorySource;
-pub use state::Published;
+pub use state::MemoryPublishResult;

@@ -7,7 +7,7 @@ use bridge_core::{
 use tokio::sync::watch;
 
 use crate::MemoryBroker;
-use crate::state::Published;
+use crate::state::MemoryPublishResult;
 
 /// A session that publishes to a [`MemoryBroker`]. Connected until it is closed.
 ///
@@ -54,9 +54,9 @@ impl MemorySink {
             QoS::AtLeastOnce | QoS::ExactlyOnce => Acknowledgement::PubAck,
         };
         let (code, reason_string) = match self.broker.publish(&self.client, outgoing) {
-            Published::To(0) => (ReasonCode::NO_MATCHING_SUBSCRIBERS, None),
-            Published::To(_) => (ReasonCode::SUCCESS, None),
-            Published::NoRoom => (
+            MemoryPublishResult::To(0) => (ReasonCode::NO_MATCHING_SUBSCRIBERS, None),
+            MemoryPublishResult::To(_) => (ReasonCode::SUCCESS, None),
+            MemoryPublishResult::NoRoom => (
                 ReasonCode::QUOTA_EXCEEDED,
                 Some("a subscription or the store of retained messages is full".to_owned()),
             ),

@@ -7,46 +7,47 @@ use bridge_core::{
 };
 
 use crate::MemoryBroker;
-use crate::backlog::{Consumer, Taken, Ticket};
-use crate::state::{Key, Step};
+use crate::backlog::{ConsumerId, DeliveredMessage, DeliveryTag};
+use crate::state::{ConsumerStep, SubscriptionKey};
 
 /// A session that receives messages from a [`MemoryBroker`]. When it is dropped or closed, its
 /// unsettled messages stay with the subscriptions, and the next source of the client gets them.
 #[derive(Debug)]
 pub struct MemorySource {
     broker: MemoryBroker,
-    consumer: Consumer,
+    consumer: ConsumerId,
 }
 
 impl MemorySource {
-    pub(crate) const fn new(broker: MemoryBroker, consumer: Consumer) -> Self {
+    pub(crate) const fn new(broker: MemoryBroker, consumer: ConsumerId) -> Self {
         Self { broker, consumer }
     }
 
     /// Closes the source and ends its subscriptions with all their messages. The subscription of a
     /// share group ends with its last source.
     pub fn unsubscribe(self) {
-        self.broker.change(|state, _| state.end(self.consumer));
+        self.broker
+            .with_state_mut(|state, _| state.end(self.consumer));
     }
 
     async fn wait(&self) -> Option<Delivery> {
         loop {
-            let bell = self.broker.bell().notified();
+            let bell = self.broker.notify().notified();
             tokio::pin!(bell);
             // From now on, no notification is missed.
             bell.as_mut().enable();
             let (step, now) = self
                 .broker
-                .look(|state, now| (state.step(self.consumer, now), now));
+                .with_state(|state, now| (state.step(self.consumer, now), now));
             match step {
-                Step::Deliver {
+                ConsumerStep::Deliver {
                     key,
                     number,
                     ticket,
                     qos,
                     taken,
                 } => {
-                    let claim = Claim {
+                    let claim = UnackedDelivery {
                         broker: self.broker.clone(),
                         key,
                         number,
@@ -54,9 +55,9 @@ impl MemorySource {
                     };
                     return Some(delivery(claim, qos, taken));
                 }
-                Step::Closed => return None,
-                Step::Wait(None) => bell.await,
-                Step::Wait(Some(until)) => {
+                ConsumerStep::Closed => return None,
+                ConsumerStep::Wait(None) => bell.await,
+                ConsumerStep::Wait(Some(until)) => {
                     let pause = tokio::time::sleep(until.saturating_sub(now.monotonic));
                     tokio::select! {
                         () = bell => {}
@@ -68,7 +69,7 @@ impl MemorySource {
     }
 }
 
-fn delivery(claim: Claim, qos: QoS, taken: Taken) -> Delivery {
+fn delivery(claim: UnackedDelivery, qos: QoS, taken: DeliveredMessage) -> Delivery {
     Delivery {
         message: Message {
             qos,
@@ -77,7 +78,7 @@ fn delivery(claim: Claim, qos: QoS, taken: Taken) -> Delivery {
         // The expiry interval starts at this time: the broker itself does not reduce it.
         received: taken.received,
         redelivered: taken.redelivered,
-        acknowledge: Box::new(Receipt(Some(claim))),
+        acknowledge: Box::new(MemoryAckHandle(Some(claim))),
     }
 }
 
@@ -94,7 +95,7 @@ impl Source for MemorySource {
         Box::pin(async move {
             let found = self
                 .broker
-                .change(|state, _| state.own(self.consumer, stream, group));
+                .with_state_mut(|state, _| state.own(self.consumer, stream, group));
             found.then_some(()).ok_or(NotOwned::NoSuchSubscription)
         })
     }
@@ -102,7 +103,7 @@ impl Source for MemorySource {
     fn state(&self) -> SourceState {
         let attached = self
             .broker
-            .look(|state, _| state.is_attached(self.consumer));
+            .with_state(|state, _| state.is_attached(self.consumer));
         if attached {
             SourceState::Subscribed
         } else {
@@ -111,36 +112,40 @@ impl Source for MemorySource {
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        Box::pin(async { self.broker.change(|state, _| state.detach(self.consumer)) })
+        Box::pin(async {
+            self.broker
+                .with_state_mut(|state, _| state.detach(self.consumer));
+        })
     }
 }
 
 impl Drop for MemorySource {
     fn drop(&mut self) {
-        self.broker.change(|state, _| state.detach(self.consumer));
+        self.broker
+            .with_state_mut(|state, _| state.detach(self.consumer));
     }
 }
 
 /// One delivery of one message.
 #[derive(Debug)]
-struct Claim {
+struct UnackedDelivery {
     broker: MemoryBroker,
-    key: Key,
+    key: SubscriptionKey,
     number: u64,
-    ticket: Ticket,
+    ticket: DeliveryTag,
 }
 
 /// The right to acknowledge a delivery. Dropping it unused leaves the message.
 #[derive(Debug)]
-struct Receipt(Option<Claim>);
+struct MemoryAckHandle(Option<UnackedDelivery>);
 
-impl Acknowledge for Receipt {
+impl Acknowledge for MemoryAckHandle {
     fn settled(mut self: Box<Self>) {
         if let Some(claim) = self.0.take() {
             let (key, number, ticket) = (&claim.key, claim.number, claim.ticket);
             claim
                 .broker
-                .change(|state, _| state.settle(key, number, ticket));
+                .with_state_mut(|state, _| state.settle(key, number, ticket));
         }
     }
 
@@ -149,13 +154,13 @@ impl Acknowledge for Receipt {
     }
 }
 
-impl Drop for Receipt {
+impl Drop for MemoryAckHandle {
     fn drop(&mut self) {
         if let Some(claim) = self.0.take() {
             let (key, number, ticket) = (&claim.key, claim.number, claim.ticket);
             claim
                 .broker
-                .change(|state, now| state.leave(key, number, ticket, now.monotonic));
+                .with_state_mut(|state, now| state.leave(key, number, ticket, now.monotonic));
         }
     }
 }

@@ -8,39 +8,42 @@ use std::time::Duration;
 use bridge_core::{Message, Name, QoS, Quantity, Subscription, Timestamp, Topic, TopicFilter};
 
 use crate::Options;
-use crate::backlog::{Backlog, Consumer, NativeDeadLetter, Standing, Swept, Taken, Ticket};
+use crate::backlog::{
+    Backlog, ConsumerId, DeliveredMessage, DeliveryTag, NativeDeadLetter, SubscriptionStats,
+    SweepResult,
+};
 
 /// The receiver of a subscription: one client, or any source of a share group.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Reader {
+pub(crate) enum Recipient {
     Client(Name),
     Group(String),
 }
 
 /// Identifies a subscription.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Key {
+pub(crate) struct SubscriptionKey {
     pub(crate) stream: String,
-    pub(crate) reader: Reader,
+    pub(crate) recipient: Recipient,
 }
 
-impl Key {
+impl SubscriptionKey {
     /// The key of the subscription of `client` to `stream`. The share group comes from `group` or
     /// from the filter.
     pub(crate) fn new(client: &Name, stream: &TopicFilter, group: Option<&str>) -> Self {
         let reader = match group.or(stream.share_group()) {
-            Some(group) => Reader::Group(group.to_owned()),
-            None => Reader::Client(client.clone()),
+            Some(group) => Recipient::Group(group.to_owned()),
+            None => Recipient::Client(client.clone()),
         };
         Self {
             stream: stream.pattern().to_owned(),
-            reader,
+            recipient: reader,
         }
     }
 }
 
 #[derive(Debug)]
-struct Stream {
+struct SubscriptionState {
     filter: TopicFilter,
     qos: QoS,
     no_local: bool,
@@ -48,28 +51,28 @@ struct Stream {
 }
 
 #[derive(Debug)]
-struct Attached {
+struct AttachedConsumer {
     client: Name,
-    keys: Vec<Key>,
+    keys: Vec<SubscriptionKey>,
     in_flight: u64,
 }
 
 #[derive(Debug)]
-struct Retained {
+struct RetainedMessage {
     message: Arc<Message>,
     received: Timestamp,
 }
 
 /// The times at which a call is made.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Now {
+pub(crate) struct CallTime {
     pub(crate) wall: Timestamp,
     pub(crate) monotonic: Duration,
 }
 
 /// The result of a publish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Published {
+pub enum MemoryPublishResult {
     /// This many subscriptions have matched the message.
     To(usize),
     /// A subscription or the store of retained messages has no room. No subscription gets the
@@ -79,13 +82,13 @@ pub enum Published {
 
 /// The next step of a source.
 #[derive(Debug)]
-pub(crate) enum Step {
+pub(crate) enum ConsumerStep {
     Deliver {
-        key: Key,
+        key: SubscriptionKey,
         number: u64,
-        ticket: Ticket,
+        ticket: DeliveryTag,
         qos: QoS,
-        taken: Taken,
+        taken: DeliveredMessage,
     },
     /// There is no message. Check again at the given time, if any.
     Wait(Option<Duration>),
@@ -94,17 +97,17 @@ pub(crate) enum Step {
 }
 
 #[derive(Debug)]
-pub(crate) struct State {
+pub(crate) struct MemoryBrokerState {
     options: Options,
-    streams: BTreeMap<Key, Stream>,
-    attached: BTreeMap<Consumer, Attached>,
-    retained: BTreeMap<Topic, Retained>,
+    streams: BTreeMap<SubscriptionKey, SubscriptionState>,
+    attached: BTreeMap<ConsumerId, AttachedConsumer>,
+    retained: BTreeMap<Topic, RetainedMessage>,
     retained_bytes: u64,
     not_retained: u64,
     next: u64,
 }
 
-impl State {
+impl MemoryBrokerState {
     pub(crate) const fn new(options: Options) -> Self {
         Self {
             options,
@@ -131,23 +134,28 @@ impl State {
     }
 
     /// Adds a message to every subscription that matches it, or to none.
-    pub(crate) fn publish(&mut self, from: &Name, message: Message, wall: Timestamp) -> Published {
+    pub(crate) fn publish(
+        &mut self,
+        from: &Name,
+        message: Message,
+        wall: Timestamp,
+    ) -> MemoryPublishResult {
         let size = message.size();
         let mut keep = message.retain && self.options.retained.is_some();
         if keep && !message.payload.is_empty() && !self.has_room_to_retain(&message.topic, size) {
             if message.qos > QoS::AtMostOnce {
-                return Published::NoRoom;
+                return MemoryPublishResult::NoRoom;
             }
             keep = false;
             self.not_retained += 1;
         }
         let targets = self.targets(from, &message.topic);
-        let full = |key: &Key| {
+        let full = |key: &SubscriptionKey| {
             let stream = self.streams.get(key);
             stream.is_some_and(|s| !s.backlog.has_room(size, &self.options))
         };
         if message.qos > QoS::AtMostOnce && targets.iter().any(full) {
-            return Published::NoRoom;
+            return MemoryPublishResult::NoRoom;
         }
         let number = self.number();
         let message = Arc::new(message);
@@ -164,21 +172,21 @@ impl State {
         if keep {
             self.retain(message, wall);
         }
-        Published::To(targets.len())
+        MemoryPublishResult::To(targets.len())
     }
 
     /// The subscriptions that get a message: one for each client, and all share groups.
-    fn targets(&self, from: &Name, topic: &Topic) -> Vec<Key> {
-        let mut of_client: BTreeMap<&Name, (&Key, QoS)> = BTreeMap::new();
+    fn targets(&self, from: &Name, topic: &Topic) -> Vec<SubscriptionKey> {
+        let mut of_client: BTreeMap<&Name, (&SubscriptionKey, QoS)> = BTreeMap::new();
         let mut targets = Vec::new();
         for (key, stream) in &self.streams {
             if !stream.filter.matches(topic) {
                 continue;
             }
-            match &key.reader {
-                Reader::Group(_) => targets.push(key.clone()),
-                Reader::Client(client) if stream.no_local && client == from => {}
-                Reader::Client(client) => {
+            match &key.recipient {
+                Recipient::Group(_) => targets.push(key.clone()),
+                Recipient::Client(client) if stream.no_local && client == from => {}
+                Recipient::Client(client) => {
                     let best = of_client.entry(client).or_insert((key, stream.qos));
                     if stream.qos > best.1 {
                         *best = (key, stream.qos);
@@ -206,21 +214,22 @@ impl State {
         } else {
             self.retained_bytes += message.size();
             let topic = message.topic.clone();
-            self.retained.insert(topic, Retained { message, received })
+            self.retained
+                .insert(topic, RetainedMessage { message, received })
         };
         self.retained_bytes -= earlier.map_or(0, |old| old.message.size());
     }
 
     /// Attaches a source of `client`, and closes an earlier source of the same client. The messages
     /// of its subscriptions are kept.
-    pub(crate) fn attach(&mut self, client: Name, subscriptions: &[Subscription]) -> Consumer {
+    pub(crate) fn attach(&mut self, client: Name, subscriptions: &[Subscription]) -> ConsumerId {
         let earlier = self.attached.iter().find(|(_, one)| one.client == client);
         if let Some(earlier) = earlier.map(|(consumer, _)| *consumer) {
             self.detach(earlier);
         }
         let mut keys = Vec::new();
         for asked in subscriptions {
-            let key = Key::new(&client, &asked.filter, None);
+            let key = SubscriptionKey::new(&client, &asked.filter, None);
             // QoS 2 messages are delivered with QoS 1: the two steps of QoS 2 have no benefit
             // within one process.
             let qos = asked.qos.min(QoS::AtLeastOnce);
@@ -234,8 +243,8 @@ impl State {
                 keys.push(key);
             }
         }
-        let consumer = Consumer(self.number());
-        let attached = Attached {
+        let consumer = ConsumerId(self.number());
+        let attached = AttachedConsumer {
             client,
             keys,
             in_flight: 0,
@@ -244,10 +253,10 @@ impl State {
         consumer
     }
 
-    fn subscribe(&mut self, key: Key, asked: &Subscription, qos: QoS) {
+    fn subscribe(&mut self, key: SubscriptionKey, asked: &Subscription, qos: QoS) {
         let mut backlog = Backlog::default();
         // A shared subscription gets no retained messages: MQTT 5 §4.8.2.
-        if matches!(key.reader, Reader::Client(_)) {
+        if matches!(key.recipient, Recipient::Client(_)) {
             for (topic, retained) in &self.retained {
                 let room = backlog.has_room(retained.message.size(), &self.options);
                 if asked.filter.matches(topic) && room {
@@ -256,7 +265,7 @@ impl State {
                 }
             }
         }
-        let stream = Stream {
+        let stream = SubscriptionState {
             filter: asked.filter.clone(),
             qos,
             no_local: asked.no_local,
@@ -267,7 +276,7 @@ impl State {
 
     /// Closes a source. Its unsettled messages are ready for the next source of the client or of
     /// the group.
-    pub(crate) fn detach(&mut self, consumer: Consumer) {
+    pub(crate) fn detach(&mut self, consumer: ConsumerId) {
         let Some(attached) = self.attached.remove(&consumer) else {
             return;
         };
@@ -280,7 +289,7 @@ impl State {
 
     /// Closes a source and ends its subscriptions. The subscription of a share group ends with its
     /// last attached source.
-    pub(crate) fn end(&mut self, consumer: Consumer) {
+    pub(crate) fn end(&mut self, consumer: ConsumerId) {
         let keys = self.attached.get(&consumer).map(|one| one.keys.clone());
         self.detach(consumer);
         for key in keys.unwrap_or_default() {
@@ -294,16 +303,20 @@ impl State {
     /// subscription.
     pub(crate) fn own(
         &mut self,
-        consumer: Consumer,
+        consumer: ConsumerId,
         stream: &TopicFilter,
         group: Option<&str>,
     ) -> bool {
         let Some(attached) = self.attached.get(&consumer) else {
             return false;
         };
-        let wanted = Key::new(&attached.client, stream, group);
+        let wanted = SubscriptionKey::new(&attached.client, stream, group);
         let mut found = false;
-        for key in attached.keys.iter().filter(|k| k.reader == wanted.reader) {
+        for key in attached
+            .keys
+            .iter()
+            .filter(|k| k.recipient == wanted.recipient)
+        {
             // The source may have a wider filter than the owner names, or several narrower ones.
             if let Some(mine) = self.streams.get_mut(key)
                 && (mine.filter.covers(stream) || stream.covers(&mine.filter))
@@ -316,15 +329,15 @@ impl State {
     }
 
     /// The next step for `consumer`: it gets the oldest message of all its subscriptions.
-    pub(crate) fn step(&mut self, consumer: Consumer, now: Now) -> Step {
+    pub(crate) fn step(&mut self, consumer: ConsumerId, now: CallTime) -> ConsumerStep {
         let Some(attached) = self.attached.get(&consumer) else {
-            return Step::Closed;
+            return ConsumerStep::Closed;
         };
         let keys = attached.keys.clone();
         self.sweep_some(&keys, now.monotonic);
         let window = u64::from(self.options.max_in_flight.get());
         let in_flight = self.attached.get(&consumer).map_or(0, |one| one.in_flight);
-        let mut oldest: Option<(u64, &Key)> = None;
+        let mut oldest: Option<(u64, &SubscriptionKey)> = None;
         for key in keys.iter().filter(|_| in_flight < window) {
             let ready = self.streams.get_mut(key);
             let ready = ready.and_then(|stream| stream.backlog.first_ready(now.wall));
@@ -335,11 +348,17 @@ impl State {
             }
         }
         let delivered = oldest.and_then(|(number, key)| self.deliver(consumer, number, key, now));
-        delivered.unwrap_or_else(|| Step::Wait(self.next_sweep(&keys)))
+        delivered.unwrap_or_else(|| ConsumerStep::Wait(self.next_sweep(&keys)))
     }
 
-    fn deliver(&mut self, consumer: Consumer, number: u64, key: &Key, now: Now) -> Option<Step> {
-        let ticket = Ticket(self.number());
+    fn deliver(
+        &mut self,
+        consumer: ConsumerId,
+        number: u64,
+        key: &SubscriptionKey,
+        now: CallTime,
+    ) -> Option<ConsumerStep> {
+        let ticket = DeliveryTag(self.number());
         let stream = self.streams.get_mut(key)?;
         let (mine, until) = (stream.qos, now.monotonic + self.options.stale_after);
         let qos = stream.backlog.qos_of(number)?.min(mine);
@@ -352,7 +371,7 @@ impl State {
             attached.in_flight += 1;
         }
         let key = key.clone();
-        Some(Step::Deliver {
+        Some(ConsumerStep::Deliver {
             key,
             number,
             ticket,
@@ -361,33 +380,39 @@ impl State {
         })
     }
 
-    fn next_sweep(&self, keys: &[Key]) -> Option<Duration> {
+    fn next_sweep(&self, keys: &[SubscriptionKey]) -> Option<Duration> {
         let streams = keys.iter().filter_map(|key| self.streams.get(key));
         streams
             .filter_map(|stream| stream.backlog.next_sweep())
             .min()
     }
 
-    pub(crate) fn settle(&mut self, key: &Key, number: u64, ticket: Ticket) {
+    pub(crate) fn settle(&mut self, key: &SubscriptionKey, number: u64, ticket: DeliveryTag) {
         let stream = self.streams.get_mut(key);
         let holder = stream.and_then(|stream| stream.backlog.settle(number, ticket));
         self.freed(holder);
     }
 
-    pub(crate) fn leave(&mut self, key: &Key, number: u64, ticket: Ticket, now: Duration) {
+    pub(crate) fn leave(
+        &mut self,
+        key: &SubscriptionKey,
+        number: u64,
+        ticket: DeliveryTag,
+        now: Duration,
+    ) {
         let stream = self.streams.get_mut(key);
         let holder =
             stream.and_then(|stream| stream.backlog.leave(number, ticket, now, &self.options));
         self.freed(holder);
     }
 
-    pub(crate) fn sweep(&mut self, now: Duration) -> Swept {
-        let keys: Vec<Key> = self.streams.keys().cloned().collect();
+    pub(crate) fn sweep(&mut self, now: Duration) -> SweepResult {
+        let keys: Vec<SubscriptionKey> = self.streams.keys().cloned().collect();
         self.sweep_some(&keys, now)
     }
 
-    fn sweep_some(&mut self, keys: &[Key], now: Duration) -> Swept {
-        let mut sum = Swept::default();
+    fn sweep_some(&mut self, keys: &[SubscriptionKey], now: Duration) -> SweepResult {
+        let mut sum = SweepResult::default();
         for key in keys {
             let Some(stream) = self.streams.get_mut(key) else {
                 continue;
@@ -401,7 +426,7 @@ impl State {
         sum
     }
 
-    fn freed(&mut self, holders: impl IntoIterator<Item = Consumer>) {
+    fn freed(&mut self, holders: impl IntoIterator<Item = ConsumerId>) {
         for holder in holders {
             if let Some(attached) = self.attached.get_mut(&holder) {
                 attached.in_flight = attached.in_flight.saturating_sub(1);
@@ -409,16 +434,16 @@ impl State {
         }
     }
 
-    pub(crate) fn is_attached(&self, consumer: Consumer) -> bool {
+    pub(crate) fn is_attached(&self, consumer: ConsumerId) -> bool {
         self.attached.contains_key(&consumer)
     }
 
-    pub(crate) fn standing(&self, key: &Key) -> Option<Standing> {
+    pub(crate) fn stats(&self, key: &SubscriptionKey) -> Option<SubscriptionStats> {
         let stream = self.streams.get(key)?;
-        Some(stream.backlog.standing())
+        Some(stream.backlog.stats())
     }
 
-    pub(crate) fn dead_letters(&self, key: &Key) -> Vec<NativeDeadLetter> {
+    pub(crate) fn dead_letters(&self, key: &SubscriptionKey) -> Vec<NativeDeadLetter> {
         let stream = self.streams.get(key);
         let letters = stream.into_iter().flat_map(|s| s.backlog.dead_letters());
         letters.cloned().collect()

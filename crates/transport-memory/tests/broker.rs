@@ -10,7 +10,9 @@ use bridge_core::{
     Answer, Delivery, LocalRefusal, ManualClock, Message, Name, NotAdmitted, QoS, ReasonCode, Sink,
     Source, SourceState, Subscription, Timestamp, Topic, TopicFilter,
 };
-use bridge_transport_memory::{Bounds, MemoryBroker, MemorySource, Options, Published};
+use bridge_transport_memory::{
+    MemoryBroker, MemoryLimits, MemoryPublishResult, MemorySource, Options,
+};
 
 fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
@@ -60,7 +62,7 @@ fn drain(source: &MemorySource) -> Vec<String> {
     got
 }
 
-fn publish(broker: &MemoryBroker, topic: &str, payload: &str) -> Published {
+fn publish(broker: &MemoryBroker, topic: &str, payload: &str) -> MemoryPublishResult {
     broker.publish(&name("writer"), message(topic, payload))
 }
 
@@ -71,9 +73,9 @@ async fn each_client_gets_one_copy_and_each_share_group_one() {
     let other = broker.source(name("other"), &[asking("#")]);
     let first = broker.source(name("first"), &[asking("$share/g/a/#")]);
     let second = broker.source(name("second"), &[asking("$share/g/a/#")]);
-    assert_eq!(publish(&broker, "a/b", "1"), Published::To(3));
-    assert_eq!(publish(&broker, "c/b", "2"), Published::To(2));
-    assert_eq!(publish(&broker, "$SYS/b", "3"), Published::To(0));
+    assert_eq!(publish(&broker, "a/b", "1"), MemoryPublishResult::To(3));
+    assert_eq!(publish(&broker, "c/b", "2"), MemoryPublishResult::To(2));
+    assert_eq!(publish(&broker, "$SYS/b", "3"), MemoryPublishResult::To(0));
     assert_eq!(drain(&both), ["1", "2"]);
     assert_eq!(drain(&other), ["1", "2"]);
     let shared: Vec<_> = [drain(&first), drain(&second)].concat();
@@ -125,8 +127,8 @@ async fn a_message_that_is_left_or_dropped_is_redelivered() {
     let again = deliver(&source).unwrap();
     assert!(again.redelivered);
     again.acknowledge.settled();
-    let standing = broker.standing(&name("reader"), &filter("#")).unwrap();
-    assert_eq!((standing.held.entries, standing.in_flight), (0, 0));
+    let stats = broker.stats(&name("reader"), &filter("#")).unwrap();
+    assert_eq!((stats.held.entries, stats.in_flight), (0, 0));
 }
 
 #[tokio::test(start_paused = true)]
@@ -146,8 +148,8 @@ async fn without_an_owner_a_failing_message_becomes_a_native_dead_letter() {
     assert!(deliver(&source).is_none());
     let dead = broker.dead_letters(&name("reader"), &filter("#"));
     assert_eq!((dead.len(), dead[0].failures), (1, 3));
-    let standing = broker.standing(&name("reader"), &filter("#")).unwrap();
-    assert_eq!((standing.held.entries, standing.owned), (0, false));
+    let stats = broker.stats(&name("reader"), &filter("#")).unwrap();
+    assert_eq!((stats.held.entries, stats.owned), (0, false));
 }
 
 /// The time of the tokio runtime, which is paused: it only advances when all tasks wait.
@@ -191,7 +193,7 @@ async fn the_next_source_of_a_client_gets_the_messages_of_a_closed_one() {
     let last = broker.source(name("reader"), &[asking("#")]);
     assert_eq!(next.state(), SourceState::Down);
     last.unsubscribe();
-    assert_eq!(publish(&broker, "t", "4"), Published::To(0));
+    assert_eq!(publish(&broker, "t", "4"), MemoryPublishResult::To(0));
 }
 
 #[tokio::test]
@@ -213,7 +215,7 @@ async fn the_window_limits_the_messages_in_flight() {
 #[tokio::test]
 async fn a_full_subscription_refuses_a_message_for_all_subscriptions() {
     let (broker, _) = broker(Options {
-        waiting: Bounds {
+        waiting: MemoryLimits {
             max_entries: 1,
             max_bytes: 100,
         },
@@ -237,8 +239,8 @@ async fn a_full_subscription_refuses_a_message_for_all_subscriptions() {
     careless.qos = QoS::AtMostOnce;
     code(careless.into()).await;
     assert_eq!(drain(&other), ["3"]);
-    let standing = broker.standing(&name("slow"), &filter("a")).unwrap();
-    assert_eq!((standing.held.entries, standing.dropped), (1, 1));
+    let stats = broker.stats(&name("slow"), &filter("a")).unwrap();
+    assert_eq!((stats.held.entries, stats.dropped), (1, 1));
     assert_eq!(drain(&slow), ["1"]);
     assert_eq!(code(message("a", "4").into()).await, ReasonCode::SUCCESS);
     let large = sink.publish(message("a", &"x".repeat(101)).into()).await;
@@ -300,8 +302,8 @@ async fn i19_a_mark_reaches_the_subscriptions_that_its_owner_reads_and_no_other(
         .await
         .unwrap();
     let owned = |client: &str, stream: &str| {
-        let standing = broker.standing(&name(client), &filter(stream));
-        standing.unwrap().owned
+        let stats = broker.stats(&name(client), &filter(stream));
+        stats.unwrap().owned
     };
     assert!(owned("me", "a/#"), "the owner receives a part of it");
     assert!(!owned("me", "b") && !owned("me", "$share/g/a/#") && !owned("other", "a/#"));

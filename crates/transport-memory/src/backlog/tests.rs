@@ -3,11 +3,11 @@ use std::num::NonZeroU32;
 use bridge_core::Topic;
 
 use super::*;
-use crate::Bounds;
+use crate::MemoryLimits;
 
 const SECOND: Duration = Duration::from_secs(1);
 const WALL: Timestamp = Timestamp::from_millis(1_000_000);
-const ME: Consumer = Consumer(7);
+const ME: ConsumerId = ConsumerId(7);
 
 fn options() -> Options {
     Options {
@@ -30,19 +30,19 @@ fn with(payloads: &[&str]) -> Backlog {
     backlog
 }
 
-/// Takes the first message at `now` with `ticket`, and returns its number.
-fn take(backlog: &mut Backlog, ticket: u64, now: Duration) -> Option<(u64, Taken)> {
+/// Takes the first message at `now` with `tag`, and returns its number.
+fn take(backlog: &mut Backlog, tag: u64, now: Duration) -> Option<(u64, DeliveredMessage)> {
     let number = backlog.first_ready(WALL)?;
     let until = now + options().stale_after;
-    let by = (ME, Ticket(ticket));
+    let by = (ME, DeliveryTag(tag));
     let taken = backlog.take(number, QoS::AtLeastOnce, by, until)?;
     Some((number, taken))
 }
 
 /// Whether each message is in exactly one set, and nothing else is kept.
 fn is_consistent(backlog: &Backlog) -> bool {
-    let lines = backlog.ready.len() + backlog.resting.len() + backlog.in_flight.len();
-    lines == backlog.entries.len() && lines as u64 == backlog.standing.held.entries
+    let lines = backlog.ready.len() + backlog.delayed.len() + backlog.in_flight.len();
+    lines == backlog.entries.len() && lines as u64 == backlog.stats.held.entries
 }
 
 #[test]
@@ -53,7 +53,7 @@ fn without_an_owner_a_message_that_is_always_left_becomes_a_dead_letter() {
         let (number, taken) = take(&mut backlog, round, now).unwrap();
         assert_eq!((number, taken.redelivered), (1, round > 1));
         assert_eq!(
-            backlog.leave(1, Ticket(round), now, &options()),
+            backlog.leave(1, DeliveryTag(round), now, &options()),
             Some(ME),
             "its place in the window is free"
         );
@@ -66,7 +66,7 @@ fn without_an_owner_a_message_that_is_always_left_becomes_a_dead_letter() {
         (&dead[0].message.payload[..], dead[0].failures),
         (&b"a"[..], 3)
     );
-    assert_eq!((dead.len(), backlog.standing().held.entries), (1, 1));
+    assert_eq!((dead.len(), backlog.stats().held.entries), (1, 1));
     assert_eq!(take(&mut backlog, 9, now).unwrap().0, 2);
 }
 
@@ -74,7 +74,7 @@ fn without_an_owner_a_message_that_is_always_left_becomes_a_dead_letter() {
 fn a_message_that_was_left_is_delivered_again_after_a_delay() {
     let mut backlog = with(&["a"]);
     take(&mut backlog, 1, Duration::ZERO).unwrap();
-    backlog.leave(1, Ticket(1), Duration::ZERO, &options());
+    backlog.leave(1, DeliveryTag(1), Duration::ZERO, &options());
     assert_eq!(backlog.next_sweep(), Some(SECOND));
     backlog.sweep(Duration::from_millis(999), &options());
     assert!(take(&mut backlog, 2, SECOND).is_none());
@@ -90,7 +90,7 @@ fn without_an_owner_a_stale_message_counts_as_failed_and_its_late_acknowledgemen
     let (swept, freed) = backlog.sweep(30 * SECOND, &options());
     assert_eq!((swept.redelivered, freed), (1, vec![ME]));
     assert_eq!(
-        backlog.settle(1, Ticket(1)),
+        backlog.settle(1, DeliveryTag(1)),
         None,
         "the ticket is no longer valid"
     );
@@ -99,7 +99,7 @@ fn without_an_owner_a_stale_message_counts_as_failed_and_its_late_acknowledgemen
     take(&mut backlog, 3, 60 * SECOND).unwrap();
     let (swept, _) = backlog.sweep(90 * SECOND, &options());
     assert_eq!(swept.dead_lettered, 1);
-    assert_eq!(backlog.standing().held, Quantity::default());
+    assert_eq!(backlog.stats().held, Quantity::default());
     assert!(is_consistent(&backlog));
 }
 
@@ -110,21 +110,21 @@ fn i19_once_owned_no_number_of_nacks_reaches_a_ceiling() {
     let mut now = Duration::ZERO;
     for round in 1..=2 {
         take(&mut backlog, round, now).unwrap();
-        backlog.leave(1, Ticket(round), now, &options());
+        backlog.leave(1, DeliveryTag(round), now, &options());
         now += SECOND;
         backlog.sweep(now, &options());
     }
     backlog.own();
     for round in 3..10_003 {
         take(&mut backlog, round, now).unwrap();
-        backlog.leave(1, Ticket(round), now, &options());
+        backlog.leave(1, DeliveryTag(round), now, &options());
         now += SECOND;
         assert_eq!(backlog.sweep(now, &options()).0.redelivered, 1);
         assert!(is_consistent(&backlog));
     }
     assert_eq!(backlog.entries[&1].failures, 0, "nothing is counted");
-    assert_eq!(backlog.standing().held.entries, 1);
-    assert_eq!(backlog.standing().dead_letters, 0);
+    assert_eq!(backlog.stats().held.entries, 1);
+    assert_eq!(backlog.stats().dead_letters, 0);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn i19_once_owned_a_stale_message_is_held_for_who_has_it() {
         assert!(take(&mut backlog, 2, SECOND).is_none(), "delivered twice");
     }
     assert_eq!(
-        backlog.settle(1, Ticket(1)),
+        backlog.settle(1, DeliveryTag(1)),
         Some(ME),
         "the ticket is still valid"
     );
@@ -153,7 +153,7 @@ fn a_sweep_ends_even_if_messages_are_stale_at_once() {
     };
     let mut backlog = with(&["a"]);
     backlog.own();
-    let by = (ME, Ticket(1));
+    let by = (ME, DeliveryTag(1));
     backlog
         .take(1, QoS::AtLeastOnce, by, Duration::ZERO)
         .unwrap();
@@ -169,7 +169,11 @@ fn closing_a_source_does_not_count_as_a_failed_delivery() {
         backlog.release(ME);
     }
     assert_eq!(backlog.entries[&1].failures, 0);
-    assert_eq!(backlog.settle(1, Ticket(18)), None, "the source is gone");
+    assert_eq!(
+        backlog.settle(1, DeliveryTag(18)),
+        None,
+        "the source is gone"
+    );
     let (number, taken) = take(&mut backlog, 99, Duration::ZERO).unwrap();
     assert_eq!((number, taken.redelivered), (1, true));
 }
@@ -178,21 +182,21 @@ fn closing_a_source_does_not_count_as_a_failed_delivery() {
 fn i13_native_dead_letters_have_a_bound() {
     let narrow = Options {
         max_deliveries: NonZeroU32::MIN,
-        dead_letters: Bounds {
+        dead_letters: MemoryLimits {
             max_entries: 2,
             max_bytes: 1 << 20,
         },
         ..options()
     };
     let mut backlog = with(&["a", "b", "c", "d"]);
-    for ticket in 1..=4 {
-        take(&mut backlog, ticket, Duration::ZERO).unwrap();
-        backlog.leave(ticket, Ticket(ticket), Duration::ZERO, &narrow);
+    for tag in 1..=4 {
+        take(&mut backlog, tag, Duration::ZERO).unwrap();
+        backlog.leave(tag, DeliveryTag(tag), Duration::ZERO, &narrow);
     }
-    let standing = backlog.standing();
-    assert_eq!((standing.dead_letters, standing.discarded), (2, 2));
+    let stats = backlog.stats();
+    assert_eq!((stats.dead_letters, stats.discarded), (2, 2));
     assert_eq!(backlog.dead_letters().next().unwrap().message.payload, "a");
-    assert_eq!(standing.held, Quantity::default());
+    assert_eq!(stats.held, Quantity::default());
 }
 
 #[test]
@@ -207,7 +211,7 @@ fn an_expired_message_is_removed_unless_the_subscription_is_owned() {
         }
         let later = WALL.after(11 * SECOND);
         assert_eq!(backlog.first_ready(later).is_some(), owned);
-        assert_eq!(backlog.standing().expired, u64::from(!owned));
+        assert_eq!(backlog.stats().expired, u64::from(!owned));
         assert!(is_consistent(&backlog));
     }
 }
@@ -215,8 +219,8 @@ fn an_expired_message_is_removed_unless_the_subscription_is_owned() {
 #[test]
 fn at_qos_0_a_message_is_gone_when_it_is_delivered() {
     let mut backlog = with(&["a"]);
-    let by = (ME, Ticket(1));
+    let by = (ME, DeliveryTag(1));
     backlog.take(1, QoS::AtMostOnce, by, SECOND).unwrap();
-    assert_eq!(backlog.settle(1, Ticket(1)), None);
+    assert_eq!(backlog.settle(1, DeliveryTag(1)), None);
     assert!(backlog.entries.is_empty() && is_consistent(&backlog));
 }
