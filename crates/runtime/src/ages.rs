@@ -4,7 +4,8 @@
 //! a machine without a battery starts with an old date, which is corrected later. With the wall
 //! clock alone, every message that arrived before the correction would look hours old.
 //!
-//! [`Ages`] notices the jumps during its own life. [`Ages::inherit`] tells it the earlier ones.
+//! [`AgeTracker`] notices the jumps during its own life. [`AgeTracker::inherit`] tells it the
+//! earlier ones.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -14,14 +15,14 @@ use bridge_core::{ClockJumps, Timestamp};
 /// If both clocks differ by no more than this, the wall clock has not jumped: the two clocks are
 /// not read at exactly the same time.
 const TOLERANCE: Duration = Duration::from_secs(1);
-/// How many stretches are remembered.
-const MAX_STRETCHES: usize = 16;
+/// How many periods are remembered.
+const MAX_PERIODS: usize = 16;
 /// 2020-01-01. A clock that shows an earlier time has not been set.
 const EARLIEST_VALID: Timestamp = Timestamp::from_millis(1_577_836_800_000);
 
 /// One reading of both clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Now {
+pub(crate) struct ClockReading {
     /// The wall clock, for everything that is stored or shown.
     pub(crate) wall: Timestamp,
     /// The monotonic clock, for measuring how long something takes.
@@ -30,24 +31,24 @@ pub(crate) struct Now {
 
 /// A period in which nobody set the wall clock.
 #[derive(Debug, Clone, Copy)]
-struct Stretch {
-    began: Now,
-    ended: Now,
+struct ClockPeriod {
+    began: ClockReading,
+    ended: ClockReading,
 }
 
 /// The periods between the jumps of the wall clock, since this value was created.
 #[derive(Debug)]
-pub(crate) struct Ages {
-    stretches: VecDeque<Stretch>,
-    /// The jumps before the latest stretch, as far as the clock remembers them.
+pub(crate) struct AgeTracker {
+    periods: VecDeque<ClockPeriod>,
+    /// The jumps before the latest period, as far as the clock remembers them.
     earlier: ClockJumps,
 }
 
-impl Ages {
-    pub(crate) fn new(now: Now) -> Self {
+impl AgeTracker {
+    pub(crate) fn new(now: ClockReading) -> Self {
         let (began, ended) = (now, now);
         Self {
-            stretches: VecDeque::from([Stretch { began, ended }]),
+            periods: VecDeque::from([ClockPeriod { began, ended }]),
             earlier: ClockJumps::default(),
         }
     }
@@ -60,18 +61,18 @@ impl Ages {
 
     /// Applies the earlier jumps to `then`, unless the clock has shown this time after them.
     fn corrected(&self, then: Timestamp) -> Timestamp {
-        let has_it = |s: &Stretch| (s.began.wall..=s.ended.wall).contains(&then);
-        if self.stretches.iter().any(has_it) {
+        let has_it = |s: &ClockPeriod| (s.began.wall..=s.ended.wall).contains(&then);
+        if self.periods.iter().any(has_it) {
             then
         } else {
             self.earlier.correct(then)
         }
     }
 
-    /// Stores the current readings of both clocks. Begins a new stretch if the wall clock has
+    /// Stores the current readings of both clocks. Begins a new period if the wall clock has
     /// jumped since the last call, and returns whether it has.
-    pub(crate) fn pass(&mut self, now: Now) -> bool {
-        let Some(last) = self.stretches.back_mut() else {
+    pub(crate) fn advance(&mut self, now: ClockReading) -> bool {
+        let Some(last) = self.periods.back_mut() else {
             return false;
         };
         let passed = now.monotonic.saturating_sub(last.ended.monotonic);
@@ -80,19 +81,19 @@ impl Ages {
             last.ended = now;
             return false;
         }
-        if self.stretches.len() >= MAX_STRETCHES {
-            self.stretches.pop_front();
+        if self.periods.len() >= MAX_PERIODS {
+            self.periods.pop_front();
         }
         let (began, ended) = (now, now);
-        self.stretches.push_back(Stretch { began, ended });
+        self.periods.push_back(ClockPeriod { began, ended });
         true
     }
 
     /// The latest reading of both clocks.
-    pub(crate) fn now(&self) -> Now {
-        self.stretches
+    pub(crate) fn now(&self) -> ClockReading {
+        self.periods
             .back()
-            .map_or_else(Now::default, |last| last.ended)
+            .map_or_else(ClockReading::default, |last| last.ended)
     }
 
     /// How long ago the wall clock showed `then`. In doubt it returns the shorter time, because a
@@ -100,7 +101,7 @@ impl Ages {
     pub(crate) fn age(&self, then: Timestamp) -> Duration {
         let (corrected, now) = (self.corrected(then), self.now().wall);
         let age = if corrected == then {
-            self.age_in_stretches(then)
+            self.age_in_periods(then)
         } else {
             now.since(corrected)
         };
@@ -111,30 +112,28 @@ impl Ages {
         age
     }
 
-    /// The time since the first stretch began.
+    /// The time since the first period began.
     fn run_time(&self) -> Duration {
-        self.stretches.front().map_or(Duration::ZERO, |first| {
+        self.periods.front().map_or(Duration::ZERO, |first| {
             self.now().monotonic.saturating_sub(first.began.monotonic)
         })
     }
 
-    fn age_in_stretches(&self, then: Timestamp) -> Duration {
+    fn age_in_periods(&self, then: Timestamp) -> Duration {
         let now = self.now().monotonic;
-        let since = |at: Now| now.saturating_sub(at.monotonic) + at.wall.since(then);
-        for (n, stretch) in self.stretches.iter().enumerate().rev() {
-            if then >= stretch.began.wall {
-                if then <= stretch.ended.wall {
-                    return since(stretch.ended);
+        let since = |at: ClockReading| now.saturating_sub(at.monotonic) + at.wall.since(then);
+        for (n, period) in self.periods.iter().enumerate().rev() {
+            if then >= period.began.wall {
+                if then <= period.ended.wall {
+                    return since(period.ended);
                 }
                 continue;
             }
-            // `then` is not in the stretch before either. It was stored after a jump that had not
+            // `then` is not in the period before either. It was stored after a jump that had not
             // been noticed yet, or by an earlier run.
-            let before = n
-                .checked_sub(1)
-                .and_then(|before| self.stretches.get(before));
+            let before = n.checked_sub(1).and_then(|before| self.periods.get(before));
             if before.is_none_or(|before| then > before.ended.wall) {
-                return since(stretch.began);
+                return since(period.began);
             }
         }
         Duration::ZERO
@@ -147,7 +146,7 @@ impl Ages {
     pub(crate) fn age_of_refusal(&self, then: Timestamp) -> Duration {
         let corrected = self.corrected(then);
         let ahead = self
-            .stretches
+            .periods
             .iter()
             .all(|s| corrected.since(s.ended.wall) > TOLERANCE);
         if ahead {
@@ -164,8 +163,8 @@ mod tests {
 
     const HOUR: Duration = Duration::from_secs(3_600);
 
-    fn at(wall: Duration, monotonic: Duration) -> Now {
-        Now {
+    fn at(wall: Duration, monotonic: Duration) -> ClockReading {
+        ClockReading {
             wall: Timestamp::default().after(wall),
             monotonic,
         }
@@ -174,12 +173,12 @@ mod tests {
     #[test]
     fn case_68_a_message_that_came_before_the_clock_was_corrected_is_as_old_as_it_is() {
         let second = Duration::from_secs(1);
-        let mut ages = Ages::new(at(100 * HOUR, second));
-        let came = Timestamp::default().after(100 * HOUR + 2 * second);
-        ages.pass(at(100 * HOUR + 4 * second, 5 * second));
+        let mut ages = AgeTracker::new(at(100 * HOUR, second));
+        let received = Timestamp::default().after(100 * HOUR + 2 * second);
+        ages.advance(at(100 * HOUR + 4 * second, 5 * second));
         // The clock jumps ahead by six hours. The jump is noticed two seconds later.
-        ages.pass(at(106 * HOUR + 6 * second, 7 * second));
-        assert_eq!(ages.age(came), 4 * second);
+        ages.advance(at(106 * HOUR + 6 * second, 7 * second));
+        assert_eq!(ages.age(received), 4 * second);
         let after = Timestamp::default().after(106 * HOUR + 5 * second);
         assert_eq!(ages.age(after), second);
         // An earlier run stored this timestamp when the clock was right.
@@ -193,11 +192,11 @@ mod tests {
         let mut jumps = ClockJumps::default();
         jumps.record(hour(5), hour(100));
         // The machine boots with an old date again.
-        let mut ages = Ages::new(at(HOUR, HOUR));
+        let mut ages = AgeTracker::new(at(HOUR, HOUR));
         ages.inherit(jumps);
-        ages.pass(at(2 * HOUR, 2 * HOUR));
+        ages.advance(at(2 * HOUR, 2 * HOUR));
         assert_eq!(ages.age(hour(1)), HOUR);
-        ages.pass(at(102 * HOUR, 2 * HOUR));
+        ages.advance(at(102 * HOUR, 2 * HOUR));
         assert_eq!(ages.age(hour(1)), HOUR);
         assert_eq!(ages.age(hour(4)), 3 * HOUR);
         assert_eq!(ages.age_of_refusal(hour(4)), 3 * HOUR);
@@ -206,28 +205,28 @@ mod tests {
     #[test]
     fn a_clock_that_is_set_back_makes_nothing_older_than_it_is() {
         let minute = Duration::from_secs(60);
-        let mut ages = Ages::new(at(100 * HOUR, minute));
-        let came = Timestamp::default().after(100 * HOUR);
-        ages.pass(at(100 * HOUR + minute, 2 * minute));
-        ages.pass(at(99 * HOUR, 3 * minute));
-        assert_eq!(ages.age(came), 2 * minute);
-        ages.pass(at(99 * HOUR + minute, 4 * minute));
+        let mut ages = AgeTracker::new(at(100 * HOUR, minute));
+        let received = Timestamp::default().after(100 * HOUR);
+        ages.advance(at(100 * HOUR + minute, 2 * minute));
+        ages.advance(at(99 * HOUR, 3 * minute));
+        assert_eq!(ages.age(received), 2 * minute);
+        ages.advance(at(99 * HOUR + minute, 4 * minute));
         assert_eq!(ages.age(Timestamp::default().after(99 * HOUR)), minute);
         let future = Timestamp::default().after(200 * HOUR);
         assert_eq!(ages.age(future), Duration::ZERO);
         for n in 0..40 {
-            ages.pass(at((n % 2) * 500 * HOUR, 5 * minute));
+            ages.advance(at((n % 2) * 500 * HOUR, 5 * minute));
         }
-        assert_eq!(ages.stretches.len(), MAX_STRETCHES);
+        assert_eq!(ages.periods.len(), MAX_PERIODS);
     }
 
     #[test]
     fn i10_a_refusal_noted_by_a_clock_that_was_ahead_ages_from_the_start_on() {
         let minute = Duration::from_secs(60);
-        let mut ages = Ages::new(at(100 * HOUR, minute));
+        let mut ages = AgeTracker::new(at(100 * HOUR, minute));
         let ahead = Timestamp::default().after(90_000 * HOUR);
         assert_eq!(ages.age_of_refusal(ahead), Duration::ZERO);
-        ages.pass(at(100 * HOUR + minute, 2 * minute));
+        ages.advance(at(100 * HOUR + minute, 2 * minute));
         assert_eq!(ages.age_of_refusal(ahead), minute);
         assert_eq!(ages.age(ahead), Duration::ZERO, "from another machine");
         let soon = Timestamp::default().after(100 * HOUR + minute + TOLERANCE / 2);
@@ -244,8 +243,8 @@ mod tests {
         for (earlier, set_to) in [(100, 900), (5, 5)] {
             let mut jumps = ClockJumps::default();
             jumps.record(hour(5), hour(earlier));
-            let mut ages = Ages::new(at(4 * HOUR, HOUR));
-            assert!(ages.pass(at(set_to * HOUR, HOUR)));
+            let mut ages = AgeTracker::new(at(4 * HOUR, HOUR));
+            assert!(ages.advance(at(set_to * HOUR, HOUR)));
             jumps.record(hour(4), hour(set_to));
             ages.inherit(jumps);
             assert_eq!(ages.age(hour(1)), 3 * HOUR);
@@ -254,8 +253,8 @@ mod tests {
 
     #[test]
     fn case_80_a_timestamp_of_a_clock_that_was_never_set_ages_from_the_start_on() {
-        let mut ages = Ages::new(at(490_000 * HOUR, HOUR));
-        assert!(!ages.pass(at(490_001 * HOUR, 2 * HOUR)));
+        let mut ages = AgeTracker::new(at(490_000 * HOUR, HOUR));
+        assert!(!ages.advance(at(490_001 * HOUR, 2 * HOUR)));
         assert_eq!(ages.age(Timestamp::default().after(5 * HOUR)), HOUR);
         assert!(ages.age(EARLIEST_VALID) > 50_000 * HOUR);
     }

@@ -17,14 +17,14 @@ use futures_util::future::FutureExt;
 use tokio::sync::Notify;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
-pub(crate) use self::operator::{NotTaken, inject};
-use crate::ages::{Ages, Now};
+pub(crate) use self::operator::{InjectError, inject};
+use crate::ages::{AgeTracker, ClockReading};
 use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
 use crate::session::SessionShare;
-use crate::settlement::Token;
+use crate::settlement::SettlementToken;
 
 /// A binding: one destination of a route.
-pub(crate) struct Binding {
+pub(crate) struct RunningBinding {
     pub(crate) key: BindingKey,
     pub(crate) store: Arc<dyn Store>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -33,33 +33,33 @@ pub(crate) struct Binding {
     /// Puts that the worker does not know of yet.
     puts: Mutex<Vec<(EntryHandle, Pending<Seq>)>>,
     lane: Mutex<Lane>,
-    outlets: Mutex<Outlets>,
+    sink_slots: Mutex<SinkSlots>,
 }
 
 /// The current destination, and the settings that take effect when no message is being sent.
-struct Outlets {
+struct SinkSlots {
     /// `None` when the worker of the binding has ended.
-    now: Option<Outlet>,
-    next: Option<(Arc<LaneConfig>, SessionShare, Outlet)>,
+    now: Option<SinkHandle>,
+    next: Option<(Arc<LaneConfig>, SessionShare, SinkHandle)>,
 }
 
 /// A destination. Its session stays open while a binding holds this value.
 #[derive(Clone)]
-pub(crate) struct Outlet {
+pub(crate) struct SinkHandle {
     pub(crate) sink: Arc<dyn Sink>,
     pub(crate) _user: TaskTrackerToken,
 }
 
-impl fmt::Debug for Binding {
+impl fmt::Debug for RunningBinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Binding({})", self.key)
     }
 }
 
-impl Binding {
+impl RunningBinding {
     pub(crate) fn new(
         config: Arc<LaneConfig>,
-        outlet: Outlet,
+        sink_handle: SinkHandle,
         share: SessionShare,
         wake: Arc<Notify>,
         store: Arc<dyn Store>,
@@ -67,13 +67,13 @@ impl Binding {
     ) -> Self {
         let usage = store.usage(&config.key);
         config.metrics.set_carried_over(&usage);
-        let mut time = Ages::new(now(&*clock));
+        let mut time = AgeTracker::new(now(&*clock));
         time.inherit(clock.jumps());
         Self {
             key: config.key.clone(),
             lane: Mutex::new(Lane::new(config, share, time, &usage)),
-            outlets: Mutex::new(Outlets {
-                now: Some(outlet),
+            sink_slots: Mutex::new(SinkSlots {
+                now: Some(sink_handle),
                 next: None,
             }),
             store,
@@ -113,7 +113,7 @@ impl Binding {
     /// Updates the gauges of the binding. A binding whose worker has ended has no gauges.
     pub(crate) fn refresh_metrics(&self, now: Timestamp, on_standby: &dyn Fn(&Name) -> bool) {
         let (usage, lane) = (self.usage(), self.lock());
-        if !self.is_over() {
+        if !self.has_ended() {
             let status = lane.status();
             let blocked = crate::runtime::is_blocked(&usage, &status)
                 && !on_standby(&lane.config().spec.sink);
@@ -133,11 +133,11 @@ impl Binding {
     ) {
         let binding = self.key.clone();
         let to = vec![Destination { binding, placement }];
-        self.expect(handle, self.store.put(message, to));
+        self.track_put(handle, self.store.put(message, to));
     }
 
     /// Tells the worker to await the answer to a put.
-    fn expect(&self, handle: EntryHandle, pending: Pending<Seq>) {
+    fn track_put(&self, handle: EntryHandle, pending: Pending<Seq>) {
         let mut puts = self.puts.lock().unwrap_or_else(PoisonError::into_inner);
         puts.push((handle, pending));
     }
@@ -148,8 +148,8 @@ impl Binding {
     }
 }
 
-fn now(clock: &dyn Clock) -> Now {
-    Now {
+fn now(clock: &dyn Clock) -> ClockReading {
+    ClockReading {
         wall: clock.wall(),
         monotonic: clock.monotonic(),
     }
@@ -157,7 +157,10 @@ fn now(clock: &dyn Clock) -> Now {
 
 /// Gives one message to each binding, in one step. Some bindings offer it to their destinations.
 /// For all others it is stored together, as one record (I09).
-pub(crate) fn give(message: &Arc<StoredMessage>, to: Vec<(Arc<Binding>, Token)>) {
+pub(crate) fn dispatch(
+    message: &Arc<StoredMessage>,
+    to: Vec<(Arc<RunningBinding>, SettlementToken)>,
+) {
     let (bindings, tokens): (Vec<_>, Vec<_>) = to.into_iter().unzip();
     // All locks are held until the put is made, so no worker can come in between and reorder.
     let mut guards = Vec::with_capacity(bindings.len());
@@ -183,18 +186,18 @@ pub(crate) fn give(message: &Arc<StoredMessage>, to: Vec<(Arc<Binding>, Token)>)
 fn put(
     message: &Arc<StoredMessage>,
     destinations: Vec<Destination>,
-    parts: &[(Arc<Binding>, EntryHandle)],
+    parts: &[(Arc<RunningBinding>, EntryHandle)],
 ) {
     match parts {
         [] => {}
         [(binding, handle)] => {
-            binding.expect(*handle, binding.store.put(message.clone(), destinations));
+            binding.track_put(*handle, binding.store.put(message.clone(), destinations));
             binding.wake.notify_one();
         }
         [(first, _), ..] => {
             let pending = first.store.put(message.clone(), destinations).shared();
             for (binding, handle) in parts {
-                binding.expect(*handle, Box::pin(pending.clone()));
+                binding.track_put(*handle, Box::pin(pending.clone()));
                 binding.wake.notify_one();
             }
         }

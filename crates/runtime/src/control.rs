@@ -1,17 +1,17 @@
 //! What an operator can do with a running bridge: look at dead letters, redrive them, delete them,
 //! and more.
 
-mod at_rest;
 mod change;
+mod dead_letter;
 mod export;
 mod filter;
 mod find;
 mod import;
 mod inject;
 mod job;
-mod letter;
 mod list;
 mod moves;
+mod offline;
 mod outcome;
 mod recent;
 mod scan;
@@ -26,38 +26,38 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-pub use self::at_rest::AtRest;
 pub use self::change::{MOST_AT_ONCE, RedriveOptions, Selection};
+pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
 pub use self::export::{Export, Exported};
 pub use self::filter::DeadLetterFilter;
 pub use self::find::{
     FindCursor, FoundMessage, FoundPage, InvalidCursor, MessageFilter, MessageState, Whereabouts,
 };
-use self::import::Imports;
+use self::import::RecentImports;
 pub use self::import::{Import, Importer};
-pub use self::inject::{InjectTarget, Injected};
-use self::job::Jobs;
-pub use self::job::{HeldUp, Job, JobId, JobKind, JobObserver, JobState};
-pub use self::letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
+pub use self::inject::{InjectReport, InjectTarget};
+use self::job::JobTable;
+pub use self::job::{Job, JobId, JobKind, JobObserver, JobStall, JobState};
 pub use self::list::{Cursor, Page, Total};
-use self::moves::Moves;
+use self::moves::MoveTracker;
+pub use self::offline::AtRest;
 pub use self::outcome::{EntryResult, Outcome, RedriveVerdict};
-use crate::metrics::Metrics;
-use crate::serving::Serving;
+use crate::metrics::RuntimeMetrics;
 use crate::tap::Taps;
+use crate::topology::SharedTopology;
 use crate::{TapFilter, Tapped};
 
 /// How many entries all running calls together may have selected.
-const CHOSEN: usize = 1_000_000;
+const MAX_SELECTED: usize = 1_000_000;
 /// How many test messages may be unsettled.
-const BY_HAND: usize = 64;
+const MAX_INJECTED: usize = 64;
 
 /// Gives an operator control over running routes. It is cheap to clone, and may be kept while the
 /// routes stop: calls then fail with [`ControlError::Stopping`].
 #[derive(Debug, Clone)]
 pub struct Control {
     /// Weak, so that a caller that still holds a `Control` does not keep the store open.
-    shared: Weak<Shared>,
+    shared: Weak<ControlShared>,
 }
 
 /// Why a whole call failed. Errors that concern single entries are in the results.
@@ -111,22 +111,22 @@ pub enum ControlError {
 
 /// State that all calls share.
 #[derive(Debug)]
-pub(crate) struct Shared {
-    serving: Serving,
+pub(crate) struct ControlShared {
+    topology: SharedTopology,
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
-    metrics: Metrics,
+    metrics: RuntimeMetrics,
     /// Records what became of each message.
     pub(crate) trail: Trail,
     /// The open taps, which show messages as they pass.
     pub(crate) taps: Taps,
-    moves: Mutex<Moves>,
-    chosen: Arc<Semaphore>,
+    moves: Mutex<MoveTracker>,
+    selection_permits: Arc<Semaphore>,
     /// Limits the number of test messages that have not settled.
-    by_hand: Arc<Semaphore>,
+    inject_permits: Arc<Semaphore>,
     /// Locked by the import that runs.
-    imports: Arc<tokio::sync::Mutex<Imports>>,
-    jobs: Mutex<Jobs>,
+    imports: Arc<tokio::sync::Mutex<RecentImports>>,
+    jobs: Mutex<JobTable>,
     /// Whether workers send waiting messages, so that a full queue becomes shorter.
     delivering: bool,
     /// Only one search reads the trail at a time.
@@ -139,25 +139,25 @@ pub(crate) struct Shared {
     given_up: CancellationToken,
 }
 
-impl Shared {
+impl ControlShared {
     pub(crate) fn new(
-        serving: Serving,
+        topology: SharedTopology,
         store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
-        metrics: Metrics,
+        metrics: RuntimeMetrics,
         trail: Trail,
         delivering: bool,
     ) -> Arc<Self> {
         Arc::new(Self {
-            serving,
+            topology,
             store,
             clock,
             metrics,
             trail,
             taps: Taps::default(),
             moves: Mutex::default(),
-            chosen: Arc::new(Semaphore::new(CHOSEN)),
-            by_hand: Arc::new(Semaphore::new(BY_HAND)),
+            selection_permits: Arc::new(Semaphore::new(MAX_SELECTED)),
+            inject_permits: Arc::new(Semaphore::new(MAX_INJECTED)),
             imports: Arc::default(),
             jobs: Mutex::default(),
             delivering,
@@ -227,7 +227,7 @@ impl Shared {
             });
         }
         let share = u32::try_from(asked).unwrap_or(u32::MAX);
-        let share = self.chosen.clone().try_acquire_many_owned(share);
+        let share = self.selection_permits.clone().try_acquire_many_owned(share);
         let share = share.map_err(|_| ControlError::Busy)?;
         let task = self.tasks.spawn(async move {
             let _share = share;
@@ -241,7 +241,7 @@ impl Shared {
     }
 
     /// Reads one dead letter; `None` if there is none with this id.
-    async fn letter(&self, id: &EntryId) -> Result<Option<DeadLetter>, StoreError> {
+    async fn dead_letter(&self, id: &EntryId) -> Result<Option<DeadLetter>, StoreError> {
         let (entries, bytes) = (1, 0);
         let limit = ReadLimit { entries, bytes };
         let from = ReadFrom::Before(Some(Seq::new(id.seq.get().saturating_add(1))));
@@ -249,16 +249,16 @@ impl Shared {
         let found = self
             .store
             .read_dead_letters(&id.binding, which, from, limit);
-        let found = found.await?.pop().filter(|seated| seated.seq == id.seq);
+        let found = found.await?.pop().filter(|entry| entry.seq == id.seq);
         found
-            .map(|seated| DeadLetter::of(&id.binding, seated))
+            .map(|entry| DeadLetter::of(&id.binding, entry))
             .transpose()
     }
 }
 
 impl Control {
     /// A control for callers outside the runtime. It does not keep the store open.
-    pub(crate) fn of(shared: &Arc<Shared>) -> Self {
+    pub(crate) fn of(shared: &Arc<ControlShared>) -> Self {
         Self {
             shared: Arc::downgrade(shared),
         }
@@ -271,7 +271,7 @@ impl Control {
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
     /// the store or the entry cannot be read.
     pub async fn get(&self, id: &EntryId) -> Result<Option<DeadLetter>, ControlError> {
-        Ok(self.running()?.letter(id).await?)
+        Ok(self.running()?.dead_letter(id).await?)
     }
 
     /// Shows messages while they pass, at most `most` a second. Dropping the result closes the tap.
@@ -295,7 +295,7 @@ impl Control {
         self.running()?.taps.ends(waiting)
     }
 
-    fn running(&self) -> Result<Arc<Shared>, ControlError> {
+    fn running(&self) -> Result<Arc<ControlShared>, ControlError> {
         let shared = self.shared.upgrade();
         shared
             .filter(|shared| !shared.stopping.is_cancelled())

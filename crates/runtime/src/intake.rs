@@ -15,7 +15,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
 use crate::RouteSpec;
-use crate::binding::{self, Binding};
+use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
@@ -23,7 +23,7 @@ use crate::settlement::{self, Urgency};
 /// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
 pub(crate) const UNSETTLED_KIB: u32 = 64 * 1024;
 /// The smallest message counts as this much, so that the number of messages is limited as well.
-const SMALLEST_KIB: u32 = 16;
+const MIN_MESSAGE_KIB: u32 = 16;
 
 /// The subscriptions of one session, so that each of `routes` gets its messages.
 ///
@@ -57,12 +57,12 @@ pub fn subscriptions_of<'a>(routes: impl IntoIterator<Item = &'a RouteSpec>) -> 
 }
 
 /// Routes, each with its bindings.
-type Routes = Vec<(RouteSpec, Vec<Arc<Binding>>)>;
+type RouteTable = Vec<(RouteSpec, Vec<Arc<RunningBinding>>)>;
 
 /// The routes of one session. They can be replaced while messages arrive.
 #[derive(Debug, Default)]
 pub(crate) struct Router {
-    routes: RwLock<Routes>,
+    routes: RwLock<RouteTable>,
     /// Wakes the intake, which marks the subscriptions of new routes as owned.
     replaced: Notify,
 }
@@ -73,7 +73,7 @@ impl Router {
     pub(crate) fn set<'a>(
         &self,
         routes: impl IntoIterator<Item = &'a RouteSpec>,
-        bindings: &BTreeMap<BindingKey, Arc<Binding>>,
+        bindings: &BTreeMap<BindingKey, Arc<RunningBinding>>,
     ) {
         let routes = routes.into_iter().map(|route| {
             let key = |name: &Name| BindingKey::new(route.name.clone(), name.clone());
@@ -88,18 +88,18 @@ impl Router {
     }
 
     /// The current routes. They do not change while the guard exists.
-    fn routes(&self) -> RwLockReadGuard<'_, Routes> {
+    fn routes(&self) -> RwLockReadGuard<'_, RouteTable> {
         self.routes.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 /// Sorts bindings by their keys. Several bindings are always locked in this order, so that two
 /// threads cannot wait for each other.
-pub(crate) fn in_one_order(bindings: &mut [Arc<Binding>]) {
+pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
     bindings.sort_by(|a, b| a.key.cmp(&b.key));
 }
 
-fn bindings_for(routes: &Routes, topic: &Topic) -> Vec<Arc<Binding>> {
+fn bindings_for(routes: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> {
     let routes = routes.iter().filter(|(route, _)| route.takes(topic));
     routes
         .flat_map(|(_, bindings)| bindings.iter().cloned())
@@ -108,19 +108,19 @@ fn bindings_for(routes: &Routes, topic: &Topic) -> Vec<Arc<Binding>> {
 
 /// The signals that stop all intakes.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Stop {
+pub(crate) struct IntakeStop {
     /// From now on, take no messages that their source keeps.
     pub(crate) begun: CancellationToken,
     /// From now on, take no messages at all.
-    pub(crate) time_is_up: CancellationToken,
+    pub(crate) deadline_passed: CancellationToken,
 }
 
-impl Stop {
+impl IntakeStop {
     /// The signals for one intake. It also stops when all intakes stop.
-    pub(crate) fn of_one(&self) -> Self {
+    pub(crate) fn child(&self) -> Self {
         Self {
             begun: self.begun.child_token(),
-            time_is_up: self.time_is_up.child_token(),
+            deadline_passed: self.deadline_passed.child_token(),
         }
     }
 }
@@ -146,13 +146,13 @@ impl Intake {
     ///
     /// Messages that are not taken stay with the source, and so do messages that never settle. If
     /// the source would lose them, the intake first empties it, as long as there is time.
-    pub(crate) async fn run(self, stop: Stop) -> Name {
+    pub(crate) async fn run(self, stop: IntakeStop) -> Name {
         self.serve(&stop).await;
         self.session
     }
 
-    async fn serve(&self, stop: &Stop) {
-        let mut over = pin!(self.over(stop));
+    async fn serve(&self, stop: &IntakeStop) {
+        let mut over = pin!(self.stopped(stop));
         let mut replaced = pin!(self.router.replaced.notified());
         loop {
             let delivery = tokio::select! {
@@ -162,7 +162,7 @@ impl Intake {
             };
             let Some(delivery) = delivery else { return };
             let size = u32::try_from(delivery.message.size() / 1024).unwrap_or(u32::MAX);
-            let share = size.clamp(SMALLEST_KIB, UNSETTLED_KIB);
+            let share = size.clamp(MIN_MESSAGE_KIB, UNSETTLED_KIB);
             let share = tokio::select! {
                 biased;
                 () = &mut over => return,
@@ -215,12 +215,12 @@ impl Intake {
     }
 
     /// Returns when the intake should take nothing more.
-    async fn over(&self, stop: &Stop) {
+    async fn stopped(&self, stop: &IntakeStop) {
         stop.begun.cancelled().await;
         if self.source.wind_down() == Remainder::Kept {
             return;
         }
-        stop.time_is_up.cancelled().await;
+        stop.deadline_passed.cancelled().await;
         warn!(
             event = "intake_cut_off",
             session = %self.session,
@@ -264,7 +264,7 @@ impl Intake {
             received: delivery.received,
             message: delivery.message,
         });
-        binding::give(&stored, bindings.into_iter().zip(tokens).collect());
+        binding::dispatch(&stored, bindings.into_iter().zip(tokens).collect());
     }
 }
 

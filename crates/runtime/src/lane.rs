@@ -49,33 +49,33 @@ pub(crate) use self::config::LaneConfig;
 pub(crate) use self::deferrals::DeferralId;
 use self::deferrals::Deferrals;
 pub(crate) use self::entries::EntryHandle;
-use self::entries::{Entries, Group};
-use self::entry::{DeliveryState, Entry, Provenance, StorageState};
+use self::entries::{EntryGroup, LaneEntries};
+use self::entry::{DeliveryState, EntryOrigin, LaneEntry, StorageState};
 use self::head::HeadStatus;
 use self::lifecycle::LaneLifecycle;
 use self::link::{LinkTracker, Reconnected};
 use self::prefetcher::Prefetcher;
-pub(crate) use self::reporter::Phase;
+pub(crate) use self::reporter::LanePhase;
 use self::reporter::Reporter;
 use self::scheduler::{KeyClass, Scheduler};
 pub(crate) use self::status::LaneStatus;
 use self::store_writer::StoreWriter;
-pub(crate) use self::watch::{Fate, Watched};
+pub(crate) use self::watch::{WatchReceiver, WatchResult};
 use self::window::SendWindow;
 use crate::OnRemoved;
-use crate::ages::{Ages, Now};
+use crate::ages::{AgeTracker, ClockReading};
 use crate::session::SessionShare;
-use crate::settlement::Token;
+use crate::settlement::SettlementToken;
 
 /// A lane looks for work at least this often, even if no event comes (I11).
-const WAKE_UP: Duration = Duration::from_secs(30);
+const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// Returns what the binding has in the store now.
 pub(crate) type UsageFn<'a> = &'a dyn Fn() -> Usage;
 
 /// A step that the worker carries out for a lane.
 #[derive(Debug)]
-pub(crate) enum Effect {
+pub(crate) enum LaneEffect {
     /// Offer a message to the destination. The answer goes to [`Lane::answered`].
     Offer(EntryHandle, Outgoing),
     /// Put a message into the store. The answer goes to [`Lane::stored`].
@@ -89,11 +89,11 @@ pub(crate) enum Effect {
     /// Remove entries from the store. `retained` says whether one was sent as a retained message.
     Settle { done: Vec<Seq>, retained: bool },
     /// The binding has settled its part of the message.
-    Acknowledge(Token),
+    Acknowledge(SettlementToken),
     /// The destination has retained this message. Without a token, the message was stored.
-    Retained(Arc<StoredMessage>, Option<Token>),
+    Retained(Arc<StoredMessage>, Option<SettlementToken>),
     /// Leave the message with the source, which delivers it again.
-    Leave(Token),
+    Leave(SettlementToken),
     /// Read from the store. The answer goes to [`Lane::read`].
     Read(View, Option<Seq>, ReadLimit),
 }
@@ -101,11 +101,11 @@ pub(crate) enum Effect {
 /// The messages of one binding that have not settled.
 pub(crate) struct Lane {
     config: Arc<LaneConfig>,
-    time: Ages,
+    time: AgeTracker,
     lifecycle: LaneLifecycle,
     link: LinkTracker,
     session: SessionShare,
-    entries: Entries,
+    entries: LaneEntries,
     scheduler: Scheduler,
     deferrals: Deferrals,
     window: SendWindow,
@@ -113,7 +113,7 @@ pub(crate) struct Lane {
     prefetcher: Prefetcher,
     writer: StoreWriter,
     reporter: Reporter,
-    effects: VecDeque<Effect>,
+    effects: VecDeque<LaneEffect>,
 }
 
 impl fmt::Debug for Lane {
@@ -126,7 +126,7 @@ impl Lane {
     pub(crate) fn new(
         config: Arc<LaneConfig>,
         session: SessionShare,
-        time: Ages,
+        time: AgeTracker,
         usage: &Usage,
     ) -> Self {
         Self {
@@ -134,7 +134,7 @@ impl Lane {
             lifecycle: LaneLifecycle::default(),
             link: LinkTracker::new(),
             session,
-            entries: Entries::default(),
+            entries: LaneEntries::default(),
             scheduler: Scheduler::default(),
             deferrals: Deferrals::default(),
             window: SendWindow::default(),
@@ -157,7 +157,7 @@ impl Lane {
 
     /// The next step; `None` if there is nothing to do before the next event or before
     /// [`Lane::wakes_at`]. Nothing is offered unless `offers` is true.
-    pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<Effect> {
+    pub(crate) fn next(&mut self, offers: bool, usage: UsageFn<'_>) -> Option<LaneEffect> {
         if self.effects.is_empty() {
             self.leave_held_messages();
             self.offer_next(offers);
@@ -181,18 +181,18 @@ impl Lane {
             .chain(self.lifecycle.stop_deadline(self.oldest_offer()));
         times
             .filter(|at| *at > now)
-            .fold(now + WAKE_UP, Duration::min)
+            .fold(now + MAX_IDLE, Duration::min)
     }
 
     // === events ===
 
     /// Updates the time. Returns whether the wall clock has jumped.
-    pub(crate) fn advance_time(&mut self, now: Now) -> bool {
+    pub(crate) fn advance_time(&mut self, now: ClockReading) -> bool {
         self.scheduler.expire(now.monotonic);
-        self.time.pass(now)
+        self.time.advance(now)
     }
 
-    /// See [`Ages::inherit`].
+    /// See [`AgeTracker::inherit`].
     pub(crate) fn inherit(&mut self, jumps: bridge_core::ClockJumps) {
         self.time.inherit(jumps);
     }
@@ -202,7 +202,7 @@ impl Lane {
     pub(crate) fn arrive(
         &mut self,
         message: &Arc<StoredMessage>,
-        mut token: Token,
+        mut token: SettlementToken,
         usage: UsageFn<'_>,
     ) -> (EntryHandle, bool) {
         self.config.metrics.received.inc();
@@ -215,9 +215,9 @@ impl Lane {
             token.release_window();
         }
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
-        (entry.provenance, entry.token) = (Provenance::Source, Some(token));
+        (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));
         entry.live_first = self.passes_the_queue(message);
-        let writes = !self.entries.has(Group::Unwritten)
+        let writes = !self.entries.has(EntryGroup::Unwritten)
             && self.writer.is_ready(self.now())
             && self.is_write_due(&entry)
             && self.queue_has_room(entry.size(), usage);
@@ -235,7 +235,7 @@ impl Lane {
         }
         let now = self.now();
         self.head
-            .set_failed(self.has_queue() || self.entries.has(Group::Arrived));
+            .set_failed(self.has_queue() || self.entries.has(EntryGroup::Arrived));
         match self.link.changed(link, now) {
             None => return,
             Some(Reconnected::AfterOutage) => {
@@ -306,7 +306,7 @@ impl Lane {
             .lifecycle
             .stop_deadline(self.oldest_offer())
             .is_none_or(|at| self.now() < at);
-        if (awaits_answers && self.entries.has(Group::InFlight)) || !self.writer.is_idle() {
+        if (awaits_answers && self.entries.has(EntryGroup::InFlight)) || !self.writer.is_idle() {
             return false;
         }
         let reads = self.prefetcher.is_reading();
@@ -318,7 +318,7 @@ impl Lane {
             && match self.lifecycle.removed() {
                 None => self.lifecycle.is_stopping() && !(awaits_answers && self.reads_at_stop()),
                 Some(OnRemoved::Drain) => {
-                    !reads && !self.has_stored_messages() && !self.entries.has(Group::GivenUp)
+                    !reads && !self.has_stored_messages() && !self.entries.has(EntryGroup::GivenUp)
                 }
                 Some(OnRemoved::Keep | OnRemoved::DeadLetter) => !reads,
             }
@@ -343,9 +343,9 @@ impl Lane {
             .saturating_add(self.config.spec.deferral.retry_interval)
     }
 
-    fn new_entry(&self, message: Arc<StoredMessage>, storage: StorageState) -> Entry {
+    fn new_entry(&self, message: Arc<StoredMessage>, storage: StorageState) -> LaneEntry {
         let topic = self.config.destination_topic(&message);
-        Entry::new(message, topic, storage, self.now())
+        LaneEntry::new(message, topic, storage, self.now())
     }
 
     /// A message has to wait. If it is stored, it is a message of the queue from now on.
@@ -357,7 +357,7 @@ impl Lane {
         {
             self.reporter.queued(entry, &self.time);
             self.entries
-                .update(handle, |entry| entry.provenance = Provenance::Queue);
+                .update(handle, |entry| entry.origin = EntryOrigin::Queue);
         }
     }
 
@@ -365,18 +365,22 @@ impl Lane {
     fn has_queue(&self) -> bool {
         let is_queued = |group| {
             let first = self.entries.first(group);
-            first.is_some_and(|(_, entry)| entry.provenance == Provenance::Queue)
+            first.is_some_and(|(_, entry)| entry.origin == EntryOrigin::Queue)
         };
         self.prefetcher.is_behind()
             || self.scheduler.oldest_stored().is_some()
-            || [Group::Prefetched, Group::LiveFirst, Group::InFlight]
-                .into_iter()
-                .any(is_queued)
+            || [
+                EntryGroup::Prefetched,
+                EntryGroup::LiveFirst,
+                EntryGroup::InFlight,
+            ]
+            .into_iter()
+            .any(is_queued)
     }
 
     /// When the oldest message in flight was offered.
     fn oldest_offer(&self) -> Option<Duration> {
-        let (_, entry) = self.entries.first(Group::InFlight)?;
+        let (_, entry) = self.entries.first(EntryGroup::InFlight)?;
         entry.offer().map(|offer| offer.at)
     }
 

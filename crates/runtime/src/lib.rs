@@ -11,10 +11,9 @@
 //! ```
 
 mod ages;
-mod announce;
 mod binding;
 mod control;
-mod held;
+mod head_refusals;
 mod intake;
 mod lane;
 mod mapping;
@@ -22,27 +21,29 @@ mod metrics;
 mod obstacle;
 mod poison;
 mod pressure;
+mod refusal_log;
 mod runtime;
-mod serving;
 mod session;
 mod settlement;
 mod spec;
 mod tap;
+mod topology;
 mod worker;
 
 pub use bridge_trail::{Gap as TrailGap, Outcome as MessageOutcome, Query as TrailQuery, Trail};
 pub use control::{
     AtRest, Control, ControlError, Cursor, DeadLetter, DeadLetterFilter, DeadLetterSummary,
-    EntryId, EntryResult, Export, Exported, FindCursor, FoundMessage, FoundPage, HeldUp, Import,
-    Importer, InjectTarget, Injected, InvalidCursor, InvalidEntryId, Job, JobId, JobKind,
-    JobObserver, JobState, MOST_AT_ONCE, MessageFilter, MessageState, Outcome, Page,
-    RedriveOptions, RedriveVerdict, Selection, Total, Whereabouts,
+    EntryId, EntryResult, Export, Exported, FindCursor, FoundMessage, FoundPage, Import, Importer,
+    InjectReport, InjectTarget, InvalidCursor, InvalidEntryId, Job, JobId, JobKind, JobObserver,
+    JobStall, JobState, MOST_AT_ONCE, MessageFilter, MessageState, Outcome, Page, RedriveOptions,
+    RedriveVerdict, Selection, Total, Whereabouts,
 };
-pub use held::HeadHeld;
+pub use head_refusals::HeadRefusals;
 pub use intake::subscriptions_of;
 pub use obstacle::Obstacle;
 pub use runtime::{
-    Annotate, BindingStatus, Failure, Overview, Parts, Runtime, StartError, Status, Stopped,
+    Annotate, BindingStatus, Overview, Parts, Runtime, RuntimeFailure, RuntimeStartError, Status,
+    Stopped,
 };
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,

@@ -15,7 +15,7 @@ const HOPS: &str = "bridge-hops";
 
 /// Why a binding does not publish a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Unfit {
+pub(crate) enum MappingError {
     /// The expiry interval of the message is over.
     Expired,
     /// The message can never be published here.
@@ -31,24 +31,24 @@ pub(crate) fn outgoing(
     binding: &BindingSpec,
     limits: &Limits,
     now: Timestamp,
-) -> Result<Outgoing, Unfit> {
+) -> Result<Outgoing, MappingError> {
     let mut properties = stored.message.properties.clone();
     match stored.message.expiry_left(stored.received, now) {
         Expiry::Never => {}
         Expiry::In(seconds) => properties.message_expiry = Some(seconds),
-        Expiry::Expired => return Err(Unfit::Expired),
+        Expiry::Expired => return Err(MappingError::Expired),
     }
     if let Some(most) = binding.max_hops {
         count_hop(&mut properties.user_properties, most)?;
     }
-    let topic = topic.ok_or(Unfit::Refused(Reason::TopicInvalid))?;
+    let topic = topic.ok_or(MappingError::Refused(Reason::TopicInvalid))?;
     let qos = binding.qos.unwrap_or(stored.message.qos);
     let render = |(name, template): &(String, TextTemplate)| {
         let received = &stored.message.properties.user_properties;
         let value = template.render(&context(stored, route), received);
         value
             .map(|value| (name.clone(), value))
-            .map_err(|_| Unfit::Refused(Reason::TopicInvalid))
+            .map_err(|_| MappingError::Refused(Reason::TopicInvalid))
     };
     let envelope = &binding.envelope;
     for header in &envelope.headers {
@@ -89,12 +89,12 @@ fn set_header(pairs: &mut Vec<(String, String)>, (name, value): (String, String)
 }
 
 /// Increases the hop count of a message, or refuses the message if the count has reached `most`.
-fn count_hop(pairs: &mut Vec<(String, String)>, most: NonZeroU8) -> Result<(), Unfit> {
+fn count_hop(pairs: &mut Vec<(String, String)>, most: NonZeroU8) -> Result<(), MappingError> {
     let known = pairs.iter_mut().find(|(name, _)| name == HOPS);
     let before = known.as_ref().and_then(|(_, count)| count.parse().ok());
     let hops: u32 = before.unwrap_or(0);
     if hops >= u32::from(most.get()) {
-        return Err(Unfit::Refused(Reason::TooManyHops));
+        return Err(MappingError::Refused(Reason::TooManyHops));
     }
     let hops = (hops + 1).to_string();
     match known {
@@ -188,7 +188,7 @@ mod tests {
         stored: &StoredMessage,
         binding: &BindingSpec,
         waited_ms: u64,
-    ) -> Result<Message, Unfit> {
+    ) -> Result<Message, MappingError> {
         let now = Timestamp::from_millis(1_000_000 + waited_ms);
         let route = Name::parse("telemetry").unwrap();
         outgoing(
@@ -208,7 +208,7 @@ mod tests {
         assert_eq!(out.properties.message_expiry, Some(6));
         assert_eq!(
             map(&stored(Some(10)), &binding(), 10_000),
-            Err(Unfit::Expired)
+            Err(MappingError::Expired)
         );
         let never = map(&stored(None), &binding(), 1 << 40).unwrap();
         assert_eq!(never.properties.message_expiry, None);
@@ -231,7 +231,7 @@ mod tests {
         }
         assert_eq!(
             map(&message, &spec, 0),
-            Err(Unfit::Refused(Reason::TooManyHops))
+            Err(MappingError::Refused(Reason::TooManyHops))
         );
         message.message.properties.user_properties = vec![pair(HOPS, "many")];
         let out = map(&message, &spec, 0).unwrap();

@@ -19,7 +19,7 @@ use crate::lane::LaneStatus;
 
 /// The counters and gauges of all routes. They are registered once.
 #[derive(Debug, Clone)]
-pub(crate) struct Metrics {
+pub(crate) struct RuntimeMetrics {
     source_received: IntCounterVec,
     source_redelivered: IntCounterVec,
     source_unrouted: IntCounterVec,
@@ -79,7 +79,7 @@ fn histogram(name: &str, help: &str) -> prometheus::Result<HistogramVec> {
     HistogramVec::new(options.buckets(DURATIONS.to_vec()), &BINDING)
 }
 
-impl Metrics {
+impl RuntimeMetrics {
     /// Creates all metrics and registers them.
     pub(crate) fn register(registry: &Registry) -> prometheus::Result<Self> {
         let with_policy = ["route", "binding", "policy"];
@@ -440,7 +440,7 @@ pub(crate) struct BindingMetrics {
     pub(crate) delivery_duration: Histogram,
     pub(crate) queue_wait: Histogram,
     key: BindingKey,
-    all: Metrics,
+    all: RuntimeMetrics,
 }
 
 /// Removes every time series of `family` that has all these labels.
@@ -583,7 +583,7 @@ mod tests {
     #[test]
     fn durations_from_milliseconds_to_days_fall_into_their_buckets() {
         let registry = Registry::new();
-        let metrics = Metrics::register(&registry).unwrap();
+        let metrics = RuntimeMetrics::register(&registry).unwrap();
         let binding = metrics.binding(&"all/out".parse().unwrap());
         let text = || {
             let families = registry.gather();
@@ -614,7 +614,7 @@ mod tests {
     #[test]
     fn only_the_dead_letters_of_its_removal_stay_counted_for_a_binding_that_has_ended() {
         let registry = Registry::new();
-        let metrics = Metrics::register(&registry).unwrap();
+        let metrics = RuntimeMetrics::register(&registry).unwrap();
         let binding = metrics.binding(&"all/out".parse().unwrap());
         binding.dead_lettered(Reason::Expired);
         binding.forget();

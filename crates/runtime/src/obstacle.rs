@@ -6,10 +6,10 @@ use std::sync::Arc;
 
 use bridge_core::{Link, Name, Outage, Timestamp, Usage};
 
-use crate::HeadHeld;
-use crate::binding::Binding;
-use crate::lane::{LaneStatus, Phase};
-use crate::serving::Served;
+use crate::HeadRefusals;
+use crate::binding::RunningBinding;
+use crate::lane::{LanePhase, LaneStatus};
+use crate::topology::Topology;
 
 /// What prevents a binding from sending, or slows it down.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,7 +32,7 @@ pub enum Obstacle {
     Overloaded {
         /// The session.
         session: Name,
-        /// What the destination has said.
+        /// The reason string of the destination.
         outage: Outage,
     },
     /// Messages that were given up cannot be stored as dead letters.
@@ -43,7 +43,7 @@ pub enum Obstacle {
         since: Timestamp,
     },
     /// The destination refuses the first message of the queue for now.
-    Refused(Arc<HeadHeld>),
+    Refused(Arc<HeadRefusals>),
     /// The destination did not answer the first message at the latest attempt.
     NotAnswered,
     /// The queue may belong to another replica: this one could not renew its lease.
@@ -55,8 +55,8 @@ pub enum Obstacle {
 impl Obstacle {
     /// The obstacle of `binding`, if there is one.
     pub(crate) fn of(
-        served: &Served,
-        binding: &Binding,
+        served: &Topology,
+        binding: &RunningBinding,
         usage: &Usage,
         status: &LaneStatus,
     ) -> Option<Self> {
@@ -89,7 +89,7 @@ impl Obstacle {
         let rate = spec
             .catch_up
             .rate
-            .filter(|_| status.phase == Phase::Replaying);
+            .filter(|_| status.phase == LanePhase::Replaying);
         rate.map(Self::SlowedDown)
     }
 

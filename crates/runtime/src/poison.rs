@@ -15,13 +15,13 @@ use std::time::Duration;
 use bridge_core::Topic;
 
 /// After this many strikes, the message counts as refused.
-const STRIKES: u8 = 3;
+const MAX_STRIKES: u8 = 3;
 /// After this many answered probes in a row, unknown messages are sent like all others again.
-const PROBES: u8 = 16;
+const PROBES_UNTIL_TRUSTED: u8 = 16;
 /// At least this many of the latest accepted topics are remembered.
-const TOPICS: usize = 14_000;
+const MIN_REMEMBERED_TOPICS: usize = 14_000;
 /// Below this size, a message counts as large only at four times the largest accepted one.
-const SMALL: u64 = 1_024;
+const SMALL_MESSAGE_BYTES: u64 = 1_024;
 /// The longest pause between probes. Brokers that limit connects allow three in a minute.
 const MAX_PAUSE: Duration = Duration::from_secs(20);
 /// While other messages wait, the pause between probes is this many times longer.
@@ -121,7 +121,7 @@ pub(crate) enum StrikeKind {
 
 /// What the broker refuses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Culprit {
+pub(crate) enum PoisonCause {
     /// Every message of the topic.
     Topic,
     /// Messages of this size.
@@ -140,7 +140,7 @@ impl PoisonDetector {
         self.too_large.take_if(|limit| *limit <= size);
         let [recent, older] = &mut self.topics;
         recent.insert(self.hasher.hash_one(topic), self.accepted);
-        if recent.len() >= TOPICS {
+        if recent.len() >= MIN_REMEMBERED_TOPICS {
             *older = std::mem::take(recent);
         }
     }
@@ -206,7 +206,7 @@ impl PoisonDetector {
 
     /// The broker has closed the connection on a message that was sent at `sent_at`.
     pub(crate) const fn connection_spent(&mut self, sent_at: Duration) {
-        (self.probes_left, self.budget.lost_at) = (PROBES, Some(sent_at));
+        (self.probes_left, self.budget.lost_at) = (PROBES_UNTIL_TRUSTED, Some(sent_at));
     }
 
     pub(crate) fn reconnected(&mut self, at: Duration) {
@@ -224,7 +224,7 @@ impl PoisonDetector {
         evidence: &mut PoisonEvidence,
         strike: &Strike<'_>,
         delay: impl Fn(u32) -> Duration,
-    ) -> Option<Culprit> {
+    ) -> Option<PoisonCause> {
         let worked = self.connection_works() && self.accepted > 0;
         let counts = match strike.kind {
             StrikeKind::KnownTopic => worked,
@@ -236,32 +236,32 @@ impl PoisonDetector {
         self.last_strike = Some((self.accepted, strike.now));
         match strike.kind {
             StrikeKind::TimedOut => {}
-            StrikeKind::Unplanned => self.probes_left = PROBES,
+            StrikeKind::Unplanned => self.probes_left = PROBES_UNTIL_TRUSTED,
             _ => self.connection_spent(strike.sent_at),
         }
         let known = self.last_accepted(strike.topic);
         // For a topic that was never accepted, the topic is the more likely cause.
         let margin = if known.is_some() { 1 } else { 2 };
-        let culprit = match strike.kind {
-            StrikeKind::KnownTopic => Culprit::Topic,
+        let cause = match strike.kind {
+            StrikeKind::KnownTopic => PoisonCause::Topic,
             _ if self.largest > 0
                 && evidence
                     .smallest
                     .is_some_and(|size| self.is_large(size, margin)) =>
             {
-                Culprit::Size
+                PoisonCause::Size
             }
             StrikeKind::TimedOut
                 if known > Some(evidence.accepted_at_first)
                     || (evidence.skipped && known.is_some()) =>
             {
-                Culprit::Message
+                PoisonCause::Message
             }
-            _ => Culprit::Topic,
+            _ => PoisonCause::Topic,
         };
         if counts
             && evidence.strikes == 2
-            && (strike.kind, culprit) == (StrikeKind::Probe, Culprit::Topic)
+            && (strike.kind, cause) == (StrikeKind::Probe, PoisonCause::Topic)
             && self.is_trusted(strike.topic)
         {
             self.trusted_after = self.trusted_after.max(evidence.accepted_at_first);
@@ -270,15 +270,15 @@ impl PoisonDetector {
         // unless the source waits for it.
         evidence.confirming = counts
             && evidence.strikes > 1
-            && (culprit == Culprit::Topic
+            && (cause == PoisonCause::Topic
                 || strike.kind == StrikeKind::TimedOut
                 || strike.holds_source);
-        let has_precedent = match culprit {
-            Culprit::Size => self.too_large.is_some_and(|limit| limit <= strike.size),
-            Culprit::Topic | Culprit::Message => self.closes_on_topics && known.is_none(),
+        let has_precedent = match cause {
+            PoisonCause::Size => self.too_large.is_some_and(|limit| limit <= strike.size),
+            PoisonCause::Topic | PoisonCause::Message => self.closes_on_topics && known.is_none(),
         };
         // Its topic flows, so it gets its second chance in the queue and is not deferred (I10).
-        let has_time_left = culprit == Culprit::Message
+        let has_time_left = cause == PoisonCause::Message
             && !strike.holds_source
             && evidence
                 .since
@@ -288,17 +288,17 @@ impl PoisonDetector {
         }
         let is_proven = match strike.kind {
             StrikeKind::SizeProbe => false,
-            _ if !counts => strike.was_stable() && evidence.stable >= STRIKES,
+            _ if !counts => strike.was_stable() && evidence.stable >= MAX_STRIKES,
             StrikeKind::KnownTopic => true,
             StrikeKind::Probe if worked && has_precedent => true,
-            _ => evidence.strikes >= STRIKES,
+            _ => evidence.strikes >= MAX_STRIKES,
         };
-        match is_proven.then_some(culprit)? {
-            Culprit::Topic => self.closes_on_topics |= worked,
-            Culprit::Size if worked && !has_precedent => self.too_large = Some(strike.size),
-            Culprit::Size | Culprit::Message => {}
+        match is_proven.then_some(cause)? {
+            PoisonCause::Topic => self.closes_on_topics |= worked,
+            PoisonCause::Size if worked && !has_precedent => self.too_large = Some(strike.size),
+            PoisonCause::Size | PoisonCause::Message => {}
         }
-        Some(culprit)
+        Some(cause)
     }
 
     /// How many messages were accepted up to the latest one of a topic, if the topic is known.
@@ -315,7 +315,7 @@ impl PoisonDetector {
 
     /// Whether a message is more than `margin` times as large as every accepted one.
     const fn is_large(&self, size: u64, margin: u64) -> bool {
-        if size < SMALL {
+        if size < SMALL_MESSAGE_BYTES {
             self.largest > 0 && size > 4 * self.largest
         } else {
             size > margin * self.largest

@@ -18,19 +18,19 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::binding::Binding;
-use crate::control::Shared;
-use crate::intake::{Router, Stop, UNSETTLED_KIB};
+use crate::binding::RunningBinding;
+use crate::control::ControlShared;
+use crate::intake::{IntakeStop, Router, UNSETTLED_KIB};
 use crate::lane::LaneStatus;
-use crate::metrics::Metrics;
-use crate::serving::{Served, Serving};
-use crate::session::Session;
-use crate::{Control, HeadHeld, Obstacle, RouteSpec};
+use crate::metrics::RuntimeMetrics;
+use crate::session::SinkSession;
+use crate::topology::{SharedTopology, Topology};
+use crate::{Control, HeadRefusals, Obstacle, RouteSpec};
 
 /// How long a stop waits until the store has written everything to disk.
-const FLUSH: Duration = Duration::from_secs(10);
-/// After the time for a stop is over, calls get this long to report that.
-const LAST_CALLS: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
+/// After a stop has timed out, running calls get this long to return their error.
+const CALL_GRACE: Duration = Duration::from_secs(1);
 /// The part of the time for a stop that a source may use until it is empty. The rest is for the
 /// last messages to settle.
 const INTAKE_SHARE: f64 = 0.75;
@@ -64,7 +64,7 @@ pub type Annotate = fn(&StoredMessage, &BindingKey, &mut Vec<(String, String)>);
 
 /// Why a runtime does not start.
 #[derive(Debug, thiserror::Error)]
-pub enum StartError {
+pub enum RuntimeStartError {
     /// A route names a session that does not exist.
     #[error("route {route} names the session {session}, which does not exist")]
     NoSuchSession {
@@ -80,7 +80,7 @@ pub enum StartError {
 
 /// Failures that should never happen.
 #[derive(Debug, thiserror::Error)]
-pub enum Failure {
+pub enum RuntimeFailure {
     /// A source has ended although the bridge did not close it.
     #[error("the session {session} has ended unexpectedly and delivers no more messages")]
     SourceEnded {
@@ -95,36 +95,36 @@ pub enum Failure {
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Debug, Clone)]
 pub struct Overview {
-    serving: Serving,
+    topology: SharedTopology,
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
-    metrics: Metrics,
+    metrics: RuntimeMetrics,
 }
 
 /// Running routes.
 #[derive(Debug)]
 pub struct Runtime {
     overview: Overview,
-    control: Arc<Shared>,
+    control: Arc<ControlShared>,
     store: Arc<dyn Store>,
     backoff: Backoff,
     annotate: Option<Annotate>,
     /// The state that all bindings to one destination share.
-    destinations: BTreeMap<Name, Arc<Session>>,
-    inlets: BTreeMap<Name, Inlet>,
+    destinations: BTreeMap<Name, Arc<SinkSession>>,
+    intake_handles: BTreeMap<Name, IntakeHandle>,
     intakes: JoinSet<Name>,
     workers: JoinSet<()>,
     /// Destinations that are closed as soon as no removed binding needs them.
     closing: JoinSet<()>,
-    stop_intake: Stop,
+    stop_intake: IntakeStop,
     stop_workers: CancellationToken,
 }
 
 /// Controls the intake of one source session.
 #[derive(Debug)]
-struct Inlet {
+struct IntakeHandle {
     router: Arc<Router>,
-    stop: Stop,
+    stop: IntakeStop,
     ended: CancellationToken,
 }
 
@@ -160,7 +160,7 @@ pub struct BindingStatus {
     /// Whether the first message of its queue could not be published at the latest attempt (I12).
     pub blocked: bool,
     /// The refusals, if the latest attempt ended with a refusal.
-    pub held: Option<Arc<HeadHeld>>,
+    pub held: Option<Arc<HeadRefusals>>,
     /// What prevents the binding from sending, or slows it down.
     pub obstacle: Option<Obstacle>,
     /// The messages that wait there, and their size.
@@ -187,31 +187,31 @@ pub struct Stopped {
 impl Overview {
     /// The current status.
     pub fn status(&self) -> Status {
-        let served = self.serving.now();
-        let bindings = served
+        let topology = self.topology.current();
+        let bindings = topology
             .in_order()
-            .map(|binding| binding_status(&served, binding));
+            .map(|binding| binding_status(&topology, binding));
         Status {
             bindings: bindings.collect(),
-            removed: removed(&served, &*self.store),
-            sources: served
+            removed: removed(&topology, &*self.store),
+            sources: topology
                 .sources
                 .iter()
                 .map(|(name, (source, _))| (name.clone(), source.state()))
                 .collect(),
-            refused: refused(&served),
-            sinks: served
+            refused: refused(&topology),
+            sinks: topology
                 .sinks
                 .iter()
                 .map(|(name, sink)| (name.clone(), sink.link()))
                 .collect(),
-            source_outages: served
+            source_outages: topology
                 .sources
                 .iter()
                 .filter(|(_, (source, _))| source.state() == SourceState::Down)
                 .filter_map(|(name, (source, _))| Some((name.clone(), source.outage()?)))
                 .collect(),
-            sink_outages: served
+            sink_outages: topology
                 .sinks
                 .iter()
                 .filter(|(_, sink)| !sink.link().is_up())
@@ -223,9 +223,9 @@ impl Overview {
     /// Counts messages that bindings have got from other replicas, minus those that other replicas
     /// have taken.
     pub fn carry_over(&self, messages: &BTreeMap<BindingKey, i64>) {
-        let served = self.serving.now();
+        let topology = self.topology.current();
         for (key, more) in messages {
-            if let Some(binding) = served.bindings.get(key) {
+            if let Some(binding) = topology.bindings.get(key) {
                 binding.config().metrics.add_carried_over(*more);
             }
         }
@@ -234,11 +234,11 @@ impl Overview {
     /// Updates the gauges. Call this before the metrics are read. `on_standby` says whether a
     /// session waits for its lease: then its queues are not blocked.
     pub fn refresh_metrics(&self, on_standby: &dyn Fn(&Name) -> bool) {
-        let (served, now) = (self.serving.now(), self.clock.wall());
-        for binding in served.bindings.values().chain(&served.removed) {
+        let (topology, now) = (self.topology.current(), self.clock.wall());
+        for binding in topology.bindings.values().chain(&topology.removed) {
             binding.refresh_metrics(now, on_standby);
         }
-        for (session, (_, unsettled)) in &served.sources {
+        for (session, (_, unsettled)) in &topology.sources {
             let held =
                 u64::from(UNSETTLED_KIB).saturating_sub(unsettled.available_permits() as u64);
             self.metrics.set_unsettled(session, held * 1024);
@@ -246,9 +246,9 @@ impl Overview {
     }
 }
 
-fn removed(served: &Served, store: &dyn Store) -> BTreeMap<BindingKey, u64> {
+fn removed(topology: &Topology, store: &dyn Store) -> BTreeMap<BindingKey, u64> {
     let mut keys = store.bindings();
-    keys.retain(|key| !served.bindings.contains_key(key));
+    keys.retain(|key| !topology.bindings.contains_key(key));
     let waiting = keys.into_iter().map(|key| {
         let usage = store.usage(&key);
         (key, usage.queue.entries + usage.deferred.entries)
@@ -256,9 +256,9 @@ fn removed(served: &Served, store: &dyn Store) -> BTreeMap<BindingKey, u64> {
     waiting.filter(|(_, waiting)| *waiting > 0).collect()
 }
 
-fn binding_status(served: &Served, binding: &Binding) -> BindingStatus {
+fn binding_status(topology: &Topology, binding: &RunningBinding) -> BindingStatus {
     let (usage, status) = (binding.usage(), binding.status());
-    let obstacle = Obstacle::of(served, binding, &usage, &status);
+    let obstacle = Obstacle::of(topology, binding, &usage, &status);
     let blocked = is_blocked(&usage, &status);
     BindingStatus {
         key: binding.key.clone(),
@@ -280,12 +280,12 @@ pub(crate) const fn is_blocked(usage: &Usage, status: &LaneStatus) -> bool {
 
 /// The filters of each route that its source refuses. One filter of the subscription may cover
 /// narrower filters of several routes.
-fn refused(served: &Served) -> BTreeMap<Name, Vec<TopicFilter>> {
-    let sources = served.sources.iter();
+fn refused(topology: &Topology) -> BTreeMap<Name, Vec<TopicFilter>> {
+    let sources = topology.sources.iter();
     let by_source: BTreeMap<&Name, Vec<TopicFilter>> = sources
         .map(|(name, (source, _))| (name, source.refused()))
         .collect();
-    let routes = served.routes.iter().filter_map(|route| {
+    let routes = topology.routes.iter().filter_map(|route| {
         let refused = by_source.get(&route.source)?;
         let filters = route.subscriptions.iter().map(|asked| &asked.filter);
         let of_this = filters.filter(|filter| {
@@ -304,13 +304,14 @@ impl Runtime {
     ///
     /// # Errors
     ///
-    /// Returns [`StartError::NoSuchSession`] if a route names a session that `parts` does not have,
-    /// or [`StartError::Metrics`] if the registry already has the metrics of a runtime.
-    pub fn start(parts: Parts) -> Result<Self, StartError> {
-        let metrics = Metrics::register(&parts.registry)?;
-        let serving = Serving::default();
-        let control = Shared::new(
-            serving.clone(),
+    /// Returns [`RuntimeStartError::NoSuchSession`] if a route names a session that `parts` does
+    /// not have, or [`RuntimeStartError::Metrics`] if the registry already has the metrics of a
+    /// runtime.
+    pub fn start(parts: Parts) -> Result<Self, RuntimeStartError> {
+        let metrics = RuntimeMetrics::register(&parts.registry)?;
+        let topology = SharedTopology::default();
+        let control = ControlShared::new(
+            topology.clone(),
             parts.store.clone(),
             parts.clock.clone(),
             metrics.clone(),
@@ -319,7 +320,7 @@ impl Runtime {
         );
         let mut runtime = Self {
             overview: Overview {
-                serving,
+                topology,
                 store: parts.store.clone(),
                 clock: parts.clock,
                 metrics,
@@ -329,11 +330,11 @@ impl Runtime {
             backoff: parts.backoff,
             annotate: parts.annotate,
             destinations: BTreeMap::new(),
-            inlets: BTreeMap::new(),
+            intake_handles: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),
             closing: JoinSet::new(),
-            stop_intake: Stop::default(),
+            stop_intake: IntakeStop::default(),
             stop_workers: CancellationToken::new(),
         };
         runtime.change(parts.routes, &parts.sources, parts.sinks)?;
@@ -351,22 +352,22 @@ impl Runtime {
     }
 
     /// Returns when a task of the runtime has failed. This should never happen.
-    pub async fn failed(&mut self) -> Failure {
+    pub async fn failed(&mut self) -> RuntimeFailure {
         loop {
             tokio::select! {
                 Some(ended) = self.intakes.join_next() => match ended {
                     Ok(session) => {
                         // If a reload has ended this intake, another one may already run for the
                         // same session.
-                        let inlet = self.inlets.get(&session);
-                        if inlet.is_some_and(|inlet| inlet.ended.is_cancelled()) {
-                            return Failure::SourceEnded { session };
+                        let intake_handle = self.intake_handles.get(&session);
+                        if intake_handle.is_some_and(|intake_handle| intake_handle.ended.is_cancelled()) {
+                            return RuntimeFailure::SourceEnded { session };
                         }
                     }
-                    Err(failure) => return Failure::Task(failure),
+                    Err(failure) => return RuntimeFailure::Task(failure),
                 },
                 Some(ended) = self.workers.join_next() => if let Err(failure) = ended {
-                    return Failure::Task(failure);
+                    return RuntimeFailure::Task(failure);
                 },
                 Some(_) = self.closing.join_next() => {}
                 else => std::future::pending().await,
@@ -403,8 +404,8 @@ impl Runtime {
         });
         let mut unsettled = 0;
         if settled.await.is_err() {
-            let served = self.overview.serving.now();
-            let bindings = served.bindings.values().chain(&served.removed);
+            let topology = self.overview.topology.current();
+            let bindings = topology.bindings.values().chain(&topology.removed);
             unsettled = bindings.map(|binding| binding.status().open).sum();
             warn!(
                 event = "drain_timeout",
@@ -415,20 +416,20 @@ impl Runtime {
             self.workers.shutdown().await;
             self.control.give_up();
             // Calls wait for nothing now, except for a disk that does not answer a read.
-            let _ = tokio::time::timeout(LAST_CALLS, self.control.stopped()).await;
+            let _ = tokio::time::timeout(CALL_GRACE, self.control.stopped()).await;
         }
         // Do not wait for a disk that does not answer. The sources still have the messages that it
         // did not store.
-        let flush = tokio::time::timeout(FLUSH, self.store.flush());
-        let flushed = flush
-            .await
-            .unwrap_or(Err(StoreError::Unanswered { after: FLUSH }));
-        let served = self.overview.serving.now();
-        join_all(served.sinks.values().map(|sink| sink.close())).await;
+        let flush = tokio::time::timeout(FLUSH_TIMEOUT, self.store.flush());
+        let flushed = flush.await.unwrap_or(Err(StoreError::Unanswered {
+            after: FLUSH_TIMEOUT,
+        }));
+        let topology = self.overview.topology.current();
+        join_all(topology.sinks.values().map(|sink| sink.close())).await;
         while self.closing.join_next().await.is_some() {}
-        let sources = served.sources.values();
+        let sources = topology.sources.values();
         join_all(sources.map(|(source, _)| source.close())).await;
-        let queued = served
+        let queued = topology
             .bindings
             .values()
             .map(|binding| binding.usage().queue.entries)
@@ -438,7 +439,7 @@ impl Runtime {
 
     /// Ends the intakes. The workers continue, because a source that is emptied waits until all its
     /// messages have settled.
-    async fn end_intakes(&mut self, patience: Duration) {
+    async fn end_intakes(&mut self, timeout: Duration) {
         self.stop_intake.begun.cancel();
         let all = async |intakes: &mut JoinSet<Name>| {
             while let Some(ended) = intakes.join_next().await {
@@ -447,11 +448,11 @@ impl Runtime {
                 }
             }
         };
-        if tokio::time::timeout(patience, all(&mut self.intakes))
+        if tokio::time::timeout(timeout, all(&mut self.intakes))
             .await
             .is_err()
         {
-            self.stop_intake.time_is_up.cancel();
+            self.stop_intake.deadline_passed.cancel();
             all(&mut self.intakes).await;
         }
     }

@@ -14,7 +14,7 @@ use bridge_core::{Sink, Topic};
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 
-use crate::binding::Outlet;
+use crate::binding::SinkHandle;
 use crate::poison::PoisonDetector;
 
 /// A binding waits this long for the answers to other messages. Then its probe is sent beside them,
@@ -23,14 +23,14 @@ const TURN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The traffic of one session.
 #[derive(Debug, Default)]
-pub(crate) struct Session {
-    state: Mutex<State>,
+pub(crate) struct SinkSession {
+    state: Mutex<SinkSessionState>,
     /// Counts the bindings that publish to the session, now or after a reload.
     users: TaskTracker,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct SinkSessionState {
     in_flight: u64,
     detector: PoisonDetector,
     /// How many messages may be sent at a time, after a connection has ended on unanswered
@@ -46,21 +46,21 @@ struct State {
 /// The part of one binding in the traffic of a session.
 #[derive(Debug)]
 pub(crate) struct SessionShare {
-    session: Arc<Session>,
+    session: Arc<SinkSession>,
     number: usize,
     in_flight: u64,
     /// Set while the binding sends alone or waits for that: the monotonic time at which the wait ends.
     turn_deadline: Option<Duration>,
 }
 
-impl Session {
-    fn lock(&self) -> MutexGuard<'_, State> {
+impl SinkSession {
+    fn lock(&self) -> MutexGuard<'_, SinkSessionState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The connection of one binding to the session.
-    pub(crate) fn outlet(&self, sink: &Arc<dyn Sink>) -> Outlet {
-        Outlet {
+    pub(crate) fn sink_handle(&self, sink: &Arc<dyn Sink>) -> SinkHandle {
+        SinkHandle {
             sink: sink.clone(),
             _user: self.users.token(),
         }
@@ -87,7 +87,7 @@ impl Session {
     }
 }
 
-impl State {
+impl SinkSessionState {
     /// Wakes every binding, because one of them may be able to send now.
     fn wake(&self) {
         for wake in self.wakes.values() {
@@ -203,7 +203,7 @@ mod tests {
     const NOW: Duration = Duration::ZERO;
 
     fn two() -> (SessionShare, SessionShare) {
-        let session = Arc::new(Session::default());
+        let session = Arc::new(SinkSession::default());
         (session.join(Arc::default()), session.join(Arc::default()))
     }
 

@@ -23,9 +23,9 @@ struct Settlement {
 
 /// The part of one binding in a settlement. If it is dropped unused, the message is left with its
 /// source.
-pub(crate) struct Token(Arc<Settlement>, Urgency);
+pub(crate) struct SettlementToken(Arc<Settlement>, Urgency);
 
-/// What it costs the source that a binding keeps a message in memory.
+/// How much the source is held up while a binding keeps a message only in memory.
 #[derive(Debug, Clone)]
 pub(crate) enum Urgency {
     None,
@@ -37,7 +37,7 @@ pub(crate) enum Urgency {
     SourceWaits,
 }
 
-impl fmt::Debug for Token {
+impl fmt::Debug for SettlementToken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("Token")
     }
@@ -50,7 +50,7 @@ pub(crate) fn tokens(
     share: OwnedSemaphorePermit,
     bindings: usize,
     urgency: &Urgency,
-) -> Vec<Token> {
+) -> Vec<SettlementToken> {
     if bindings == 0 {
         acknowledge.settled();
         return Vec::new();
@@ -62,11 +62,11 @@ pub(crate) fn tokens(
         share,
     });
     (0..bindings)
-        .map(|_| Token(settlement.clone(), urgency.clone()))
+        .map(|_| SettlementToken(settlement.clone(), urgency.clone()))
         .collect()
 }
 
-impl Token {
+impl SettlementToken {
     /// The binding has settled the message. The last binding acknowledges it to the source.
     pub(crate) fn settled(self) {
         if self.0.waiting_for.fetch_sub(1, Ordering::AcqRel) == 1
@@ -142,7 +142,7 @@ mod tests {
         }
     }
 
-    fn three(counted: &Counted, shares: &Arc<Semaphore>) -> [Token; 3] {
+    fn three(counted: &Counted, shares: &Arc<Semaphore>) -> [SettlementToken; 3] {
         let share = shares.clone().try_acquire_owned().unwrap();
         tokens(Box::new(counted.clone()), share, 3, &Urgency::None)
             .try_into()

@@ -13,9 +13,9 @@ use tokio::sync::mpsc;
 use crate::ControlError;
 
 /// How many taps may be open. Each uses a connection of the admin listener.
-const MOST_OPEN: usize = 16;
+const MAX_OPEN: usize = 16;
 /// How many messages may wait for a slow reader. Further ones are omitted.
-const WAITING: usize = 32;
+const BUFFER_SIZE: usize = 32;
 
 /// Which messages a tap shows. The default shows all.
 #[derive(Debug, Clone, Default)]
@@ -108,31 +108,35 @@ impl Tapped {
 
 /// All open taps. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Taps(Arc<Shared>);
+pub(crate) struct Taps(Arc<TapsShared>);
 
 #[derive(Debug, Default)]
-struct Shared {
+struct TapsShared {
     are_open: AtomicBool,
-    open: Mutex<Vec<Tap>>,
+    open: Mutex<Vec<TapSender>>,
 }
 
 #[derive(Debug)]
-struct Tap {
+struct TapSender {
     filter: TapFilter,
     /// Whether it only shows messages that a binding is done with.
     only_ended: bool,
     to: mpsc::Sender<Passed>,
     /// How many messages are shown per second at most.
-    most: u32,
+    max_per_second: u32,
     /// The current second, and how many messages were shown in it.
     second: (u64, u32),
     left_out: Arc<AtomicU64>,
 }
 
 impl Taps {
-    /// Opens a tap that shows at most `most` messages a second.
-    pub(crate) fn open(&self, filter: TapFilter, most: u32) -> Result<Tapped, ControlError> {
-        self.add(filter, false, most, WAITING)
+    /// Opens a tap that shows at most `max_per_second` messages a second.
+    pub(crate) fn open(
+        &self,
+        filter: TapFilter,
+        max_per_second: u32,
+    ) -> Result<Tapped, ControlError> {
+        self.add(filter, false, max_per_second, BUFFER_SIZE)
     }
 
     /// Opens a tap that shows every message that a binding is done with. At most `waiting` of them wait for the reader.
@@ -144,21 +148,21 @@ impl Taps {
         &self,
         filter: TapFilter,
         only_ended: bool,
-        most: u32,
+        max_per_second: u32,
         waiting: usize,
     ) -> Result<Tapped, ControlError> {
         let (to, passed) = mpsc::channel(waiting);
         let left_out = Arc::<AtomicU64>::default();
         let mut open = self.lock();
         open.retain(|tap| !tap.to.is_closed());
-        if open.len() >= MOST_OPEN {
-            return Err(ControlError::TooManyTaps(MOST_OPEN));
+        if open.len() >= MAX_OPEN {
+            return Err(ControlError::TooManyTaps(MAX_OPEN));
         }
-        open.push(Tap {
+        open.push(TapSender {
             filter,
             only_ended,
             to,
-            most,
+            max_per_second,
             second: (0, 0),
             left_out: left_out.clone(),
         });
@@ -177,12 +181,12 @@ impl Taps {
         self.0.are_open.store(!open.is_empty(), Ordering::Relaxed);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<Tap>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<TapSender>> {
         self.0.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Tap {
+impl TapSender {
     /// Shows a message if the filter matches. Returns whether the tap is still open.
     fn show(&mut self, passed: &Passed) -> bool {
         let TapFilter {
@@ -207,7 +211,7 @@ impl Tap {
         }
         // Without room for the message, nothing is copied.
         let room = match self.to.try_reserve() {
-            Ok(room) if self.second.1 < self.most => room,
+            Ok(room) if self.second.1 < self.max_per_second => room,
             Ok(_) | Err(mpsc::error::TrySendError::Full(())) => {
                 self.left_out.fetch_add(1, Ordering::Relaxed);
                 return true;
@@ -297,7 +301,7 @@ mod tests {
     fn a_tap_has_to_be_closed_before_there_are_too_many() {
         let taps = Taps::default();
         let open = || taps.open(TapFilter::default(), 1);
-        let mut opened: Vec<_> = (0..MOST_OPEN).map(|_| open().unwrap()).collect();
+        let mut opened: Vec<_> = (0..MAX_OPEN).map(|_| open().unwrap()).collect();
         assert!(open().is_err());
         drop(opened.pop());
         assert!(open().is_ok());

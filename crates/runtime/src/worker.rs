@@ -25,15 +25,15 @@ use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use self::in_flight::InFlight;
-use crate::binding::Binding;
-use crate::lane::{DeferralId, Effect, EntryHandle, Lane};
-use crate::settlement::Token;
+use crate::binding::RunningBinding;
+use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
+use crate::settlement::SettlementToken;
 
 /// A message that waits for a free place in the window of the destination.
 type Admission<'a> = (EntryHandle, BoxFuture<'a, Result<Admitted, NotAdmitted>>);
 
-struct Worker<'a> {
-    binding: &'a Binding,
+struct BindingWorker<'a> {
+    binding: &'a RunningBinding,
     sink: &'a dyn Sink,
     /// The state of the link that the lane knows.
     link: Link,
@@ -54,7 +54,7 @@ struct StoreRequests {
     flush: Option<Shared<Pending<()>>>,
 }
 
-/// The result of an [`Effect`].
+/// The result of an [`LaneEffect`].
 enum Completion {
     Offer(EntryHandle, Result<bridge_core::Answer, NotAdmitted>),
     Store(EntryHandle, Result<Option<Seq>, StoreError>),
@@ -62,24 +62,24 @@ enum Completion {
     Read(Result<Vec<Seated>, StoreError>),
     /// No older value can replace a retained message any more. Without a token, the store has
     /// failed: the source sends the message again.
-    Retained(Option<Token>),
+    Retained(Option<SettlementToken>),
 }
 
 /// Marks a binding as ended when its worker ends, even if the worker is aborted.
-struct EndGuard<'a>(&'a Binding);
+struct WorkerExitGuard<'a>(&'a RunningBinding);
 
-impl Drop for EndGuard<'_> {
+impl Drop for WorkerExitGuard<'_> {
     fn drop(&mut self) {
         self.0.end();
     }
 }
 
 /// Serves one binding until it is stopped or removed, and all its messages have settled.
-pub(crate) async fn run(binding: Arc<Binding>, stopping: CancellationToken) {
-    let _over = EndGuard(&binding);
+pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToken) {
+    let _over = WorkerExitGuard(&binding);
     let mut store = StoreRequests::default();
     while let Some(sink) = binding.sink() {
-        let worker = Worker {
+        let worker = BindingWorker {
             binding: &binding,
             sink: &*sink,
             link: Link::Down,
@@ -106,7 +106,7 @@ pub(crate) async fn run(binding: Arc<Binding>, stopping: CancellationToken) {
     }
 }
 
-impl Worker<'_> {
+impl BindingWorker<'_> {
     async fn serve(mut self, stopping: &CancellationToken) {
         let (binding, sink) = (self.binding, self.sink);
         let mut change = sink.changed(self.link);
@@ -183,7 +183,7 @@ impl Worker<'_> {
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
                 Completion::Read(page) => lane.read(page),
-                Completion::Retained(token) => token.into_iter().for_each(Token::settled),
+                Completion::Retained(token) => token.into_iter().for_each(SettlementToken::settled),
             }
         }
         // Another replica may own the stored messages now.
@@ -201,11 +201,11 @@ impl Worker<'_> {
                 && (owns_store || !lane.has_stored_messages());
             match lane.next(offers, usage) {
                 None => break,
-                Some(Effect::Offer(handle, outgoing)) => {
+                Some(LaneEffect::Offer(handle, outgoing)) => {
                     is_connected = self.offer(&mut lane, handle, outgoing);
                 }
-                Some(Effect::Put(handle, message, to)) => binding.put(handle, message, to),
-                Some(Effect::DeadLetter(handle, seq, info)) => {
+                Some(LaneEffect::Put(handle, message, to)) => binding.put(handle, message, to),
+                Some(LaneEffect::DeadLetter(handle, seq, info)) => {
                     let moved = binding.store.apply(Move::DeadLetter {
                         binding: binding.key.clone(),
                         seq,
@@ -218,7 +218,7 @@ impl Worker<'_> {
                         )
                     });
                 }
-                Some(Effect::Defer(id @ (_, seq), info)) => {
+                Some(LaneEffect::Defer(id @ (_, seq), info)) => {
                     let moved = binding.store.apply(Move::Defer {
                         binding: binding.key.clone(),
                         seq,
@@ -226,14 +226,14 @@ impl Worker<'_> {
                     });
                     self.track(moved, |moved| Completion::Defer(id, moved.map(drop)));
                 }
-                Some(Effect::Read(view, after, limit)) => {
+                Some(LaneEffect::Read(view, after, limit)) => {
                     self.track(
                         binding.store.read(&binding.key, view, after, limit),
                         Completion::Read,
                     );
                 }
-                Some(Effect::Resume) => binding.store.resume(&binding.key),
-                Some(Effect::Settle { done, retained }) => {
+                Some(LaneEffect::Resume) => binding.store.resume(&binding.key),
+                Some(LaneEffect::Settle { done, retained }) => {
                     binding.store.settle(&binding.key, &done);
                     if retained {
                         // The flush begins only when a message waits for it.
@@ -242,9 +242,9 @@ impl Worker<'_> {
                             Some(async move { store.flush().await }.boxed().shared());
                     }
                 }
-                Some(Effect::Acknowledge(token)) => token.settled(),
-                Some(Effect::Retained(message, token)) => self.retained(&message, token),
-                Some(Effect::Leave(token)) => token.leave(),
+                Some(LaneEffect::Acknowledge(token)) => token.settled(),
+                Some(LaneEffect::Retained(message, token)) => self.retained(&message, token),
+                Some(LaneEffect::Leave(token)) => token.leave(),
             }
         }
         self.store.puts.extend(binding.take_puts());
@@ -263,7 +263,7 @@ impl Worker<'_> {
     /// Publishes a message. Returns `false` if there is no connection: then nothing more is offered
     /// until the link changes.
     fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
-        let Binding { store, key, .. } = self.binding;
+        let RunningBinding { store, key, .. } = self.binding;
         if outgoing.message.retain {
             let newer = |topic: &Topic, received| store.has_newer(key, topic, received);
             outgoing.message.retain = !lane.is_overtaken(handle, newer);
@@ -283,8 +283,8 @@ impl Worker<'_> {
 
     /// The destination has retained a message. Its source is acknowledged when neither another
     /// replica nor a restart can replace the value with an older one from the store (I08).
-    fn retained(&mut self, message: &StoredMessage, token: Option<Token>) {
-        let Binding { store, key, .. } = self.binding;
+    fn retained(&mut self, message: &StoredMessage, token: Option<SettlementToken>) {
+        let RunningBinding { store, key, .. } = self.binding;
         let shared = store.retained(key, &message.message.topic, message.received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {

@@ -21,7 +21,7 @@ use bridge_testkit::{MemoryStore, Metrics, Mosquitto, Publish, RawClient, wait_u
 use bridge_transport::{Address, Brokers, Endpoint, Reader, SessionConfig, Writer, WriterIdentity};
 use prometheus::{Registry, TextEncoder};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const READER: &str = "outage-reader";
 /// The tests publish to `good` and `bad`. Only `good` is allowed.
 const ACL: &str = "topic readwrite good\n";
@@ -138,7 +138,7 @@ impl Line {
             runtime: runtime.unwrap(),
             publisher,
         };
-        wait_until("subscribed and live", PATIENCE, || {
+        wait_until("subscribed and live", TIMEOUT, || {
             let status = line.runtime.overview().status();
             let subscribed = status
                 .sources
@@ -178,7 +178,7 @@ impl Line {
 async fn i20_what_cannot_become_a_dead_letter_is_held_and_the_mqtt_source_keeps_it() {
     let mut line = Line::start().await;
     line.publish("good").await;
-    wait_until("the first is acknowledged", PATIENCE, || {
+    wait_until("the first is acknowledged", TIMEOUT, || {
         line.acknowledged() == 1
     })
     .await;
@@ -192,13 +192,13 @@ async fn i20_what_cannot_become_a_dead_letter_is_held_and_the_mqtt_source_keeps_
     line.publish("bad").await;
     let rounds = "bridge_store_failures_total";
     for hundreds in 1..=5 {
-        wait_until("written again and again", PATIENCE, || {
+        wait_until("written again and again", TIMEOUT, || {
             line.metric(rounds) >= hundreds * 100
         })
         .await;
         assert_eq!(line.status().open, 1, "held, and one of it");
         // The dead letter is held, and not just being written.
-        wait_until("shown as held", PATIENCE, || {
+        wait_until("shown as held", TIMEOUT, || {
             line.metric("bridge_dead_letters_held") == 1
         })
         .await;
@@ -208,17 +208,14 @@ async fn i20_what_cannot_become_a_dead_letter_is_held_and_the_mqtt_source_keeps_
     // An accepted message does not need the store, so it is delivered. Its acknowledgement has to
     // wait for the earlier message.
     line.publish("good").await;
-    wait_until("the second arrives", PATIENCE, || {
+    wait_until("the second arrives", TIMEOUT, || {
         line.metric("bridge_delivered_total") == 2
     })
     .await;
     assert_eq!(line.acknowledged(), 1, "in the order of arrival");
 
     line.store.set_failing(None);
-    wait_until("all are acknowledged", PATIENCE, || {
-        line.acknowledged() == 3
-    })
-    .await;
+    wait_until("all are acknowledged", TIMEOUT, || line.acknowledged() == 3).await;
     let key = BindingKey::new(name("route"), name("binding"));
     let limit = ReadLimit {
         entries: usize::MAX,

@@ -8,20 +8,20 @@ use std::sync::Arc;
 
 use bridge_core::{DeadLetterInfo, Destination, MessageId, Placement, Seq, StoredMessage};
 
-use super::{Binding, put};
-use crate::lane::Watched;
-use crate::settlement::Token;
+use super::{RunningBinding, put};
+use crate::lane::WatchReceiver;
+use crate::settlement::SettlementToken;
 
 /// Why a binding does not take a message from an operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum NotTaken {
+pub(crate) enum InjectError {
     /// There is no room for it, or other messages wait for room.
     Full,
     /// The store fails now.
     StoreFails,
 }
 
-impl Binding {
+impl RunningBinding {
     /// Pauses or resumes sending. Returns whether this changes anything.
     pub(crate) fn pause(&self, paused: bool) -> bool {
         let new = self
@@ -38,7 +38,7 @@ impl Binding {
     }
 
     /// Watches a message that is about to be stored, to learn what becomes of it.
-    pub(crate) fn watch(&self, id: MessageId) -> Watched {
+    pub(crate) fn watch(&self, id: MessageId) -> WatchReceiver {
         self.lock().watch(id)
     }
 
@@ -63,17 +63,17 @@ impl Binding {
     pub(crate) fn import(
         self: &Arc<Self>,
         message: &Arc<StoredMessage>,
-        token: Token,
+        token: SettlementToken,
         info: DeadLetterInfo,
-    ) -> Result<(), NotTaken> {
+    ) -> Result<(), InjectError> {
         let size = message.message.size();
         let mut lane = self.lane();
         let bounds = lane.config().spec.dead_letters;
         if !bounds.have_room(&self.usage().dead_letters, size) {
-            return Err(NotTaken::Full);
+            return Err(InjectError::Full);
         }
-        if self.is_over() || lane.store_fails_or_waits() {
-            return Err(NotTaken::StoreFails);
+        if self.has_ended() || lane.store_fails_or_waits() {
+            return Err(InjectError::StoreFails);
         }
         lane.config().metrics.imported.inc();
         let handle = lane.add(message, token, Some(info.clone()));
@@ -90,19 +90,19 @@ impl Binding {
 /// Puts one test message into the queues of `to`, as one record, if each queue has room for it.
 pub(crate) fn inject(
     message: &Arc<StoredMessage>,
-    to: Vec<(Arc<Binding>, Token)>,
-) -> Result<(), NotTaken> {
+    to: Vec<(Arc<RunningBinding>, SettlementToken)>,
+) -> Result<(), InjectError> {
     let (bindings, tokens): (Vec<_>, Vec<_>) = to.into_iter().unzip();
     // As with a message that arrives, all locks are held until the put is made, so that every queue
     // has the same order.
     let mut lanes = Vec::with_capacity(bindings.len());
     for binding in &bindings {
         let lane = binding.lane();
-        if binding.is_over() || lane.store_fails_or_waits() {
-            return Err(NotTaken::StoreFails);
+        if binding.has_ended() || lane.store_fails_or_waits() {
+            return Err(InjectError::StoreFails);
         }
         if !lane.has_room_for_operator(message.message.size(), &|| binding.usage()) {
-            return Err(NotTaken::Full);
+            return Err(InjectError::Full);
         }
         lanes.push(lane);
     }

@@ -5,26 +5,29 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use bridge_core::Sink;
 use tracing::info;
 
-use super::{Binding, Outlet, Outlets};
+use super::{RunningBinding, SinkHandle, SinkSlots};
 use crate::OnRemoved;
 use crate::lane::LaneConfig;
 use crate::session::SessionShare;
 
-impl Binding {
-    /// Locks the outlets. Where both locks are needed, the lane is locked first.
-    fn outlets(&self) -> MutexGuard<'_, Outlets> {
-        let outlets = self.outlets.lock();
+impl RunningBinding {
+    /// Locks the sink slots. Where both locks are needed, the lane is locked first.
+    fn outlets(&self) -> MutexGuard<'_, SinkSlots> {
+        let outlets = self.sink_slots.lock();
         outlets.unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The current destination; `None` when the worker of the binding has ended.
     pub(crate) fn sink(&self) -> Option<Arc<dyn Sink>> {
         let outlets = self.outlets();
-        outlets.now.as_ref().map(|outlet| outlet.sink.clone())
+        outlets
+            .now
+            .as_ref()
+            .map(|sink_handle| sink_handle.sink.clone())
     }
 
     /// Whether the worker of the binding has ended.
-    pub(crate) fn is_over(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         self.outlets().now.is_none()
     }
 
@@ -39,7 +42,7 @@ impl Binding {
     pub(crate) fn apply_settings(
         &self,
         config: &Arc<LaneConfig>,
-        outlet: Outlet,
+        sink_handle: SinkHandle,
         share: SessionShare,
     ) -> bool {
         let mut lane = self.lane();
@@ -48,14 +51,14 @@ impl Binding {
             return false;
         };
         let same = outlets.next.is_none()
-            && Arc::ptr_eq(&now.sink, &outlet.sink)
+            && Arc::ptr_eq(&now.sink, &sink_handle.sink)
             && lane.config().spec.topic == config.spec.topic;
         let was_removed = lane.lifecycle().mark_configured();
         if same && !was_removed {
             lane.reconfigure(config.clone());
         } else {
             lane.lifecycle().set_restarting(true);
-            outlets.next = Some((config.clone(), share, outlet));
+            outlets.next = Some((config.clone(), share, sink_handle));
         }
         drop((outlets, lane));
         self.wake.notify_one();
@@ -63,21 +66,21 @@ impl Binding {
     }
 
     /// Lets the binding read its queue again from the beginning.
-    pub(crate) fn read_again(&self, outlet: Outlet, share: SessionShare) {
+    pub(crate) fn read_again(&self, sink_handle: SinkHandle, share: SessionShare) {
         // New settings that wait to take effect do this too.
         if self.outlets().next.is_none() {
-            self.send_by(outlet, share);
+            self.set_sink(sink_handle, share);
         }
     }
 
     /// Lets a removed binding, which still sends its waiting messages, use another session.
-    pub(crate) fn send_by(&self, outlet: Outlet, share: SessionShare) {
+    pub(crate) fn set_sink(&self, sink_handle: SinkHandle, share: SessionShare) {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
         if outlets.now.is_some() {
             let config = lane.config().clone();
             lane.lifecycle().set_restarting(true);
-            outlets.next = Some((config, share, outlet));
+            outlets.next = Some((config, share, sink_handle));
         }
         drop((outlets, lane));
         self.wake.notify_one();
@@ -110,9 +113,9 @@ impl Binding {
     pub(crate) fn start_next_settings(&self, stopping: bool) -> bool {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
-        if let Some((config, share, outlet)) = outlets.next.take().filter(|_| !stopping) {
+        if let Some((config, share, sink_handle)) = outlets.next.take().filter(|_| !stopping) {
             lane.restart(config, share, &self.usage());
-            outlets.now = Some(outlet);
+            outlets.now = Some(sink_handle);
             return true;
         }
         if lane.lifecycle().removed().is_some() {

@@ -9,18 +9,18 @@ use bridge_core::{BindingKey, BoxFuture, StoreError};
 use futures_util::future::{FutureExt, join_all};
 use tokio::time::Instant;
 
-use super::moves::{Change, MessageFacts};
-use super::scan::{ReadOrder, Scan};
+use super::moves::{DeadLetterAction, MessageFacts};
+use super::scan::{DeadLetterScan, ReadOrder};
 use super::{
-    Control, ControlError, DeadLetterFilter, EntryId, EntryResult, JobKind, Outcome,
-    RedriveVerdict, Shared,
+    Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryResult, JobKind, Outcome,
+    RedriveVerdict,
 };
-use crate::lane::Watched;
+use crate::lane::WatchReceiver;
 
 /// How many entries one call may select. A job takes any number.
 pub const MOST_AT_ONCE: usize = 10_000;
 /// How many entries of one call the store handles at a time.
-const BATCH: usize = 64;
+const BATCH_SIZE: usize = 64;
 
 /// Which dead letters a call selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -92,10 +92,10 @@ impl Control {
             Selection::Matching { limit, .. } => *limit,
         };
         work.detached(asked, async move {
-            let chosen = shared.choose(&selection).await?;
+            let chosen = shared.select(&selection).await?;
             let deadline = Instant::now() + options.wait.unwrap_or_default();
             let mut results = Vec::with_capacity(chosen.len());
-            for ids in chosen.chunks(BATCH) {
+            for ids in chosen.chunks(BATCH_SIZE) {
                 let begun = shared.begin_all(kind, ids, options).await;
                 let (outcomes, watched): (Vec<_>, Vec<_>) = begun.into_iter().unzip();
                 let outcomes = ids.iter().cloned().zip(join_all(outcomes).await);
@@ -125,7 +125,7 @@ impl Control {
                     *verdict = shared.verdict(binding, watched.take(), deadline).await;
                     if let Some(RedriveVerdict::Queued | RedriveVerdict::Deferred) = verdict {
                         let (binding, seq) = (binding.clone(), *seq);
-                        *waits = shared.where_it_waits(&EntryId { binding, seq }).await;
+                        *waits = shared.find_view(&EntryId { binding, seq }).await;
                     }
                 }
             }
@@ -143,9 +143,9 @@ impl Control {
     }
 }
 
-impl Shared {
+impl ControlShared {
     /// The selected entries, the oldest first, without duplicates.
-    async fn choose(&self, selection: &Selection) -> Result<Vec<EntryId>, StoreError> {
+    async fn select(&self, selection: &Selection) -> Result<Vec<EntryId>, StoreError> {
         let (filter, limit) = match selection {
             Selection::Ids(ids) => {
                 let mut ids = ids.clone();
@@ -155,7 +155,7 @@ impl Shared {
             }
             Selection::Matching { filter, limit } => (filter, *limit),
         };
-        let mut scan = Scan::new(
+        let mut scan = DeadLetterScan::new(
             ReadOrder::OldestFirst,
             self.bindings(filter),
             filter.clone(),
@@ -164,7 +164,7 @@ impl Shared {
         while chosen.len() < limit
             && let Some(found) = scan.next(&*self.store).await?
         {
-            if found.facts_if_taken(filter).is_some() {
+            if found.facts_if_matched(filter).is_some() {
                 chosen.push(found.id);
             }
         }
@@ -178,9 +178,9 @@ impl Shared {
         kind: JobKind,
         ids: &[EntryId],
         options: RedriveOptions,
-    ) -> Vec<(BoxFuture<'static, Outcome>, Option<Watched>)> {
+    ) -> Vec<(BoxFuture<'static, Outcome>, Option<WatchReceiver>)> {
         let facts = async |id| {
-            let letter = self.letter(id).await?;
+            let letter = self.dead_letter(id).await?;
             Ok::<_, StoreError>(letter.map(|letter| MessageFacts::of(&letter.stored)))
         };
         let known = match kind {
@@ -192,9 +192,11 @@ impl Shared {
         for (id, facts) in ids.iter().zip(known) {
             let message_id = self.new_id();
             let change = match (kind, facts) {
-                (JobKind::Delete, _) => Change::Delete,
-                (JobKind::Redrive, Ok(facts)) if options.dry_run => Change::Try { facts },
-                (JobKind::Redrive, Ok(facts)) => Change::Redrive { message_id, facts },
+                (JobKind::Delete, _) => DeadLetterAction::Delete,
+                (JobKind::Redrive, Ok(facts)) if options.dry_run => {
+                    DeadLetterAction::DryRun { facts }
+                }
+                (JobKind::Redrive, Ok(facts)) => DeadLetterAction::Redrive { message_id, facts },
                 (JobKind::Redrive, Err(failure)) => {
                     begun.push((ready(failure.into()).boxed(), None));
                     continue;
@@ -202,7 +204,7 @@ impl Shared {
             };
             // Start watching before the message moves, because its binding may be faster than this
             // task.
-            let binding = self.serving.binding(&id.binding);
+            let binding = self.topology.binding(&id.binding);
             let binding = binding.filter(|_| options.wait.is_some());
             let watched = binding.map(|binding| binding.watch(message_id));
             begun.push((self.begin_move(id, change).await, watched));
@@ -215,7 +217,7 @@ impl Shared {
     /// name.
     pub(super) fn count_refused(&self, EntryResult { id, outcome }: &EntryResult) {
         let is_there =
-            self.serving.binding(&id.binding).is_some() || *outcome == Outcome::BindingNotFound;
+            self.topology.binding(&id.binding).is_some() || *outcome == Outcome::BindingNotFound;
         if is_there && !matches!(outcome, Outcome::Moved { .. }) {
             self.metrics.redriven(&id.binding, outcome.as_str(), 1);
         }
@@ -225,17 +227,17 @@ impl Shared {
     pub(super) async fn verdict(
         &self,
         binding: &BindingKey,
-        watched: Option<Watched>,
+        watched: Option<WatchReceiver>,
         deadline: Instant,
     ) -> Option<RedriveVerdict> {
         let watched = watched?;
-        let came = tokio::select! {
+        let result = tokio::select! {
             biased;
-            came = watched => came.ok(),
+            result = watched => result.ok(),
             () = self.stopping.cancelled() => None,
             () = tokio::time::sleep_until(deadline) => None,
         };
-        let verdict = came.map(|came| RedriveVerdict::of(binding, came));
+        let verdict = result.map(|result| RedriveVerdict::of(binding, result));
         Some(verdict.unwrap_or(RedriveVerdict::Queued))
     }
 }

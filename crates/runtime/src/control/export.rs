@@ -2,7 +2,7 @@
 
 use bridge_core::StoreError;
 
-use super::scan::{ReadOrder, Scan};
+use super::scan::{DeadLetterScan, ReadOrder};
 use super::{Control, ControlError, DeadLetter, DeadLetterFilter, EntryId};
 
 /// Returns complete dead letters one after the other, the oldest first. It includes only those that
@@ -10,7 +10,7 @@ use super::{Control, ControlError, DeadLetter, DeadLetterFilter, EntryId};
 #[derive(Debug)]
 pub struct Export {
     control: Control,
-    scan: Scan,
+    scan: DeadLetterScan,
 }
 
 /// One entry of an export: a dead letter, or the reason why it cannot be read. An unreadable entry
@@ -45,7 +45,8 @@ impl Control {
     /// the store cannot be read.
     pub async fn export(&self, filter: DeadLetterFilter) -> Result<Export, ControlError> {
         let shared = self.running()?;
-        let mut scan = Scan::new(ReadOrder::OldestFirst, shared.bindings(&filter), filter);
+        let mut scan =
+            DeadLetterScan::new(ReadOrder::OldestFirst, shared.bindings(&filter), filter);
         scan.read_ahead(&*shared.store).await?;
         let control = self.clone();
         Ok(Export { control, scan })

@@ -4,8 +4,8 @@
 //! has room for both, so that many waiting messages never hide a delivered one.
 
 mod cursor;
-mod left;
-mod whereabouts;
+mod location;
+mod trail;
 
 use std::collections::HashSet;
 use std::time::{Duration, Instant};
@@ -16,17 +16,17 @@ use bridge_core::{
 use bridge_trail::{Gap, Query};
 
 pub use self::cursor::{FindCursor, InvalidCursor};
-use self::cursor::{Late, Part, Reached, Stored};
-use self::left::TrailState;
-pub use self::whereabouts::{MessageState, Whereabouts};
-use super::{Control, ControlError, EntryId, Shared};
+use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
+pub use self::location::{MessageState, Whereabouts};
+use self::trail::TrailState;
+use super::{Control, ControlError, ControlShared, EntryId};
 use crate::obstacle::Obstacle;
 
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.
-const BUDGET: Duration = Duration::from_millis(300);
+const TIME_BUDGET: Duration = Duration::from_millis(300);
 /// How much is read from a view at once.
-const AT_ONCE: ReadLimit = ReadLimit {
+const READ_LIMIT: ReadLimit = ReadLimit {
     entries: 1_024,
     bytes: 4 << 20,
 };
@@ -94,7 +94,7 @@ impl MessageFilter {
             && self.which.topics.take(&stored.message.topic, sent_to)
     }
 
-    fn looks_into(&self, view: View) -> bool {
+    fn includes_view(&self, view: View) -> bool {
         self.state.is_none_or(|state| {
             state
                 == match view {
@@ -172,15 +172,19 @@ impl Control {
         // then finds it in the trail.
         let mut waiting = shared.find_waiting(filter, limit, &from.waiting).await?;
         let mut trail = TrailState::default();
-        let mut left = shared.find_left(filter, half, &from, &mut trail).await?;
+        let mut left = shared
+            .find_in_trail(filter, half, &from, &mut trail)
+            .await?;
         // Each part gets half of the page, and the room that the other part does not need.
         let most = half.max(limit.saturating_sub(left.found.len()));
-        waiting.cut(most, &from.waiting);
-        left.cut(limit.saturating_sub(waiting.found.len()), &from.left);
-        let begins = from.left == Part::Start && left.next != Part::Start;
+        waiting.truncate(most, &from.waiting);
+        left.truncate(limit.saturating_sub(waiting.found.len()), &from.left);
+        let begins = from.left == SearchProgress::Start && left.next != SearchProgress::Start;
         let next = FindCursor {
             late: match trail.end {
-                Some(end) if begins && waiting.next != Part::End => Late::Later(end),
+                Some(end) if begins && waiting.next != SearchProgress::End => {
+                    LateRecords::Later(end)
+                }
                 _ => from.late,
             },
             waiting: waiting.next,
@@ -210,27 +214,30 @@ impl Control {
 }
 
 /// What one part of a search has found. Each message comes with the position after it.
-struct Batch<T> {
+struct SearchBatch<T> {
     found: Vec<(FoundMessage, T)>,
-    next: Part<T>,
+    next: SearchProgress<T>,
     damaged: u64,
 }
 
-impl<T: Clone> Batch<T> {
+impl<T: Clone> SearchBatch<T> {
     /// Leaves the messages that do not fit to the next page.
-    fn cut(&mut self, most: usize, from: &Part<T>) {
+    fn truncate(&mut self, most: usize, from: &SearchProgress<T>) {
         if self.found.len() > most {
             self.found.truncate(most);
-            let last = self.found.last().map(|(_, at)| Part::After(at.clone()));
+            let last = self
+                .found
+                .last()
+                .map(|(_, at)| SearchProgress::After(at.clone()));
             self.next = last.unwrap_or_else(|| from.clone());
         }
     }
 }
 
-impl Shared {
+impl ControlShared {
     /// The topic of a message at the destination, if the configuration has the binding.
     pub(super) fn sent_to(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<Topic> {
-        let config = self.serving.now().sending(binding)?.config();
+        let config = self.topology.current().sending(binding)?.config();
         crate::mapping::topic(stored, &binding.route, &config.spec)
     }
 
@@ -239,7 +246,7 @@ impl Shared {
         if !self.delivering {
             return None;
         }
-        let served = self.serving.now();
+        let served = self.topology.current();
         let Some(binding) = served.sending(binding) else {
             return Some(Obstacle::Removed);
         };
@@ -250,21 +257,24 @@ impl Shared {
         &self,
         filter: &MessageFilter,
         most: usize,
-        from: &Part<Reached>,
-    ) -> Result<Batch<Reached>, ControlError> {
-        let mut batch = Batch {
+        from: &SearchProgress<WaitingPosition>,
+    ) -> Result<SearchBatch<WaitingPosition>, ControlError> {
+        let mut batch = SearchBatch {
             found: Vec::new(),
-            next: Part::End,
+            next: SearchProgress::End,
             damaged: 0,
         };
         let start = match from {
-            Part::End => return Ok(batch),
-            Part::After(Reached::Stored(stored)) => Some(stored),
-            Part::Start | Part::After(Reached::Memory(..)) => {
+            SearchProgress::End => return Ok(batch),
+            SearchProgress::After(WaitingPosition::Stored(stored)) => Some(stored),
+            SearchProgress::Start | SearchProgress::After(WaitingPosition::Memory(..)) => {
                 batch.found = self.find_in_memory(filter, from);
                 if batch.found.len() >= most {
                     batch.found.truncate(most);
-                    let last = batch.found.last().map(|(_, at)| Part::After(at.clone()));
+                    let last = batch
+                        .found
+                        .last()
+                        .map(|(_, at)| SearchProgress::After(at.clone()));
                     batch.next = last.unwrap_or_default();
                     return Ok(batch);
                 }
@@ -275,17 +285,17 @@ impl Shared {
         bindings.retain(|key| filter.which.takes_binding(key));
         bindings.sort();
         let began = Instant::now();
-        for view in VIEWS.into_iter().filter(|view| filter.looks_into(*view)) {
+        for view in VIEWS.into_iter().filter(|view| filter.includes_view(*view)) {
             for binding in &bindings {
                 let mut reached = match start {
                     Some(start) if start.is_behind(view, binding) => continue,
                     Some(start) if start.view == view && start.id.binding == *binding => {
                         start.clone()
                     }
-                    _ => Stored::beginning(view, binding),
+                    _ => StorePosition::beginning(view, binding),
                 };
                 loop {
-                    let page = self.store.read(binding, view, reached.after(), AT_ONCE);
+                    let page = self.store.read(binding, view, reached.after(), READ_LIMIT);
                     let page = page.await?;
                     if page.is_empty() {
                         break;
@@ -295,18 +305,20 @@ impl Shared {
                     } else {
                         self.obstacle(binding)
                     };
-                    for seated in page {
-                        reached.pass(seated.seq);
-                        match self.seated(filter, &reached, seated, obstacle.as_ref()) {
+                    for stored_entry in page {
+                        reached.pass(stored_entry.seq);
+                        match self.found_entry(filter, &reached, stored_entry, obstacle.as_ref()) {
                             Ok(Some(found)) => {
-                                batch.found.push((found, Reached::Stored(reached.clone())));
+                                batch
+                                    .found
+                                    .push((found, WaitingPosition::Stored(reached.clone())));
                             }
                             Ok(None) => {}
                             Err(_) => batch.damaged += 1,
                         }
                     }
-                    if batch.found.len() >= most || began.elapsed() >= BUDGET {
-                        batch.next = Part::After(Reached::Stored(reached));
+                    if batch.found.len() >= most || began.elapsed() >= TIME_BUDGET {
+                        batch.next = SearchProgress::After(WaitingPosition::Stored(reached));
                         return Ok(batch);
                     }
                 }
@@ -319,22 +331,22 @@ impl Shared {
     fn find_in_memory(
         &self,
         filter: &MessageFilter,
-        from: &Part<Reached>,
-    ) -> Vec<(FoundMessage, Reached)> {
+        from: &SearchProgress<WaitingPosition>,
+    ) -> Vec<(FoundMessage, WaitingPosition)> {
         let mut found = Vec::new();
         let state = filter.state.unwrap_or(MessageState::InProgress);
         if state != MessageState::InProgress {
             return found;
         }
-        let serving = self.serving.now();
-        let bindings = serving.bindings.values().chain(&serving.removed);
+        let topology = self.topology.current();
+        let bindings = topology.bindings.values().chain(&topology.removed);
         let mut bindings: Vec<_> = bindings.collect();
         bindings.retain(|binding| filter.which.takes_binding(&binding.key));
         bindings.sort_by_key(|binding| &binding.key);
         for binding in bindings {
             let key = &binding.key;
             let mut messages: Vec<_> = binding.lock().in_memory().collect();
-            if let Part::After(Reached::Memory(reached, id)) = from {
+            if let SearchProgress::After(WaitingPosition::Memory(reached, id)) = from {
                 messages.retain(|(stored, _)| (key, stored.id) > (reached, *id));
             }
             if messages.is_empty() {
@@ -351,7 +363,7 @@ impl Shared {
                         obstacle,
                     };
                     let message = FoundMessage::of(key, &stored, sent_to, place);
-                    found.push((message, Reached::Memory(key.clone(), stored.id)));
+                    found.push((message, WaitingPosition::Memory(key.clone(), stored.id)));
                 }
             }
         }
@@ -359,38 +371,38 @@ impl Shared {
     }
 
     /// Converts an entry of the store, if it matches `filter`.
-    fn seated(
+    fn found_entry(
         &self,
         filter: &MessageFilter,
-        reached: &Stored,
-        seated: Seated,
+        reached: &StorePosition,
+        stored_entry: Seated,
         obstacle: Option<&Obstacle>,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let key = &reached.id.binding;
-        let stored = seated.message.clone()?;
+        let stored = stored_entry.message.clone()?;
         let sent_to = self.sent_to(key, &stored);
         if !filter.takes(&stored, sent_to.as_ref()) {
             return Ok(None);
         }
         let (id, ahead) = (reached.id.clone(), Some(reached.before()));
-        let place = self.whereabouts(seated, id, sent_to.as_ref(), ahead, obstacle.cloned());
+        let place = self.location_of(stored_entry, id, sent_to.as_ref(), ahead, obstacle.cloned());
         Ok(Some(FoundMessage::of(key, &stored, sent_to, place)))
     }
 
     /// Where an entry of the store is. `ahead` is the number of entries before it.
-    pub(super) fn whereabouts(
+    pub(super) fn location_of(
         &self,
-        seated: Seated,
+        stored_entry: Seated,
         entry: EntryId,
         sent_to: Option<&Topic>,
         ahead: Option<u64>,
         obstacle: Option<Obstacle>,
     ) -> Whereabouts {
-        match (seated.deferred, seated.dead_letter) {
+        match (stored_entry.deferred, stored_entry.dead_letter) {
             (_, Some(info)) => Whereabouts::DeadLetter { id: entry, info },
             (Some(info), None) => {
-                let serving = self.serving.now();
-                let served = serving.sending(&entry.binding);
+                let topology = self.topology.current();
+                let served = topology.sending(&entry.binding);
                 let window = served.map(|binding| binding.config().spec.deferral.window);
                 let next_try = served.zip(sent_to);
                 let next_try = next_try.and_then(|(binding, topic)| binding.lane().next_try(topic));
@@ -403,13 +415,13 @@ impl Shared {
                 }
             }
             (None, None) => {
-                let serving = self.serving.now();
-                let lane = serving
+                let topology = self.topology.current();
+                let lane = topology
                     .sending(&entry.binding)
                     .map(|binding| binding.lane());
                 let lane = lane.as_deref();
                 Whereabouts::Queued {
-                    in_flight: lane.is_some_and(|lane| lane.is_in_flight(seated.seq)),
+                    in_flight: lane.is_some_and(|lane| lane.is_in_flight(stored_entry.seq)),
                     joins: lane
                         .zip(sent_to)
                         .is_some_and(|(lane, topic)| lane.next_try(topic).is_some()),

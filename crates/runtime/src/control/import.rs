@@ -7,15 +7,15 @@ use bridge_core::{BindingKey, Cause, DeadLetterInfo, MessageId, StoredMessage};
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 
 use super::inject::tokens;
-use super::recent::Recent;
-use super::{Control, ControlError, EntryId, MOST_AT_ONCE, Outcome, Shared};
-use crate::binding::NotTaken;
-use crate::lane::{Fate, Watched};
+use super::recent::RecentMap;
+use super::{Control, ControlError, ControlShared, EntryId, MOST_AT_ONCE, Outcome};
+use crate::binding::InjectError;
+use crate::lane::{WatchReceiver, WatchResult};
 
 /// How many imports, and how many bytes of them, the store handles at a time. Later ones follow
 /// when earlier ones are on disk.
-const AT_ONCE: usize = 256;
-const BYTES_AT_ONCE: u64 = 1 << 20;
+const MAX_IN_FLIGHT: usize = 256;
+const MAX_BYTES_IN_FLIGHT: u64 = 1 << 20;
 
 /// An exported dead letter that is to be stored again.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,16 +29,16 @@ pub struct Import {
 }
 
 /// The binding and the exported id of a message.
-type Origin = (BindingKey, MessageId);
+type ImportKey = (BindingKey, MessageId);
 
 /// The latest imports, by what was imported.
-pub(super) type Imports = Recent<Origin, EntryId>;
+pub(super) type RecentImports = RecentMap<ImportKey, EntryId>;
 
 /// The right to import. Only one caller has it at a time; dropping it gives it back.
 #[derive(Debug)]
 pub struct Importer {
     control: Control,
-    imports: OwnedMutexGuard<Imports>,
+    imports: OwnedMutexGuard<RecentImports>,
 }
 
 impl Control {
@@ -78,18 +78,18 @@ impl Importer {
         let shared = self.control.running()?;
         let work = shared.clone();
         work.detached(all.len(), async move {
-            let mut pipeline = Pipeline {
+            let mut pipeline = ImportPipeline {
                 shared,
                 imports: self.imports,
-                shares: Arc::new(Semaphore::new(MOST_AT_ONCE)),
-                under_way: VecDeque::new(),
+                permits: Arc::new(Semaphore::new(MOST_AT_ONCE)),
+                in_flight: VecDeque::new(),
                 outcomes: Vec::with_capacity(all.len()),
             };
             for import in all {
                 pipeline.begin(import).await;
             }
-            while !pipeline.under_way.is_empty() {
-                pipeline.first_ends().await;
+            while !pipeline.in_flight.is_empty() {
+                pipeline.complete_oldest().await;
             }
             Ok(pipeline.outcomes)
         })
@@ -99,23 +99,23 @@ impl Importer {
 
 /// Sends several imports to the store at a time, so that one sync of the disk serves many of them.
 /// Imports and outcomes keep the given order.
-struct Pipeline {
-    shared: Arc<Shared>,
-    imports: OwnedMutexGuard<Imports>,
+struct ImportPipeline {
+    shared: Arc<ControlShared>,
+    imports: OwnedMutexGuard<RecentImports>,
     /// One permit for each import that has not settled.
-    shares: Arc<Semaphore>,
-    under_way: VecDeque<Begun>,
+    permits: Arc<Semaphore>,
+    in_flight: VecDeque<PendingImport>,
     outcomes: Vec<Outcome>,
 }
 
-struct Begun {
-    origin: Origin,
+struct PendingImport {
+    origin: ImportKey,
     size: u64,
     /// The watcher that tells the result, or the outcome if it is already known.
-    put: Result<Watched, Outcome>,
+    put: Result<WatchReceiver, Outcome>,
 }
 
-impl Pipeline {
+impl ImportPipeline {
     /// Stores one import as soon as there is room for it, unless it was already imported or the
     /// bridge stops.
     async fn begin(&mut self, import: Import) {
@@ -126,8 +126,8 @@ impl Pipeline {
         } = import;
         let size = stored.message.size();
         let origin = (binding, stored.id);
-        while !self.has_place(&origin, size) {
-            self.first_ends().await;
+        while !self.has_room(&origin, size) {
+            self.complete_oldest().await;
         }
         stored.cause = Some(Cause {
             id: stored.id,
@@ -136,68 +136,70 @@ impl Pipeline {
         stored.id = self.shared.new_id();
         let stored = Arc::new(stored);
         let mut put = self.put(&origin, &stored, &info).await;
-        while matches!(put, Err(Outcome::StoreFailed(_))) && !self.under_way.is_empty() {
+        while matches!(put, Err(Outcome::StoreFailed(_))) && !self.in_flight.is_empty() {
             // The store holds the failed puts until it works again, and this import has to wait
             // with them.
-            self.first_ends().await;
+            self.complete_oldest().await;
             put = self.put(&origin, &stored, &info).await;
         }
-        self.under_way.push_back(Begun { origin, size, put });
+        self.in_flight
+            .push_back(PendingImport { origin, size, put });
     }
 
-    fn has_place(&self, origin: &Origin, size: u64) -> bool {
-        let bytes: u64 = self.under_way.iter().map(|begun| begun.size).sum();
-        self.under_way.len() < AT_ONCE
-            && (bytes == 0 || bytes + size <= BYTES_AT_ONCE)
-            // The same message again has to wait, because the result of the first import decides.
-            && self.under_way.iter().all(|begun| begun.origin != *origin)
+    fn has_room(&self, origin: &ImportKey, size: u64) -> bool {
+        let bytes: u64 = self.in_flight.iter().map(|begun| begun.size).sum();
+        self.in_flight.len() < MAX_IN_FLIGHT
+            && (bytes == 0 || bytes + size <= MAX_BYTES_IN_FLIGHT)
+            // A second import of the same message waits, because it depends on the result of the
+            // first.
+            && self.in_flight.iter().all(|begun| begun.origin != *origin)
     }
 
     async fn put(
         &self,
-        origin: &Origin,
+        origin: &ImportKey,
         stored: &Arc<StoredMessage>,
         info: &DeadLetterInfo,
-    ) -> Result<Watched, Outcome> {
+    ) -> Result<WatchReceiver, Outcome> {
         let shared = &self.shared;
         if let Some(made) = self.imports.get(origin) {
             // A deleted dead letter may be imported again. A redriven one still exists as a
             // message.
-            let is_deleted =
-                matches!(shared.letter(made).await, Ok(None)) && !shared.moves().know(made);
+            let is_deleted = matches!(shared.dead_letter(made).await, Ok(None))
+                && !shared.moves().contains(made);
             if !is_deleted {
                 return Err(Outcome::AlreadyImported(made.clone()));
             }
         }
-        let binding = shared.serving.binding(&origin.0);
+        let binding = shared.topology.binding(&origin.0);
         let binding = binding.ok_or(Outcome::BindingNotFound)?;
         if shared.stopping.is_cancelled() {
             return Err(Outcome::Stopping);
         }
-        let share = self.shares.clone().try_acquire_owned();
+        let share = self.permits.clone().try_acquire_owned();
         let (mut tokens, _) = tokens(share.map_err(|_| Outcome::StoreFailed(None))?, 1);
         let token = tokens.pop().ok_or(Outcome::StoreFailed(None))?;
         let watched = binding.watch(stored.id);
         match binding.import(stored, token, info.clone()) {
             Ok(()) => Ok(watched),
-            Err(NotTaken::Full) => Err(Outcome::DeadLettersFull),
-            Err(NotTaken::StoreFails) => Err(Outcome::StoreFailed(None)),
+            Err(InjectError::Full) => Err(Outcome::DeadLettersFull),
+            Err(InjectError::StoreFails) => Err(Outcome::StoreFailed(None)),
         }
     }
 
     /// Waits for the end of the first import. Every put gets an answer, also while the bridge
-    /// stops. Only if the store does not answer before the time for the stop is over, the outcome
-    /// stays unknown.
-    async fn first_ends(&mut self) {
-        let Some(Begun { origin, put, .. }) = self.under_way.pop_front() else {
+    /// stops. The outcome stays unknown only if the store does not answer before the stop times
+    /// out.
+    async fn complete_oldest(&mut self) {
+        let Some(PendingImport { origin, put, .. }) = self.in_flight.pop_front() else {
             return;
         };
         let outcome = match put {
             Err(outcome) => outcome,
             Ok(watched) => tokio::select! {
                 biased;
-                came = watched => match came {
-                    Ok(Fate::Dead(seq, _)) => {
+                result = watched => match result {
+                    Ok(WatchResult::Dead(seq, _)) => {
                         let binding = origin.0.clone();
                         let made = EntryId { binding, seq };
                         self.imports.insert(origin, made.clone());

@@ -7,15 +7,15 @@ use bridge_core::{Acknowledge, BindingKey, Message, MessageId, Name, StoredMessa
 use tokio::sync::{OwnedSemaphorePermit, oneshot};
 use tokio::time::Instant;
 
-use super::{Control, ControlError, RedriveVerdict, Shared};
-use crate::binding::{self, Binding, NotTaken};
+use super::{Control, ControlError, ControlShared, RedriveVerdict};
+use crate::binding::{self, InjectError, RunningBinding};
 use crate::intake::in_one_order;
-use crate::lane::Watched;
+use crate::lane::WatchReceiver;
 use crate::mapping;
-use crate::settlement::{self, Token};
+use crate::settlement::{self, SettlementToken};
 
 /// How long to wait until the store has a test message.
-const STORED_WITHIN: Duration = Duration::from_secs(10);
+const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Where a test message goes.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -29,7 +29,7 @@ pub enum InjectTarget {
 
 /// What became of a test message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Injected {
+pub struct InjectReport {
     /// The id of the message.
     pub message_id: MessageId,
     /// Whether the message is on disk for every binding. If not, the store is slow or fails, and
@@ -77,7 +77,7 @@ impl Control {
         message: Message,
         target: InjectTarget,
         wait: Option<Duration>,
-    ) -> Result<Injected, ControlError> {
+    ) -> Result<InjectReport, ControlError> {
         let shared = self.running()?;
         let (source, bindings) = shared.bindings_of(route, &message, &target)?;
         let now = shared.clock.wall();
@@ -88,7 +88,7 @@ impl Control {
             received: now,
             message,
         });
-        let fits = |binding: &Arc<Binding>| {
+        let fits = |binding: &Arc<RunningBinding>| {
             mapping::topic(&stored, route, &binding.config().spec).is_some()
         };
         if !bindings.iter().any(fits) {
@@ -97,11 +97,11 @@ impl Control {
         let work = shared.clone();
         work.detached(1, async move {
             let message_id = stored.id;
-            let watched: Vec<Option<Watched>> = bindings
+            let watched: Vec<Option<WatchReceiver>> = bindings
                 .iter()
                 .map(|binding| wait.map(|_| binding.watch(message_id)))
                 .collect();
-            let share = shared.by_hand.clone().try_acquire_owned();
+            let share = shared.inject_permits.clone().try_acquire_owned();
             let share = share.map_err(|_| ControlError::Busy)?;
             let (tokens, told) = tokens(share, bindings.len());
             let mut to_lock = bindings.clone();
@@ -110,7 +110,7 @@ impl Control {
             let stored = tokio::select! {
                 biased;
                 told = told => told.is_ok(),
-                () = tokio::time::sleep(STORED_WITHIN) => false,
+                () = tokio::time::sleep(STORE_TIMEOUT) => false,
                 () = shared.given_up.cancelled() => false,
             };
             let deadline = Instant::now() + wait.unwrap_or_default();
@@ -120,7 +120,7 @@ impl Control {
                 let verdict = shared.verdict(key, watched, deadline).await;
                 told.push((key.clone(), verdict));
             }
-            Ok(Injected {
+            Ok(InjectReport {
                 message_id,
                 stored,
                 bindings: told,
@@ -157,21 +157,21 @@ impl Control {
 
     fn set_paused(&self, binding: &BindingKey, paused: bool) -> Result<bool, ControlError> {
         let shared = self.running()?;
-        let served = shared.serving.binding(binding);
+        let served = shared.topology.binding(binding);
         let served = served.ok_or(ControlError::NoSuchBinding)?;
         Ok(served.pause(paused))
     }
 }
 
-impl Shared {
+impl ControlShared {
     /// The source of a route, and the bindings that get the message.
     fn bindings_of(
         &self,
         route: &Name,
         message: &Message,
         target: &InjectTarget,
-    ) -> Result<(Name, Vec<Arc<Binding>>), ControlError> {
-        let served = self.serving.now();
+    ) -> Result<(Name, Vec<Arc<RunningBinding>>), ControlError> {
+        let served = self.topology.current();
         let spec = served.routes.iter().find(|spec| spec.name == *route);
         let spec = spec.ok_or(ControlError::NoSuchRoute)?;
         let names: Vec<&Name> = match target {
@@ -196,10 +196,10 @@ impl Shared {
 pub(super) fn tokens(
     share: OwnedSemaphorePermit,
     bindings: usize,
-) -> (Vec<Token>, oneshot::Receiver<()>) {
-    let (tell, told) = oneshot::channel();
+) -> (Vec<SettlementToken>, oneshot::Receiver<()>) {
+    let (sender, told) = oneshot::channel();
     let tokens = settlement::tokens(
-        Box::new(StoredSignal(tell)),
+        Box::new(StoredSignal(sender)),
         share,
         bindings,
         &settlement::Urgency::None,
@@ -207,11 +207,11 @@ pub(super) fn tokens(
     (tokens, told)
 }
 
-impl From<NotTaken> for ControlError {
-    fn from(why: NotTaken) -> Self {
+impl From<InjectError> for ControlError {
+    fn from(why: InjectError) -> Self {
         match why {
-            NotTaken::Full => Self::QueueFull,
-            NotTaken::StoreFails => Self::StoreFails,
+            InjectError::Full => Self::QueueFull,
+            InjectError::StoreFails => Self::StoreFails,
         }
     }
 }

@@ -16,7 +16,7 @@
 //! for the answers of the store, so the outcome of the last moves may stay unknown. After a restart
 //! the bridge does not know its earlier jobs, but everything that they moved stays moved.
 
-mod patience;
+mod stall_timer;
 mod worker;
 
 use std::collections::{BTreeMap, VecDeque};
@@ -26,12 +26,12 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use bridge_core::{BindingKey, MessageId, Timestamp};
 use tokio_util::sync::CancellationToken;
 
-use self::worker::Worker;
-use super::{Control, ControlError, DeadLetterFilter, EntryResult, Outcome, Shared};
+use self::worker::JobWorker;
+use super::{Control, ControlError, ControlShared, DeadLetterFilter, EntryResult, Outcome};
 
 /// How many jobs may run at a time, and how many are remembered.
-const RUNNING: usize = 4;
-const REMEMBERED: usize = 100;
+const MAX_RUNNING: usize = 4;
+const MAX_REMEMBERED: usize = 100;
 
 /// The id of a job. Ids stay unique across restarts.
 pub type JobId = MessageId;
@@ -93,7 +93,7 @@ impl JobObserver for () {}
 
 /// A binding at which a job is held up.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HeldUp {
+pub struct JobStall {
     /// The reason: [`Outcome::QueueFull`] if the job may not add more to the queue, or
     /// [`Outcome::StoreFailed`] if the store fails for a reason that may pass.
     pub by: Outcome,
@@ -125,7 +125,7 @@ pub struct Job {
     /// entries. `unanswered` counts entries for which a cancelled job did not wait any longer.
     pub failed: BTreeMap<&'static str, u64>,
     /// The bindings at which it is held up now.
-    pub held_up: BTreeMap<BindingKey, HeldUp>,
+    pub held_up: BTreeMap<BindingKey, JobStall>,
     /// When it began.
     pub started: Timestamp,
     /// When it ended.
@@ -133,10 +133,10 @@ pub struct Job {
 }
 
 /// The remembered jobs, the newest last, each with the token that cancels it.
-pub(super) type Jobs = VecDeque<(Job, CancellationToken)>;
+pub(super) type JobTable = VecDeque<(Job, CancellationToken)>;
 
-impl Shared {
-    fn jobs(&self) -> MutexGuard<'_, Jobs> {
+impl ControlShared {
+    fn jobs(&self) -> MutexGuard<'_, JobTable> {
         self.jobs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -191,16 +191,16 @@ impl Control {
         let cancelled = shared.stopping.child_token();
         let mut jobs = shared.jobs();
         let is_running = |(job, _): &(Job, _)| job.state == JobState::Running;
-        if jobs.iter().filter(|job| is_running(job)).count() >= RUNNING {
+        if jobs.iter().filter(|job| is_running(job)).count() >= MAX_RUNNING {
             return Err(ControlError::Busy);
         }
-        if jobs.len() >= REMEMBERED
+        if jobs.len() >= MAX_REMEMBERED
             && let Some(oldest) = jobs.iter().position(|job| !is_running(job))
         {
             jobs.remove(oldest);
         }
         jobs.push_back((job.clone(), cancelled.clone()));
-        let worker = Worker {
+        let worker = JobWorker {
             shared: shared.clone(),
             job: job.clone(),
             cancelled,

@@ -6,15 +6,15 @@ use std::time::{Duration, Instant};
 
 use tokio::time::timeout;
 
-use super::letter::number_of;
-use super::scan::{ReadOrder, Scan};
+use super::dead_letter::number_of;
+use super::scan::{DeadLetterScan, ReadOrder};
 use super::{Control, ControlError, DeadLetterFilter, DeadLetterSummary, EntryId, InvalidEntryId};
 
 /// How long a page may take to look at entries that the filter may not match.
-const BUDGET: Duration = Duration::from_millis(25);
+const TIME_BUDGET: Duration = Duration::from_millis(25);
 /// A page always looks at this many entries, however long that takes. So the total of a few entries
 /// is exact on a slow machine too.
-const SURE: usize = 256;
+const MIN_SCANNED: usize = 256;
 
 /// The position at which a list continues: after the last entry that was looked at. It stays valid
 /// while entries are added and removed. No entry is listed twice, and no entry that stays is
@@ -107,9 +107,9 @@ impl Control {
         } else {
             Some(shared.count(&bindings, filter).await?)
         };
-        let mut scan = Scan::new(ReadOrder::NewestFirst, bindings, filter.clone());
+        let mut scan = DeadLetterScan::new(ReadOrder::NewestFirst, bindings, filter.clone());
         if let Some(cursor) = cursor {
-            scan = scan.behind(&cursor.seen);
+            scan = scan.resume_after(&cursor.seen);
         }
         let (mut entries, mut unreadable) = (Vec::new(), Vec::new());
         let (mut next, mut counted) = (None, cursor.map_or(0, |cursor| cursor.counted));
@@ -120,7 +120,7 @@ impl Control {
             // next page.
             let enough = match known {
                 Some(_) => is_full && more,
-                None => looked_at >= SURE && began.elapsed() >= BUDGET,
+                None => looked_at >= MIN_SCANNED && began.elapsed() >= TIME_BUDGET,
             };
             if enough {
                 break false;
@@ -138,7 +138,7 @@ impl Control {
             next = Some(Cursor { seen, counted });
             match found.letter {
                 Ok(Some(letter)) => {
-                    let binding = shared.serving.binding(&letter.id.binding);
+                    let binding = shared.topology.binding(&letter.id.binding);
                     let config = binding.map(|binding| binding.config());
                     entries.push(letter.summary(config.as_ref().map(|config| &config.spec)));
                 }
@@ -182,7 +182,7 @@ impl Control {
         let Ok(_turn) = timeout(within, shared.counting.lock()).await else {
             return Ok(Total::AtLeast(counted));
         };
-        let mut scan = Scan::new(ReadOrder::OldestFirst, bindings, filter.clone());
+        let mut scan = DeadLetterScan::new(ReadOrder::OldestFirst, bindings, filter.clone());
         while let Some(found) = scan.next(&*shared.store).await? {
             if began.elapsed() >= within {
                 return Ok(Total::AtLeast(counted));

@@ -12,13 +12,13 @@ use std::sync::{Arc, MutexGuard, PoisonError};
 use bridge_core::{BoxFuture, MessageId, Move, Moved, Pending, StoredMessage, Timestamp};
 use futures_util::future::{self, FutureExt, join_all};
 
-use super::recent::Recent;
-use super::{EntryId, Outcome, Shared};
-use crate::binding::Binding;
+use super::recent::RecentMap;
+use super::{ControlShared, EntryId, Outcome};
+use crate::binding::RunningBinding;
 
 /// What to do with a dead letter.
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Change {
+pub(super) enum DeadLetterAction {
     /// Put it back into the queue, with a new message id. `facts` is `None` if the store had no such
     /// entry a moment ago.
     Redrive {
@@ -26,7 +26,7 @@ pub(super) enum Change {
         facts: Option<MessageFacts>,
     },
     /// Change nothing; the outcome says what a redrive would do.
-    Try {
+    DryRun {
         facts: Option<MessageFacts>,
     },
     Delete,
@@ -54,22 +54,22 @@ impl MessageFacts {
 
 /// The running moves, and the latest redrives.
 #[derive(Debug, Default)]
-pub(super) struct Moves {
+pub(super) struct MoveTracker {
     /// Moves that the store has not answered yet.
-    under_way: BTreeMap<EntryId, future::Shared<BoxFuture<'static, Outcome>>>,
+    in_flight: BTreeMap<EntryId, future::Shared<BoxFuture<'static, Outcome>>>,
     /// The latest redrives, with the new ids of the messages.
-    redriven: Recent<EntryId, MessageId>,
+    redriven: RecentMap<EntryId, MessageId>,
 }
 
-impl Moves {
+impl MoveTracker {
     /// Whether the entry is being moved, or was redriven.
-    pub(super) fn know(&self, letter: &EntryId) -> bool {
-        self.under_way.contains_key(letter) || self.redriven.get(letter).is_some()
+    pub(super) fn contains(&self, letter: &EntryId) -> bool {
+        self.in_flight.contains_key(letter) || self.redriven.get(letter).is_some()
     }
 }
 
-impl Shared {
-    pub(super) fn moves(&self) -> MutexGuard<'_, Moves> {
+impl ControlShared {
+    pub(super) fn moves(&self) -> MutexGuard<'_, MoveTracker> {
         self.moves.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -78,40 +78,40 @@ impl Shared {
     pub(super) async fn begin_move(
         self: &Arc<Self>,
         letter: &EntryId,
-        change: Change,
+        change: DeadLetterAction,
     ) -> BoxFuture<'static, Outcome> {
         loop {
-            let under_way: Vec<_> = {
+            let in_flight: Vec<_> = {
                 let mut moves = self.moves();
-                match self.ask(&mut moves, letter, change) {
+                match self.request_move(&mut moves, letter, change) {
                     Ok(outcome) => return outcome,
                     Err(Outcome::QueueFull) => {}
                     Err(outcome) => return ready(outcome).boxed(),
                 }
                 let here = |other: &EntryId| other.binding == letter.binding;
-                let under_way = moves.under_way.iter().filter(|(other, _)| here(other));
-                under_way.map(|(_, outcome)| outcome.clone()).collect()
+                let in_flight = moves.in_flight.iter().filter(|(other, _)| here(other));
+                in_flight.map(|(_, outcome)| outcome.clone()).collect()
             };
-            if under_way.is_empty() {
+            if in_flight.is_empty() {
                 return ready(Outcome::QueueFull).boxed();
             }
             // A finished redrive counts twice until its task has ended: once in the queue, and once
             // as reserved room. So wait for the running moves, and then try again.
-            join_all(under_way).await;
+            join_all(in_flight).await;
         }
     }
 
     /// Asks the store for a move. Returns an error if the outcome is known without the store.
-    fn ask(
+    fn request_move(
         self: &Arc<Self>,
-        moves: &mut Moves,
+        moves: &mut MoveTracker,
         letter: &EntryId,
-        change: Change,
+        change: DeadLetterAction,
     ) -> Result<BoxFuture<'static, Outcome>, Outcome> {
         if let Some(message_id) = moves.redriven.get(letter).copied() {
             return Err(Outcome::AlreadyRedriven { message_id });
         }
-        if let Some(first) = moves.under_way.get(letter) {
+        if let Some(first) = moves.in_flight.get(letter) {
             let (shared, first, letter) = (self.clone(), first.clone(), letter.clone());
             return Ok(async move {
                 match first.await {
@@ -125,10 +125,10 @@ impl Shared {
         if self.stopping.is_cancelled() {
             return Err(Outcome::Stopping);
         }
-        let served = self.serving.binding(&letter.binding);
+        let served = self.topology.binding(&letter.binding);
         let EntryId { binding, seq } = letter.clone();
         let wanted = match change {
-            Change::Redrive { facts, .. } | Change::Try { facts } => {
+            DeadLetterAction::Redrive { facts, .. } | DeadLetterAction::DryRun { facts } => {
                 let facts = facts.ok_or(Outcome::NotFound)?;
                 let served = served.as_ref().ok_or(Outcome::BindingNotFound)?;
                 // In the queue, `on_expired` could drop the message, and nothing would be left.
@@ -138,32 +138,32 @@ impl Shared {
                 if !served.reserve(facts.size) {
                     return Err(Outcome::QueueFull);
                 }
-                let Change::Redrive { message_id: id, .. } = change else {
+                let DeadLetterAction::Redrive { message_id: id, .. } = change else {
                     served.redriven(facts.size, None);
                     return Err(Outcome::WouldMove);
                 };
                 Move::Redrive { binding, seq, id }
             }
-            Change::Delete => Move::Delete { binding, seq },
+            DeadLetterAction::Delete => Move::Delete { binding, seq },
         };
         let answer = self.store.apply(wanted);
         let concluded = self
             .clone()
-            .conclude(letter.clone(), change, served, answer);
+            .finish_move(letter.clone(), change, served, answer);
         let outcome = self.tasks.spawn(concluded);
         let outcome = outcome.map(|outcome| outcome.unwrap_or(Outcome::Unanswered));
         let outcome = outcome.boxed().shared();
-        moves.under_way.insert(letter.clone(), outcome.clone());
+        moves.in_flight.insert(letter.clone(), outcome.clone());
         Ok(outcome.boxed())
     }
 
     /// Waits for the answer of the store. Then updates the binding, the counters and the list of
     /// moves.
-    async fn conclude(
+    async fn finish_move(
         self: Arc<Self>,
         letter: EntryId,
-        change: Change,
-        binding: Option<Arc<Binding>>,
+        change: DeadLetterAction,
+        binding: Option<Arc<RunningBinding>>,
         answer: Pending<Moved>,
     ) -> Outcome {
         let answer = tokio::select! {
@@ -173,7 +173,7 @@ impl Shared {
             // outcome.
             () = self.given_up.cancelled() => return Outcome::Unanswered,
         };
-        if let (Change::Redrive { facts, .. }, Some(binding)) = (change, &binding) {
+        if let (DeadLetterAction::Redrive { facts, .. }, Some(binding)) = (change, &binding) {
             let moved = match answer {
                 Ok(Moved::Done { seq }) => Some(seq),
                 _ => None,
@@ -181,9 +181,9 @@ impl Shared {
             binding.redriven(facts.unwrap_or_default().size, moved);
         }
         let mut moves = self.moves();
-        moves.under_way.remove(&letter);
+        moves.in_flight.remove(&letter);
         match (answer, change) {
-            (Ok(Moved::Done { seq }), Change::Redrive { message_id, .. }) => {
+            (Ok(Moved::Done { seq }), DeadLetterAction::Redrive { message_id, .. }) => {
                 let outcome = Outcome::Moved {
                     message_id,
                     seq,

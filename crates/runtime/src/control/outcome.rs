@@ -3,7 +3,7 @@
 use bridge_core::{BindingKey, MessageId, Reason, Seq, StoreError};
 
 use super::EntryId;
-use crate::lane::Fate;
+use crate::lane::WatchResult;
 
 /// The result of one entry of a redrive, a delete or a job.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -128,7 +128,7 @@ impl Outcome {
     }
 
     /// Whether a later attempt may succeed.
-    pub(super) const fn may_pass(&self) -> bool {
+    pub(super) const fn is_transient(&self) -> bool {
         match self {
             Self::QueueFull => true,
             Self::StoreFailed(Some(failure)) => failure.is_transient(),
@@ -158,14 +158,14 @@ impl RedriveVerdict {
         }
     }
 
-    pub(super) fn of(binding: &BindingKey, came: Fate) -> Self {
-        match came {
-            Fate::Delivered => Self::Delivered,
-            Fate::Deferred => Self::Deferred,
-            Fate::Dropped(policy) => Self::Dropped {
+    pub(super) fn of(binding: &BindingKey, result: WatchResult) -> Self {
+        match result {
+            WatchResult::Delivered => Self::Delivered,
+            WatchResult::Deferred => Self::Deferred,
+            WatchResult::Dropped(policy) => Self::Dropped {
                 policy: policy.as_str(),
             },
-            Fate::Dead(seq, reason) => Self::Refused {
+            WatchResult::Dead(seq, reason) => Self::Refused {
                 reason,
                 dead_letter: EntryId {
                     binding: binding.clone(),

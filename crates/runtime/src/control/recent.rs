@@ -4,16 +4,16 @@ use std::collections::{HashMap, VecDeque};
 use std::hash::Hash;
 
 /// How many entries are remembered.
-const REMEMBERED: usize = 65_536;
+const CAPACITY: usize = 65_536;
 
 /// The latest values by their keys. The oldest ones are removed.
 #[derive(Debug)]
-pub(super) struct Recent<K, V> {
+pub(super) struct RecentMap<K, V> {
     by_key: HashMap<K, V>,
     in_order: VecDeque<K>,
 }
 
-impl<K, V> Default for Recent<K, V> {
+impl<K, V> Default for RecentMap<K, V> {
     fn default() -> Self {
         Self {
             by_key: HashMap::new(),
@@ -22,7 +22,7 @@ impl<K, V> Default for Recent<K, V> {
     }
 }
 
-impl<K: Clone + Eq + Hash, V> Recent<K, V> {
+impl<K: Clone + Eq + Hash, V> RecentMap<K, V> {
     pub(super) fn get(&self, key: &K) -> Option<&V> {
         self.by_key.get(key)
     }
@@ -31,7 +31,7 @@ impl<K: Clone + Eq + Hash, V> Recent<K, V> {
         if self.by_key.insert(key.clone(), value).is_none() {
             self.in_order.push_back(key);
         }
-        if self.in_order.len() > REMEMBERED
+        if self.in_order.len() > CAPACITY
             && let Some(oldest) = self.in_order.pop_front()
         {
             self.by_key.remove(&oldest);

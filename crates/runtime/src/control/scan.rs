@@ -12,9 +12,9 @@ use super::{DeadLetter, DeadLetterFilter, EntryId};
 
 /// How many entries are read from one binding at once. A list begins with few, because most of its
 /// pages are short.
-const FIRST: usize = 8;
-const MOST: usize = 256;
-const BYTES: u64 = 1 << 20;
+const MIN_PAGE_ENTRIES: usize = 8;
+const MAX_PAGE_ENTRIES: usize = 256;
+const MAX_PAGE_BYTES: u64 = 1 << 20;
 
 /// The order in which to read. One message at several bindings has the same number everywhere.
 /// These entries are always sorted by the names of their bindings.
@@ -28,16 +28,16 @@ pub(super) enum ReadOrder {
 
 /// An entry that was read.
 #[derive(Debug)]
-pub(super) struct Found {
+pub(super) struct ScannedEntry {
     pub(super) id: EntryId,
     /// `None` if the filter does not match; an error if the entry cannot be read.
     pub(super) letter: Result<Option<DeadLetter>, StoreError>,
 }
 
-impl Found {
+impl ScannedEntry {
     /// The facts about the message if `filter` matches the entry. An entry that cannot be read
     /// matches a filter that does not look at messages.
-    pub(super) fn facts_if_taken(&self, filter: &DeadLetterFilter) -> Option<MessageFacts> {
+    pub(super) fn facts_if_matched(&self, filter: &DeadLetterFilter) -> Option<MessageFacts> {
         match &self.letter {
             Ok(letter) => Some(MessageFacts::of(&letter.as_ref()?.stored)),
             Err(_) => (!filter.looks_at_messages()).then(MessageFacts::default),
@@ -47,7 +47,7 @@ impl Found {
 
 /// Reads the dead letters of one binding.
 #[derive(Debug)]
-pub(super) struct Reader {
+pub(super) struct DeadLetterReader {
     pub(super) binding: BindingKey,
     order: ReadOrder,
     /// The position of the next read.
@@ -59,7 +59,7 @@ pub(super) struct Reader {
     pub(super) is_at_end: bool,
 }
 
-impl Reader {
+impl DeadLetterReader {
     pub(super) const fn new(order: ReadOrder, binding: BindingKey) -> Self {
         Self {
             binding,
@@ -67,8 +67,8 @@ impl Reader {
             at: None,
             last: None,
             chunk: match order {
-                ReadOrder::OldestFirst => MOST,
-                ReadOrder::NewestFirst => FIRST,
+                ReadOrder::OldestFirst => MAX_PAGE_ENTRIES,
+                ReadOrder::NewestFirst => MIN_PAGE_ENTRIES,
             },
             is_at_end: false,
         }
@@ -81,7 +81,7 @@ impl Reader {
         filter: &DeadLetterFilter,
     ) -> Result<(), StoreError> {
         let newest = self.page(store, filter, ReadFrom::Before(None), 1).await?;
-        self.last = newest.first().map(|seated| seated.seq);
+        self.last = newest.first().map(|entry| entry.seq);
         self.is_at_end = self.last.is_none();
         Ok(())
     }
@@ -91,7 +91,7 @@ impl Reader {
         &mut self,
         store: &dyn Store,
         filter: &DeadLetterFilter,
-    ) -> Result<Vec<Found>, StoreError> {
+    ) -> Result<Vec<ScannedEntry>, StoreError> {
         if self.order == ReadOrder::OldestFirst && self.last.is_none() {
             self.find_last(store, filter).await?;
         }
@@ -103,16 +103,16 @@ impl Reader {
             ReadOrder::NewestFirst => ReadFrom::Before(self.at),
         };
         let mut page = self.page(store, filter, from, self.chunk).await?;
-        self.chunk = (self.chunk * 2).min(MOST);
+        self.chunk = (self.chunk * 2).min(MAX_PAGE_ENTRIES);
         self.at = page.last().map(|end| end.seq);
         let last = self.last;
         self.is_at_end = self.at.is_none_or(|at| last.is_some_and(|last| at >= last));
-        page.retain(|seated| last.is_none_or(|last| seated.seq <= last));
-        let found = |seated: Seated| {
-            let (binding, seq) = (self.binding.clone(), seated.seq);
-            let letter = DeadLetter::of(&binding, seated);
+        page.retain(|entry| last.is_none_or(|last| entry.seq <= last));
+        let found = |entry: Seated| {
+            let (binding, seq) = (self.binding.clone(), entry.seq);
+            let letter = DeadLetter::of(&binding, entry);
             let taken = |letter: &DeadLetter| filter.takes(&letter.stored, &letter.info);
-            Found {
+            ScannedEntry {
                 id: EntryId { binding, seq },
                 letter: letter.map(|letter| Some(letter).filter(taken)),
             }
@@ -127,7 +127,7 @@ impl Reader {
         from: ReadFrom,
         entries: usize,
     ) -> Result<Vec<Seated>, StoreError> {
-        let bytes = BYTES;
+        let bytes = MAX_PAGE_BYTES;
         let limit = ReadLimit { entries, bytes };
         let which = filter.given_up();
         let page = store.read_dead_letters(&self.binding, which, from, limit);
@@ -138,21 +138,21 @@ impl Reader {
 /// Reads the dead letters of several bindings in the order of their numbers. Only one page of each
 /// binding is in memory.
 #[derive(Debug)]
-pub(super) struct Scan {
+pub(super) struct DeadLetterScan {
     order: ReadOrder,
     filter: DeadLetterFilter,
     /// Each binding with the entries that were read ahead.
-    bindings: Vec<(Reader, VecDeque<Found>)>,
+    bindings: Vec<(DeadLetterReader, VecDeque<ScannedEntry>)>,
 }
 
-impl Scan {
+impl DeadLetterScan {
     pub(super) fn new(
         order: ReadOrder,
         mut bindings: Vec<BindingKey>,
         filter: DeadLetterFilter,
     ) -> Self {
         bindings.sort();
-        let reader = |binding| (Reader::new(order, binding), VecDeque::new());
+        let reader = |binding| (DeadLetterReader::new(order, binding), VecDeque::new());
         Self {
             order,
             filter,
@@ -161,7 +161,7 @@ impl Scan {
     }
 
     /// Continues after `seen`, the newest first.
-    pub(super) fn behind(mut self, seen: &EntryId) -> Self {
+    pub(super) fn resume_after(mut self, seen: &EntryId) -> Self {
         for (reader, _) in &mut self.bindings {
             // An entry with the same number at a later binding was not seen yet.
             let same = u64::from(reader.binding > seen.binding);
@@ -183,7 +183,10 @@ impl Scan {
     }
 
     /// The next entry.
-    pub(super) async fn next(&mut self, store: &dyn Store) -> Result<Option<Found>, StoreError> {
+    pub(super) async fn next(
+        &mut self,
+        store: &dyn Store,
+    ) -> Result<Option<ScannedEntry>, StoreError> {
         self.read_ahead(store).await?;
         let heads = self.bindings.iter_mut().filter_map(|(_, ahead)| {
             let seq = ahead.front()?.id.seq;

@@ -6,11 +6,11 @@ use std::time::Duration;
 use bridge_core::{ReadLimit, Reason, Seated, Seq, StoreError, StoredMessage, View};
 use tokio::time::Instant;
 
-use super::{Control, ControlError, EntryId, FoundMessage, Outcome, RedriveVerdict, Shared};
-use crate::lane::Fate;
+use super::{Control, ControlError, ControlShared, EntryId, FoundMessage, Outcome, RedriveVerdict};
+use crate::lane::WatchResult;
 
 /// How long to wait until the store has a dead letter.
-const STORED_WITHIN: Duration = Duration::from_secs(10);
+const STORE_TIMEOUT: Duration = Duration::from_secs(10);
 const ONE: ReadLimit = ReadLimit {
     entries: 1,
     bytes: 0,
@@ -29,9 +29,9 @@ impl Control {
     ) -> Result<Option<(FoundMessage, Arc<StoredMessage>)>, ControlError> {
         let shared = self.running()?;
         Ok(match shared.entry(id).await? {
-            Some(seated) => {
-                let stored = seated.message.clone()?;
-                Some((shared.located(id, seated, &stored), stored))
+            Some(entry) => {
+                let stored = entry.message.clone()?;
+                Some((shared.located(id, entry, &stored), stored))
             }
             None => None,
         })
@@ -51,16 +51,21 @@ impl Control {
         wait: Duration,
     ) -> Result<Option<RedriveVerdict>, ControlError> {
         let shared = self.running()?;
-        let served = shared.serving.binding(&id.binding);
-        let served = served.ok_or(ControlError::NoSuchBinding)?;
-        let Some(seated) = shared.entry(id).await? else {
+        let binding = shared.topology.binding(&id.binding);
+        let binding = binding.ok_or(ControlError::NoSuchBinding)?;
+        let Some(entry) = shared.entry(id).await? else {
             return Ok(None);
         };
-        let stored = seated.message?;
-        let watched = served.watch(stored.id);
-        served.lane().try_now(id.seq, &stored);
-        served.wake.notify_one();
-        if let Some(sink) = shared.serving.now().sinks.get(&served.config().spec.sink) {
+        let stored = entry.message?;
+        let watched = binding.watch(stored.id);
+        binding.lane().try_now(id.seq, &stored);
+        binding.wake.notify_one();
+        if let Some(sink) = shared
+            .topology
+            .current()
+            .sinks
+            .get(&binding.config().spec.sink)
+        {
             sink.hurry();
         }
         // If the message left before it was watched, the watcher is never told.
@@ -70,7 +75,7 @@ impl Control {
         let verdict = shared.verdict(&id.binding, Some(watched), deadline);
         Ok(match verdict.await {
             Some(RedriveVerdict::Queued) => {
-                shared.entry(id).await?.map(|seated| match seated.deferred {
+                shared.entry(id).await?.map(|entry| match entry.deferred {
                     Some(_) => RedriveVerdict::Deferred,
                     None => RedriveVerdict::Queued,
                 })
@@ -90,29 +95,29 @@ impl Control {
     /// - [`ControlError::Failed`] if the task of the call panics.
     pub async fn give_up(&self, id: &EntryId) -> Result<Outcome, ControlError> {
         let shared = self.running()?;
-        let served = shared.serving.binding(&id.binding);
-        let served = served.ok_or(ControlError::NoSuchBinding)?;
+        let binding = shared.topology.binding(&id.binding);
+        let binding = binding.ok_or(ControlError::NoSuchBinding)?;
         let id = id.clone();
         shared
             .clone()
             .detached(1, async move {
-                let Some(seated) = shared.entry(&id).await? else {
+                let Some(entry) = shared.entry(&id).await? else {
                     return Ok(Outcome::NotFound);
                 };
-                let stored = seated.message?;
-                let watched = served.watch(stored.id);
+                let stored = entry.message?;
+                let watched = binding.watch(stored.id);
                 {
-                    let mut lane = served.lane();
-                    if !lane.takes_dead_letter(stored.message.size(), &served.usage()) {
+                    let mut lane = binding.lane();
+                    if !lane.takes_dead_letter(stored.message.size(), &binding.usage()) {
                         return Ok(Outcome::DeadLettersFull);
                     }
-                    if !lane.give_up_waiting(id.seq, &stored, seated.deferred.as_ref()) {
+                    if !lane.give_up_waiting(id.seq, &stored, entry.deferred.as_ref()) {
                         return Ok(Outcome::BeingSent);
                     }
                 }
-                served.wake.notify_one();
-                Ok(match tokio::time::timeout(STORED_WITHIN, watched).await {
-                    Ok(Ok(Fate::Dead(_, Reason::GivenUpByOperator))) => Outcome::GivenUp,
+                binding.wake.notify_one();
+                Ok(match tokio::time::timeout(STORE_TIMEOUT, watched).await {
+                    Ok(Ok(WatchResult::Dead(_, Reason::GivenUpByOperator))) => Outcome::GivenUp,
                     // The message was delivered or dropped at the same moment.
                     Ok(_) => Outcome::NotFound,
                     Err(_) => Outcome::Unanswered,
@@ -122,12 +127,12 @@ impl Control {
     }
 }
 
-impl Shared {
+impl ControlShared {
     /// Reads an entry of the queue or of the deferred messages.
     pub(super) async fn entry(&self, id: &EntryId) -> Result<Option<Seated>, StoreError> {
         for view in [View::Queue, View::Deferred] {
-            if let Some(seated) = self.entry_in(view, id).await? {
-                return Ok(Some(seated));
+            if let Some(entry) = self.entry_in(view, id).await? {
+                return Ok(Some(entry));
             }
         }
         Ok(None)
@@ -142,20 +147,20 @@ impl Shared {
         let before = id.seq.get().saturating_sub(1);
         let after = (before > 0).then(|| Seq::new(before));
         let page = self.store.read(&id.binding, view, after, ONE).await?;
-        Ok(page.into_iter().find(|seated| seated.seq == id.seq))
+        Ok(page.into_iter().find(|entry| entry.seq == id.seq))
     }
 
-    fn located(&self, id: &EntryId, seated: Seated, stored: &StoredMessage) -> FoundMessage {
+    fn located(&self, id: &EntryId, entry: Seated, stored: &StoredMessage) -> FoundMessage {
         let sent_to = self.sent_to(&id.binding, stored);
         let obstacle = self.obstacle(&id.binding);
-        let place = self.whereabouts(seated, id.clone(), sent_to.as_ref(), None, obstacle);
+        let place = self.location_of(entry, id.clone(), sent_to.as_ref(), None, obstacle);
         FoundMessage::of(&id.binding, stored, sent_to, place)
     }
 
     /// Where a message waits, in words; `None` if it does not wait any more.
-    pub(super) async fn where_it_waits(&self, id: &EntryId) -> Option<String> {
-        let seated = self.entry(id).await.ok()??;
-        let stored = seated.message.clone().ok()?;
-        Some(self.located(id, seated, &stored).place.to_string())
+    pub(super) async fn find_view(&self, id: &EntryId) -> Option<String> {
+        let entry = self.entry(id).await.ok()??;
+        let stored = entry.message.clone().ok()?;
+        Some(self.located(id, entry, &stored).place.to_string())
     }
 }

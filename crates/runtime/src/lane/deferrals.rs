@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bridge_core::{DeferInfo, Quantity, Seq, StoredMessage, Topic};
 
-use super::entry::{Entry, FailedAttempts, SendOrder};
+use super::entry::{FailedAttempts, LaneEntry, SendOrder};
 
 /// How many changes the store saves at a time.
 const MAX_SAVING: usize = 1_024;
@@ -60,7 +60,7 @@ impl Deferrals {
     }
 
     /// The deferral of an entry, if the entry is deferred.
-    pub(super) fn of(&self, entry: &Entry) -> Option<(Seq, &Deferral)> {
+    pub(super) fn of(&self, entry: &LaneEntry) -> Option<(Seq, &Deferral)> {
         let seq = entry.deferred_seq()?;
         Some((seq, self.get(entry.key(), seq)?))
     }

@@ -6,7 +6,7 @@ use std::ops::Bound::{Excluded, Included};
 use bridge_core::{MessageId, Quantity, Seq, Topic};
 use slab::Slab;
 
-use super::entry::{DeliveryState, Entry, Provenance, SendOrder, StorageState};
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 
 /// Names an entry while it is in the lane. An entry stays while an answer for it is missing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub(crate) struct EntryHandle(usize);
 
 /// A set of entries that is indexed. [`Membership::of`] says which entries are in it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Group {
+pub(super) enum EntryGroup {
     /// Only in memory, and could be written to the queue.
     Unwritten,
     Writing,
@@ -37,12 +37,12 @@ pub(super) enum Group {
     DeadLetterMove,
 }
 
-const GROUPS: usize = Group::DeadLetterMove as usize + 1;
+const GROUPS: usize = EntryGroup::DeadLetterMove as usize + 1;
 
 /// The entries of a lane.
 #[derive(Debug, Default)]
-pub(super) struct Entries {
-    all: Slab<Entry>,
+pub(super) struct LaneEntries {
+    all: Slab<LaneEntry>,
     index: EntryIndex,
     arrivals: u64,
 }
@@ -67,21 +67,21 @@ struct Membership {
 
 // === impl Entries ===
 
-impl Entries {
+impl LaneEntries {
     /// The number for a message that has just arrived.
     pub(super) const fn next_number(&mut self) -> u64 {
         self.arrivals += 1;
         self.arrivals
     }
 
-    pub(super) fn insert(&mut self, entry: Entry) -> EntryHandle {
+    pub(super) fn insert(&mut self, entry: LaneEntry) -> EntryHandle {
         let handle = EntryHandle(self.all.vacant_key());
         self.index.add(handle, &entry, Membership::of(&entry));
         self.all.insert(entry);
         handle
     }
 
-    pub(super) fn remove(&mut self, handle: EntryHandle) -> Option<Entry> {
+    pub(super) fn remove(&mut self, handle: EntryHandle) -> Option<LaneEntry> {
         let entry = self.all.try_remove(handle.0)?;
         self.index.remove(&entry, Membership::of(&entry));
         Some(entry)
@@ -91,7 +91,7 @@ impl Entries {
     pub(super) fn update<T>(
         &mut self,
         handle: EntryHandle,
-        change: impl FnOnce(&mut Entry) -> T,
+        change: impl FnOnce(&mut LaneEntry) -> T,
     ) -> Option<T> {
         let entry = self.all.get_mut(handle.0)?;
         let mut before = Membership::of(entry);
@@ -110,7 +110,7 @@ impl Entries {
     }
 
     /// Changes all entries, and keeps those for which `change` returns true. Their handles stay valid.
-    pub(super) fn retain(&mut self, mut change: impl FnMut(&mut Entry) -> bool) {
+    pub(super) fn retain(&mut self, mut change: impl FnMut(&mut LaneEntry) -> bool) {
         self.all.retain(|_, entry| change(entry));
         self.index = self.build_index();
     }
@@ -123,34 +123,34 @@ impl Entries {
         index
     }
 
-    pub(super) fn get(&self, handle: EntryHandle) -> Option<&Entry> {
+    pub(super) fn get(&self, handle: EntryHandle) -> Option<&LaneEntry> {
         self.all.get(handle.0)
     }
 
     /// All entries, in no particular order.
-    pub(super) fn all(&self) -> impl Iterator<Item = &Entry> + Clone {
+    pub(super) fn all(&self) -> impl Iterator<Item = &LaneEntry> + Clone {
         self.all.iter().map(|(_, entry)| entry)
     }
 
     /// The members of a group, the oldest first.
-    pub(super) fn of(&self, group: Group) -> impl Iterator<Item = (EntryHandle, &Entry)> {
+    pub(super) fn of(&self, group: EntryGroup) -> impl Iterator<Item = (EntryHandle, &LaneEntry)> {
         let handles = self.group(group).0.values();
         handles.filter_map(|handle| Some((*handle, self.get(*handle)?)))
     }
 
     /// The oldest member of a group.
-    pub(super) fn first(&self, group: Group) -> Option<(EntryHandle, &Entry)> {
+    pub(super) fn first(&self, group: EntryGroup) -> Option<(EntryHandle, &LaneEntry)> {
         let (_, handle) = self.group(group).0.first_key_value()?;
         Some((*handle, self.get(*handle)?))
     }
 
     /// The oldest entry that waits for its turn or is in flight.
-    pub(super) fn oldest_active(&self) -> Option<&Entry> {
+    pub(super) fn oldest_active(&self) -> Option<&LaneEntry> {
         let groups = [
-            Group::InFlight,
-            Group::Prefetched,
-            Group::LiveFirst,
-            Group::Arrived,
+            EntryGroup::InFlight,
+            EntryGroup::Prefetched,
+            EntryGroup::LiveFirst,
+            EntryGroup::Arrived,
         ];
         let firsts = groups.into_iter().filter_map(|group| self.first(group));
         firsts
@@ -158,15 +158,15 @@ impl Entries {
             .min_by_key(|entry| entry.position())
     }
 
-    pub(super) fn find(&self, group: Group, position: SendOrder) -> Option<EntryHandle> {
+    pub(super) fn find(&self, group: EntryGroup, position: SendOrder) -> Option<EntryHandle> {
         self.group(group).0.get(&position).copied()
     }
 
     pub(super) fn find_stored(&self, seq: Seq) -> Option<EntryHandle> {
-        self.find(Group::Stored, SendOrder::Stored(seq))
+        self.find(EntryGroup::Stored, SendOrder::Stored(seq))
     }
 
-    pub(super) fn quantity(&self, group: Group) -> Quantity {
+    pub(super) fn quantity(&self, group: EntryGroup) -> Quantity {
         let (members, bytes) = self.group(group);
         Quantity {
             entries: members.len() as u64,
@@ -174,13 +174,13 @@ impl Entries {
         }
     }
 
-    pub(super) fn has(&self, group: Group) -> bool {
+    pub(super) fn has(&self, group: EntryGroup) -> bool {
         !self.group(group).0.is_empty()
     }
 
     /// Whether the store has every entry.
     pub(super) fn are_all_stored(&self) -> bool {
-        self.all.len() == self.group(Group::Stored).0.len()
+        self.all.len() == self.group(EntryGroup::Stored).0.len()
     }
 
     /// Whether the store has not answered the write of this message yet.
@@ -198,8 +198,8 @@ impl Entries {
             self.of(group)
                 .take_while(|(_, older)| older.position() < entry.position())
         };
-        older(Group::Prefetched)
-            .chain(older(Group::Arrived))
+        older(EntryGroup::Prefetched)
+            .chain(older(EntryGroup::Arrived))
             .filter_map(|(handle, older)| (older.key() == entry.key()).then_some(handle))
             .collect()
     }
@@ -207,8 +207,8 @@ impl Entries {
     /// The older entries with the key of `entry` that were offered as retained messages.
     pub(super) fn older_retained(
         &self,
-        entry: &Entry,
-    ) -> impl DoubleEndedIterator<Item = (EntryHandle, &Entry)> {
+        entry: &LaneEntry,
+    ) -> impl DoubleEndedIterator<Item = (EntryHandle, &LaneEntry)> {
         let oldest = (entry.key().clone(), SendOrder::Stored(Seq::new(0)));
         let older = self
             .index
@@ -220,8 +220,8 @@ impl Entries {
     /// Like [`Self::older_retained`], for the newer entries.
     pub(super) fn newer_retained(
         &self,
-        entry: &Entry,
-    ) -> impl Iterator<Item = (EntryHandle, &Entry)> {
+        entry: &LaneEntry,
+    ) -> impl Iterator<Item = (EntryHandle, &LaneEntry)> {
         let newest = (entry.key().clone(), SendOrder::Memory(u64::MAX));
         let newer = self.index.retained.range((
             Excluded((entry.key().clone(), entry.position())),
@@ -234,7 +234,7 @@ impl Entries {
         clippy::indexing_slicing,
         reason = "there is an element for each group"
     )]
-    const fn group(&self, group: Group) -> &(BTreeMap<SendOrder, EntryHandle>, u64) {
+    const fn group(&self, group: EntryGroup) -> &(BTreeMap<SendOrder, EntryHandle>, u64) {
         &self.index.groups[group as usize]
     }
 
@@ -248,13 +248,13 @@ impl Entries {
 // === impl EntryIndex ===
 
 impl EntryIndex {
-    fn add(&mut self, handle: EntryHandle, entry: &Entry, to: Membership) {
+    fn add(&mut self, handle: EntryHandle, entry: &LaneEntry, to: Membership) {
         for bit in to.bits() {
             if let Some((members, bytes)) = self.groups.get_mut(bit) {
                 members.insert(to.position, handle);
                 *bytes += to.size;
             }
-            if bit == Group::Writing as usize {
+            if bit == EntryGroup::Writing as usize {
                 self.writing.insert(entry.message.id);
             } else if bit == Membership::RETAIN_OFFERED {
                 self.retained
@@ -263,13 +263,13 @@ impl EntryIndex {
         }
     }
 
-    fn remove(&mut self, entry: &Entry, from: Membership) {
+    fn remove(&mut self, entry: &LaneEntry, from: Membership) {
         for bit in from.bits() {
             if let Some((members, bytes)) = self.groups.get_mut(bit) {
                 members.remove(&from.position);
                 *bytes = bytes.saturating_sub(from.size);
             }
-            if bit == Group::Writing as usize {
+            if bit == EntryGroup::Writing as usize {
                 self.writing.remove(&entry.message.id);
             } else if bit == Membership::RETAIN_OFFERED {
                 self.retained.remove(&(entry.key().clone(), from.position));
@@ -283,36 +283,36 @@ impl EntryIndex {
 impl Membership {
     const RETAIN_OFFERED: usize = GROUPS;
 
-    fn of(entry: &Entry) -> Self {
+    fn of(entry: &LaneEntry) -> Self {
         use DeliveryState::{Done, GivenUp, InFlight, Parked, Retained, Waiting};
-        let bit = |group: Group| 1 << group as u16;
+        let bit = |group: EntryGroup| 1 << group as u16;
         let storage = match (entry.storage, &entry.delivery) {
             (StorageState::Memory(_), GivenUp { .. }) => 0,
             (StorageState::Memory(_), InFlight(offer)) if offer.unstorable => 0,
-            (StorageState::Memory(_), _) => bit(Group::Unwritten),
-            (StorageState::Writing(_), _) => bit(Group::Writing),
-            (StorageState::Stored(_), _) => bit(Group::Stored),
+            (StorageState::Memory(_), _) => bit(EntryGroup::Unwritten),
+            (StorageState::Writing(_), _) => bit(EntryGroup::Writing),
+            (StorageState::Stored(_), _) => bit(EntryGroup::Stored),
         };
-        let deferred = entry.provenance == Provenance::Deferred;
+        let deferred = entry.origin == EntryOrigin::Deferred;
         let delivery = match (&entry.delivery, entry.storage) {
-            (Waiting, _) if entry.provenance == Provenance::Operator => 0,
-            (Waiting, _) if entry.live_first => bit(Group::LiveFirst),
-            (Waiting, StorageState::Stored(_)) => bit(Group::Prefetched),
-            (Waiting, _) => bit(Group::Arrived),
-            (Parked, _) => bit(Group::Parked),
+            (Waiting, _) if entry.origin == EntryOrigin::Operator => 0,
+            (Waiting, _) if entry.live_first => bit(EntryGroup::LiveFirst),
+            (Waiting, StorageState::Stored(_)) => bit(EntryGroup::Prefetched),
+            (Waiting, _) => bit(EntryGroup::Arrived),
+            (Parked, _) => bit(EntryGroup::Parked),
             (InFlight(offer), _) if deferred && !offer.kind.is_probe() => {
-                bit(Group::InFlight) | bit(Group::Retrying)
+                bit(EntryGroup::InFlight) | bit(EntryGroup::Retrying)
             }
-            (InFlight(_), _) => bit(Group::InFlight),
-            (Retained, _) => bit(Group::Retained),
-            (Done, _) => bit(Group::Done),
+            (InFlight(_), _) => bit(EntryGroup::InFlight),
+            (Retained, _) => bit(EntryGroup::Retained),
+            (Done, _) => bit(EntryGroup::Done),
             (
                 GivenUp {
                     requested: false, ..
                 },
                 StorageState::Memory(_) | StorageState::Stored(_),
-            ) => bit(Group::GivenUp),
-            (GivenUp { .. }, StorageState::Stored(_)) => bit(Group::DeadLetterMove),
+            ) => bit(EntryGroup::GivenUp),
+            (GivenUp { .. }, StorageState::Stored(_)) => bit(EntryGroup::DeadLetterMove),
             (GivenUp { .. }, _) => 0,
         };
         Self {

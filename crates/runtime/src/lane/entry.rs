@@ -6,7 +6,7 @@ use std::time::Duration;
 use bridge_core::{DeadLetterInfo, Path, Seq, StoredMessage, Timestamp, Topic};
 
 use crate::poison::PoisonEvidence;
-use crate::settlement::Token;
+use crate::settlement::SettlementToken;
 
 /// The position of a message in the order of sending. Messages are stored in the order of their
 /// arrival, so storing a message does not change the order.
@@ -70,7 +70,7 @@ pub(super) struct Offer {
     pub(super) unstorable: bool,
 }
 
-/// What an offer should find out.
+/// The purpose of an offer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OfferKind {
     /// Nothing. Later messages of the key do not wait for the answer.
@@ -85,7 +85,7 @@ pub(super) enum OfferKind {
 
 /// Where a message comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Provenance {
+pub(super) enum EntryOrigin {
     /// From the source. It has not had to wait in the queue, although it may be stored there.
     Source,
     /// From an operator. It is stored before anything else happens to it.
@@ -114,15 +114,15 @@ pub(super) struct FailedAttempts {
 
 /// A message that the lane has in memory.
 #[derive(Debug)]
-pub(super) struct Entry {
+pub(super) struct LaneEntry {
     pub(super) message: Arc<StoredMessage>,
     /// The topic at the destination; `None` if the template gives no valid topic.
     pub(super) topic: Option<Topic>,
     pub(super) storage: StorageState,
     pub(super) delivery: DeliveryState,
-    pub(super) provenance: Provenance,
+    pub(super) origin: EntryOrigin,
     /// This binding's part of the acknowledgement, until the message is stored or done.
-    pub(super) token: Option<Token>,
+    pub(super) token: Option<SettlementToken>,
     /// When the binding got the message, on the monotonic clock.
     pub(super) since: Duration,
     /// Whether it is sent before the queue (`catch_up.order: live_first`).
@@ -143,7 +143,7 @@ impl OfferKind {
 
 // === impl Entry ===
 
-impl Entry {
+impl LaneEntry {
     /// A message of the queue that waits for its turn.
     pub(super) fn new(
         message: Arc<StoredMessage>,
@@ -156,7 +156,7 @@ impl Entry {
             topic,
             storage,
             delivery: DeliveryState::Waiting,
-            provenance: Provenance::Queue,
+            origin: EntryOrigin::Queue,
             token: None,
             since,
             live_first: false,
@@ -189,8 +189,7 @@ impl Entry {
 
     /// The sequence number, if the message is deferred.
     pub(super) fn deferred_seq(&self) -> Option<Seq> {
-        self.seq()
-            .filter(|_| self.provenance == Provenance::Deferred)
+        self.seq().filter(|_| self.origin == EntryOrigin::Deferred)
     }
 
     pub(super) const fn offer(&self) -> Option<Offer> {
@@ -210,7 +209,7 @@ impl Entry {
 
     /// Whether the message has never waited in the store.
     pub(super) const fn is_new(&self) -> bool {
-        matches!(self.provenance, Provenance::Source | Provenance::Operator)
+        matches!(self.origin, EntryOrigin::Source | EntryOrigin::Operator)
     }
 
     /// The store is asked to put the message into the queue.

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use bridge_core::{MessageId, Reason};
 
-use crate::ages::Now;
-use crate::held::HeadHeld;
+use crate::ages::ClockReading;
+use crate::head_refusals::HeadRefusals;
 
 /// The latest attempt with the first message.
 #[derive(Debug, Default)]
 pub(super) struct HeadStatus {
     failed: bool,
     /// The message that was refused for now, and why.
-    held: Option<(MessageId, Arc<HeadHeld>)>,
+    held: Option<(MessageId, Arc<HeadRefusals>)>,
     /// When that message is retried, on the monotonic clock.
     retry_at: Duration,
 }
@@ -23,7 +23,7 @@ impl HeadStatus {
         self.failed
     }
 
-    pub(super) fn held(&self) -> Option<&Arc<HeadHeld>> {
+    pub(super) fn held(&self) -> Option<&Arc<HeadRefusals>> {
         self.held.as_ref().map(|(_, held)| held)
     }
 
@@ -41,12 +41,12 @@ impl HeadStatus {
         id: MessageId,
         reason: Reason,
         reason_string: Option<String>,
-        now: Now,
+        now: ClockReading,
         retry_at: Duration,
     ) {
         let next = now.wall.after(retry_at.saturating_sub(now.monotonic));
         let before = self.held().map(Arc::as_ref);
-        let held = HeadHeld::with_refusal(before, reason, reason_string, now.wall, next);
+        let held = HeadRefusals::with_refusal(before, reason, reason_string, now.wall, next);
         (self.failed, self.held, self.retry_at) = (true, Some((id, Arc::new(held))), retry_at);
     }
 

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use bridge_core::{Link, Message, Outgoing, Path, QoS, StoredMessage, Timestamp, Topic};
 
-use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, Entry, Offer, OfferKind, Provenance};
+use super::entries::{EntryGroup, EntryHandle};
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind};
 use super::prefetcher::{PARKED_PAGE, READ_AHEAD, is_below};
 use super::scheduler::{KeyClass, KeyGate, Scheduled};
-use super::{Effect, Lane};
-use crate::mapping::{self, Unfit};
+use super::{Lane, LaneEffect};
+use crate::mapping::{self, MappingError};
 use crate::poison::PoisonDetector;
 use crate::{CatchUpOrder, DeliveryMode};
 
@@ -20,11 +20,11 @@ use crate::{CatchUpOrder, DeliveryMode};
 const MAX_UNSAVED: u64 = 1_024;
 /// A message that has waited longer than this is part of a backlog. The rate of `catch_up` applies
 /// to it, and a stop leaves it in the queue.
-const LATE: Duration = Duration::from_secs(5);
+const BACKLOG_AGE: Duration = Duration::from_secs(5);
 /// Room for the annotations, and for the parts of a packet that [`Message::size`] leaves out. A
 /// message with less room below the largest packet that the broker accepts is sent without
 /// annotations.
-const FOR_ANNOTATIONS: u64 = 1_024;
+const ANNOTATION_HEADROOM: u64 = 1_024;
 
 /// The message whose turn it is.
 enum Candidate {
@@ -80,13 +80,13 @@ impl Lane {
         }
         let next = self
             .next_in_order()
-            .filter(|_| !self.entries.has(Group::Retrying));
+            .filter(|_| !self.entries.has(EntryGroup::Retrying));
         next.map(Candidate::InOrder)
     }
 
     fn may_offer(&self) -> bool {
-        let in_flight = self.entries.quantity(Group::InFlight);
-        let unsaved = [Group::GivenUp, Group::DeadLetterMove]
+        let in_flight = self.entries.quantity(EntryGroup::InFlight);
+        let unsaved = [EntryGroup::GivenUp, EntryGroup::DeadLetterMove]
             .map(|group| self.entries.quantity(group).entries);
         let max = self.config.spec.max_in_flight;
         self.can_send()
@@ -98,9 +98,13 @@ impl Lane {
             && (in_flight.entries == 0 || self.link.is_unchanged())
     }
 
-    /// The oldest message that waits for its turn, if that has come.
+    /// The oldest waiting message, if it may be sent now.
     fn next_in_order(&self) -> Option<EntryHandle> {
-        let groups = [Group::LiveFirst, Group::Prefetched, Group::Arrived];
+        let groups = [
+            EntryGroup::LiveFirst,
+            EntryGroup::Prefetched,
+            EntryGroup::Arrived,
+        ];
         let (handle, entry) = groups
             .into_iter()
             .find_map(|group| self.entries.first(group))?;
@@ -125,7 +129,7 @@ impl Lane {
 
     /// Whether a stop has to read more of the queue, because it may have new messages.
     pub(super) fn reads_at_stop(&self) -> bool {
-        let next = self.entries.first(Group::Prefetched);
+        let next = self.entries.first(EntryGroup::Prefetched);
         self.is_in_grace()
             && self.can_send()
             && self.prefetcher.is_behind()
@@ -211,7 +215,7 @@ impl Lane {
     }
 
     fn is_late(&self, message: &StoredMessage) -> bool {
-        self.time.age(message.id.given_at()) > LATE
+        self.time.age(message.id.given_at()) > BACKLOG_AGE
     }
 
     /// Whether a message that arrives is sent before the queue. A retained one is not, because the
@@ -221,9 +225,9 @@ impl Lane {
         spec.catch_up.order == CatchUpOrder::LiveFirst
             && self.config.mode != DeliveryMode::Outbox
             && self.can_send()
-            && (self.prefetcher.is_behind() || self.entries.has(Group::Prefetched))
+            && (self.prefetcher.is_behind() || self.entries.has(EntryGroup::Prefetched))
             && !spec.retain.apply(&stored.message)
-            && is_below(self.entries.quantity(Group::LiveFirst), READ_AHEAD)
+            && is_below(self.entries.quantity(EntryGroup::LiveFirst), READ_AHEAD)
     }
 
     /// When offers that wait for a time are due.
@@ -250,10 +254,10 @@ impl Lane {
         };
         let stored = &entry.message;
         // For a deferred message, its window decides how long it may wait.
-        let mapped = if entry.provenance != Provenance::Deferred
+        let mapped = if entry.origin != EntryOrigin::Deferred
             && self.exceeds_max_age(stored.id.given_at())
         {
-            Err(Unfit::Expired)
+            Err(MappingError::Expired)
         } else {
             let now = stored.received.after(self.time.age(stored.received));
             let (route, spec) = (&self.config.key.route, &self.config.spec);
@@ -261,8 +265,8 @@ impl Lane {
         };
         match mapped {
             Ok(outgoing) => return Some(outgoing),
-            Err(Unfit::Expired) => self.expire(handle),
-            Err(Unfit::Refused(reason)) => self.give_up(handle, reason, None),
+            Err(MappingError::Expired) => self.expire(handle),
+            Err(MappingError::Refused(reason)) => self.give_up(handle, reason, None),
         }
         None
     }
@@ -283,7 +287,7 @@ impl Lane {
         // A live message that passes deferred ones must not change their gate.
         let may_probe = scheduled.map_or(gate.is_none(), |next| !next.kind.is_probe());
         match (self.scheduler.refusal(key), gate) {
-            (Some(refusal), _) if entry.provenance == Provenance::Queue => {
+            (Some(refusal), _) if entry.origin == EntryOrigin::Queue => {
                 self.defer_behind(handle, refusal.reason);
             }
             (Some(refusal), _) if live && refusal.closes && self.config.is_direct_hold() => {
@@ -310,7 +314,7 @@ impl Lane {
     /// A retained message of the same key whose answer has to come first. A newer one must not be
     /// replaced. An older one with QoS 2 is retained only when its exchange has finished, so it could
     /// replace this one.
-    fn competing_value(&self, entry: &Entry, message: &Message) -> Option<EntryHandle> {
+    fn competing_value(&self, entry: &LaneEntry, message: &Message) -> Option<EntryHandle> {
         if !message.retain {
             return None;
         }
@@ -344,7 +348,8 @@ impl Lane {
             false
         } else {
             self.scheduler.park(key, entry.position(), entry.size());
-            !entry.is_evictable() || is_below(self.entries.quantity(Group::Parked), PARKED_PAGE)
+            !entry.is_evictable()
+                || is_below(self.entries.quantity(EntryGroup::Parked), PARKED_PAGE)
         };
         if stays {
             self.entries.set_delivery(handle, DeliveryState::Parked);
@@ -383,7 +388,7 @@ impl Lane {
                     .is_some_and(|(_, deferral)| deferral.info.overtaken);
         }
         if let Some(rate) = self.config.spec.catch_up.rate
-            && entry.provenance == Provenance::Queue
+            && entry.origin == EntryOrigin::Queue
             && self.is_late(&entry.message)
         {
             self.window.pace(rate, now);
@@ -391,7 +396,7 @@ impl Lane {
         if let (Some(annotate), Link::Up { limits, .. }) = (self.config.annotate, self.link.get())
             && limits
                 .maximum_packet_size
-                .is_none_or(|most| message.size() + FOR_ANNOTATIONS <= most.into())
+                .is_none_or(|most| message.size() + ANNOTATION_HEADROOM <= most.into())
         {
             annotate(
                 &entry.message,
@@ -420,7 +425,7 @@ impl Lane {
         }
         self.window.offered(now);
         self.link.offered();
-        self.effects.push_back(Effect::Offer(handle, outgoing));
+        self.effects.push_back(LaneEffect::Offer(handle, outgoing));
     }
 
     /// Whether another replica has sent a newer retained message than this one, which is about to be
@@ -445,7 +450,7 @@ impl Lane {
     /// The message that is sent alone, and until when the others wait for its answer. A broker that
     /// refuses by closing does so at once: within 2 s, and the time for up to 64 kB at 64 kbit/s.
     fn isolated(&self) -> Option<(EntryHandle, Duration)> {
-        let (handle, entry) = self.entries.first(Group::InFlight)?;
+        let (handle, entry) = self.entries.first(EntryGroup::InFlight)?;
         let offer = entry.offer().filter(|offer| offer.alone)?;
         let timeout = Duration::from_millis(2_000 + entry.size().min(64_000) / 8);
         Some((handle, offer.at + timeout))

@@ -7,10 +7,10 @@ use bridge_core::{
     DeadLetterInfo, DeferInfo, MessageId, Reason, Seq, StoredMessage, Timestamp, Topic, Usage,
 };
 
-use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, FailedAttempts, Provenance, SendOrder, StorageState};
-use super::{Lane, UsageFn, Watched};
-use crate::settlement::Token;
+use super::entries::{EntryGroup, EntryHandle};
+use super::entry::{DeliveryState, EntryOrigin, FailedAttempts, SendOrder, StorageState};
+use super::{Lane, UsageFn, WatchReceiver};
+use crate::settlement::SettlementToken;
 
 impl Lane {
     /// Adds a test message, or with `imported` a dead letter. The caller stores it at once; the answer
@@ -18,12 +18,12 @@ impl Lane {
     pub(crate) fn add(
         &mut self,
         message: &Arc<StoredMessage>,
-        token: Token,
+        token: SettlementToken,
         imported: Option<DeadLetterInfo>,
     ) -> EntryHandle {
         let number = self.entries.next_number();
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
-        (entry.provenance, entry.token) = (Provenance::Operator, Some(token));
+        (entry.origin, entry.token) = (EntryOrigin::Operator, Some(token));
         match imported.map(Box::new) {
             Some(info) => {
                 entry.delivery = DeliveryState::GivenUp {
@@ -40,7 +40,7 @@ impl Lane {
     /// Whether the store fails, or dead letters wait for it. Then new messages of an operator would
     /// have to wait too.
     pub(crate) fn store_fails_or_waits(&self) -> bool {
-        !self.writer.is_ready(self.now()) || self.entries.has(Group::GivenUp)
+        !self.writer.is_ready(self.now()) || self.entries.has(EntryGroup::GivenUp)
     }
 
     /// Whether the queue has room for a message of an operator. Messages that already wait for room
@@ -49,10 +49,10 @@ impl Lane {
         let mut length = self.queue_length(usage);
         if self
             .entries
-            .first(Group::Unwritten)
+            .first(EntryGroup::Unwritten)
             .is_some_and(|(_, entry)| self.is_write_due(entry))
         {
-            length += self.entries.quantity(Group::Unwritten);
+            length += self.entries.quantity(EntryGroup::Unwritten);
         }
         self.config.spec.queue.have_room(&length, size)
     }
@@ -94,7 +94,7 @@ impl Lane {
     /// Whether a stored message was sent and has no answer yet.
     pub(crate) fn is_in_flight(&self, seq: Seq) -> bool {
         let position = SendOrder::Stored(seq);
-        self.entries.find(Group::InFlight, position).is_some()
+        self.entries.find(EntryGroup::InFlight, position).is_some()
     }
 
     /// When the first deferred message of `topic` is retried. `topic` is the topic at the
@@ -120,8 +120,8 @@ impl Lane {
     /// that the store does not have yet.
     pub(crate) fn takes_dead_letter(&self, size: u64, usage: &Usage) -> bool {
         let mut kept = usage.dead_letters;
-        kept += self.entries.quantity(Group::GivenUp);
-        kept += self.entries.quantity(Group::DeadLetterMove);
+        kept += self.entries.quantity(EntryGroup::GivenUp);
+        kept += self.entries.quantity(EntryGroup::DeadLetterMove);
         self.config.spec.dead_letters.have_room(&kept, size)
     }
 
@@ -139,11 +139,11 @@ impl Lane {
         }
         let handle = self.entries.find_stored(seq).unwrap_or_else(|| {
             let mut entry = self.parked_entry(&key, seq, message.clone());
-            if let Some(info) = deferred.filter(|_| entry.provenance != Provenance::Deferred) {
+            if let Some(info) = deferred.filter(|_| entry.origin != EntryOrigin::Deferred) {
                 // The deferred messages of an earlier run have not been read yet.
                 let (count, first) = (info.attempts, info.first_refusal);
-                (entry.provenance, entry.failures) =
-                    (Provenance::Deferred, Some(FailedAttempts { count, first }));
+                (entry.origin, entry.failures) =
+                    (EntryOrigin::Deferred, Some(FailedAttempts { count, first }));
             }
             self.entries.insert(entry)
         });
@@ -165,7 +165,7 @@ impl Lane {
         expiry.is_some_and(|seconds| age >= Duration::from_secs(seconds.into()))
     }
 
-    pub(crate) fn watch(&mut self, id: MessageId) -> Watched {
+    pub(crate) fn watch(&mut self, id: MessageId) -> WatchReceiver {
         self.reporter.watchers().watch(id)
     }
 }

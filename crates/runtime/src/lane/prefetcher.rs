@@ -177,14 +177,14 @@ impl Prefetcher {
     /// Ends the read, and removes the entries from `page` that have left meanwhile.
     pub(super) fn finish(&mut self, page: &mut Vec<Seated>) -> Option<ReadPurpose> {
         let running = self.running.take()?;
-        let last = page.last().map(|seated| seated.seq);
-        page.retain(|seated| !running.removed.contains(&seated.seq));
+        let last = page.last().map(|entry| entry.seq);
+        page.retain(|entry| !running.removed.contains(&entry.seq));
         match running.purpose {
             ReadPurpose::Deferrals => self.deferred.advance(last),
             ReadPurpose::Queue if last.is_none() && running.grown => {}
             ReadPurpose::Queue => self.queue.advance(last),
             ReadPurpose::Parked(..) => {
-                let readable = |seated: &Seated| Some((seated.seq, seated.message.clone().ok()?));
+                let readable = |entry: &Seated| Some((entry.seq, entry.message.clone().ok()?));
                 self.cache = page.iter().filter_map(readable).collect();
             }
         }

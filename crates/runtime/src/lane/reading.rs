@@ -6,15 +6,15 @@ use std::time::Duration;
 use bridge_core::{DeferInfo, Reason, Seated, Seq, StoreError, StoredMessage, Topic, View};
 
 use super::deferrals::Deferral;
-use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, Entry, Provenance, SendOrder, StorageState};
+use super::entries::{EntryGroup, EntryHandle};
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 use super::prefetcher::{LOW_WATER, ReadPurpose, is_below};
 use super::scheduler::KeyGate;
-use super::{Effect, Lane};
+use super::{Lane, LaneEffect};
 
 impl Lane {
     /// Begins a read, if something is needed for the next offers.
-    pub(super) fn next_read(&mut self) -> Option<Effect> {
+    pub(super) fn next_read(&mut self) -> Option<LaneEffect> {
         let lifecycle = &self.lifecycle;
         let is_idle = (lifecycle.is_stopping() && !self.reads_at_stop())
             || lifecycle.is_restarting()
@@ -31,26 +31,26 @@ impl Lane {
             {
                 return self.begin_read(self.read_of_parked(key, seq));
             }
-            None if !self.entries.has(Group::InFlight) => self.prefetcher.clear_cache(),
+            None if !self.entries.has(EntryGroup::InFlight) => self.prefetcher.clear_cache(),
             _ => {}
         }
         let next = self
             .entries
-            .first(Group::Prefetched)
+            .first(EntryGroup::Prefetched)
             .and_then(|(_, entry)| entry.seq());
         let is_low = self.prefetcher.is_behind()
-            && is_below(self.entries.quantity(Group::Prefetched), LOW_WATER);
+            && is_below(self.entries.quantity(EntryGroup::Prefetched), LOW_WATER);
         (is_low || !self.prefetcher.reaches(next)).then(|| self.begin_read(ReadPurpose::Queue))?
     }
 
-    pub(super) fn begin_read(&mut self, purpose: ReadPurpose) -> Option<Effect> {
+    pub(super) fn begin_read(&mut self, purpose: ReadPurpose) -> Option<LaneEffect> {
         self.prefetcher.may_read(self.now()).then(|| {
             let (view, after, limit) = self.prefetcher.begin(purpose);
-            Effect::Read(view, after, limit)
+            LaneEffect::Read(view, after, limit)
         })
     }
 
-    /// Processes the result of an [`Effect::Read`].
+    /// Processes the result of an [`LaneEffect::Read`].
     pub(crate) fn read(&mut self, result: Result<Vec<Seated>, StoreError>) {
         let mut page = match result {
             Ok(page) => page,
@@ -73,7 +73,7 @@ impl Lane {
                 self.scheduler.remove(&key, SendOrder::Stored(seq));
                 self.deferrals.remove(&key, seq);
             }
-            page.retain(|seated| seated.seq == seq && seated.message.is_err());
+            page.retain(|entry| entry.seq == seq && entry.message.is_err());
         }
         for Seated {
             seq,
@@ -101,11 +101,11 @@ impl Lane {
         }
     }
 
-    fn stored_entry(&self, seq: Seq, message: Arc<StoredMessage>) -> Entry {
+    fn stored_entry(&self, seq: Seq, message: Arc<StoredMessage>) -> LaneEntry {
         let since = self
             .now()
             .saturating_sub(self.time.age(message.id.given_at()));
-        Entry {
+        LaneEntry {
             since,
             ..self.new_entry(message, StorageState::Stored(seq))
         }
@@ -152,7 +152,7 @@ impl Lane {
 
     /// A parked message, unless it has to be read first.
     pub(super) fn parked_message(&self, position: SendOrder) -> Option<&Arc<StoredMessage>> {
-        match (self.entries.find(Group::Parked, position), position) {
+        match (self.entries.find(EntryGroup::Parked, position), position) {
             (Some(handle), _) => self.entries.get(handle).map(|entry| &entry.message),
             (None, SendOrder::Stored(seq)) => self.prefetcher.cached(seq),
             (None, SendOrder::Memory(_)) => None,
@@ -161,7 +161,7 @@ impl Lane {
 
     /// The entry of a parked message, unless the message has to be read first.
     pub(super) fn load(&mut self, key: &Topic, position: SendOrder) -> Option<EntryHandle> {
-        match (self.entries.find(Group::Parked, position), position) {
+        match (self.entries.find(EntryGroup::Parked, position), position) {
             (None, SendOrder::Stored(seq)) => {
                 let entry = self.parked_entry(key, seq, self.prefetcher.cached(seq)?.clone());
                 Some(self.entries.insert(entry))
@@ -170,11 +170,16 @@ impl Lane {
         }
     }
 
-    pub(super) fn parked_entry(&self, key: &Topic, seq: Seq, message: Arc<StoredMessage>) -> Entry {
+    pub(super) fn parked_entry(
+        &self,
+        key: &Topic,
+        seq: Seq,
+        message: Arc<StoredMessage>,
+    ) -> LaneEntry {
         let mut entry = self.stored_entry(seq, message);
         entry.delivery = DeliveryState::Parked;
         if let Some(deferral) = self.deferrals.get(key, seq) {
-            (entry.provenance, entry.failures) = (Provenance::Deferred, deferral.failures);
+            (entry.origin, entry.failures) = (EntryOrigin::Deferred, deferral.failures);
         }
         entry
     }

@@ -8,15 +8,15 @@ use bridge_trail::{DropPolicy, Outcome};
 use tracing::{debug, error, info, warn};
 
 use super::config::LaneConfig;
-use super::entry::{DeliveryState, Entry, Provenance};
-use super::watch::{Fate, Watchers};
-use crate::ages::Ages;
-use crate::announce::Announced;
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
+use super::watch::{WatchResult, Watchers};
+use crate::ages::AgeTracker;
+use crate::refusal_log::RefusalLog;
 use crate::tap::Passage;
 
 /// What a binding currently does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub(crate) enum LanePhase {
     /// There is no connection. New messages are queued.
     LinkDown,
     /// The destination accepts no messages for now. New messages are queued.
@@ -33,7 +33,7 @@ pub(crate) enum Phase {
     Paused,
 }
 
-impl Phase {
+impl LanePhase {
     /// The name of the phase in the API and in logs.
     pub(crate) const fn as_str(self) -> &'static str {
         match self {
@@ -58,8 +58,8 @@ impl Phase {
 pub(super) struct Reporter {
     config: Arc<LaneConfig>,
     watchers: Watchers,
-    announced: Announced,
-    phase: Phase,
+    refusal_log: RefusalLog,
+    phase: LanePhase,
     /// What the log has said since the binding was last live.
     logged_held: bool,
     logged_slow: bool,
@@ -72,7 +72,7 @@ pub(super) struct Reporter {
 macro_rules! warn_once {
     ($self:ident, $entry:ident, $reason:expr, $time:ident, event = $event:literal, $($rest:tt)+) => {
         let topic = &$entry.message.message.topic;
-        if let Some(unnamed) = $self.announced.refused(topic, $reason, $time.now().monotonic) {
+        if let Some(unnamed) = $self.refusal_log.refused(topic, $reason, $time.now().monotonic) {
             warn!(
                 event = $event,
                 binding = %$self.config.key,
@@ -90,8 +90,8 @@ impl Reporter {
         Self {
             config,
             watchers: Watchers::default(),
-            announced: Announced::default(),
-            phase: Phase::LinkDown,
+            refusal_log: RefusalLog::default(),
+            phase: LanePhase::LinkDown,
             logged_held: true,
             logged_slow: false,
             store_fails: false,
@@ -109,32 +109,33 @@ impl Reporter {
 
     // === messages ===
 
-    pub(super) fn queued(&self, entry: &Entry, time: &Ages) {
-        if entry.provenance == Provenance::Source {
+    pub(super) fn queued(&self, entry: &LaneEntry, time: &AgeTracker) {
+        if entry.origin == EntryOrigin::Source {
             self.config.metrics.queued.inc();
         }
         self.show(entry, Passage::Queued, time);
     }
 
-    pub(super) fn delivered(&mut self, entry: &Entry, outcome: Outcome, time: &Ages) {
+    pub(super) fn delivered(&mut self, entry: &LaneEntry, outcome: Outcome, time: &AgeTracker) {
         let metrics = &self.config.metrics;
         metrics.delivered(
             time.age(entry.message.id.given_at()),
             durations(entry, time).1,
         );
-        match entry.provenance {
-            Provenance::Source => metrics.published.inc(),
-            Provenance::Operator | Provenance::Queue => metrics.replayed.inc(),
-            Provenance::Deferred => metrics.deferred_recovered.inc(),
+        match entry.origin {
+            EntryOrigin::Source => metrics.published.inc(),
+            EntryOrigin::Operator | EntryOrigin::Queue => metrics.replayed.inc(),
+            EntryOrigin::Deferred => metrics.deferred_recovered.inc(),
         }
         self.record(entry, (outcome, None, time.now().wall), time);
-        self.watchers.tell(entry.message.id, Fate::Delivered);
-        self.announced
+        self.watchers
+            .notify(entry.message.id, WatchResult::Delivered);
+        self.refusal_log
             .accepted(&entry.message.message.topic, time.now().monotonic);
     }
 
-    pub(super) fn dropped(&mut self, entry: &Entry, policy: DropPolicy, time: &Ages) {
-        if entry.provenance == Provenance::Source && entry.is_unsent() {
+    pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
+        if entry.origin == EntryOrigin::Source && entry.is_unsent() {
             self.config.metrics.dropped_live(policy);
         } else {
             self.config.metrics.dropped_queued(policy);
@@ -155,15 +156,16 @@ impl Reporter {
             (Outcome::Dropped(policy), None, time.now().wall),
             time,
         );
-        self.watchers.tell(entry.message.id, Fate::Dropped(policy));
+        self.watchers
+            .notify(entry.message.id, WatchResult::Dropped(policy));
     }
 
     pub(super) fn attempt_failed(
         &mut self,
-        entry: &Entry,
+        entry: &LaneEntry,
         reason: Reason,
         detail: Option<&str>,
-        time: &Ages,
+        time: &AgeTracker,
     ) {
         warn_once!(
             self,
@@ -177,7 +179,7 @@ impl Reporter {
         );
     }
 
-    pub(super) fn refused_for_now(&mut self, entry: &Entry, reason: Reason, time: &Ages) {
+    pub(super) fn refused_for_now(&mut self, entry: &LaneEntry, reason: Reason, time: &AgeTracker) {
         warn_once!(
             self,
             entry,
@@ -191,10 +193,10 @@ impl Reporter {
     /// A message was refused, and is about to be deferred.
     pub(super) fn deferring(
         &mut self,
-        entry: &Entry,
+        entry: &LaneEntry,
         reason: Reason,
         reason_string: Option<&str>,
-        time: &Ages,
+        time: &AgeTracker,
     ) {
         warn_once!(
             self, entry, reason, time,
@@ -209,7 +211,12 @@ impl Reporter {
     }
 
     /// The store has moved a message to the deferred ones.
-    pub(super) fn deferred(&mut self, message: &Arc<StoredMessage>, reason: Reason, time: &Ages) {
+    pub(super) fn deferred(
+        &mut self,
+        message: &Arc<StoredMessage>,
+        reason: Reason,
+        time: &AgeTracker,
+    ) {
         self.config.metrics.deferred.inc();
         if self.config.taps.are_open() {
             let age = time.age(message.id.given_at());
@@ -224,8 +231,8 @@ impl Reporter {
     }
 
     /// A message is about to become a dead letter.
-    pub(super) fn given_up(&mut self, entry: &Entry, info: &DeadLetterInfo, time: &Ages) {
-        if entry.provenance == Provenance::Source {
+    pub(super) fn given_up(&mut self, entry: &LaneEntry, info: &DeadLetterInfo, time: &AgeTracker) {
+        if entry.origin == EntryOrigin::Source {
             self.config.metrics.refused.inc();
         }
         if info.reason == Reason::GivenUpByOperator {
@@ -248,11 +255,11 @@ impl Reporter {
     }
 
     /// The store has written the dead letter `seq`; `None` if another call had removed the message.
-    pub(super) fn dead_lettered(&mut self, entry: &Entry, seq: Option<Seq>, time: &Ages) {
+    pub(super) fn dead_lettered(&mut self, entry: &LaneEntry, seq: Option<Seq>, time: &AgeTracker) {
         let (Some(seq), DeliveryState::GivenUp { info, .. }) = (seq, &entry.delivery) else {
             return self.watchers.forget(entry.message.id);
         };
-        if entry.provenance != Provenance::Operator {
+        if entry.origin != EntryOrigin::Operator {
             self.config.metrics.dead_lettered(info.reason);
         }
         self.record(
@@ -265,17 +272,17 @@ impl Reporter {
             time,
         );
         self.watchers
-            .tell(entry.message.id, Fate::Dead(seq, info.reason));
+            .notify(entry.message.id, WatchResult::Dead(seq, info.reason));
     }
 
-    fn record(&self, entry: &Entry, end: (Outcome, Option<Seq>, Timestamp), time: &Ages) {
+    fn record(&self, entry: &LaneEntry, end: (Outcome, Option<Seq>, Timestamp), time: &AgeTracker) {
         self.show(entry, Passage::Ended(end.0), time);
         let (took, _) = durations(entry, time);
         self.config
             .record(&entry.message, Some(entry.key().clone()), end, took);
     }
 
-    fn show(&self, entry: &Entry, event: Passage, time: &Ages) {
+    fn show(&self, entry: &LaneEntry, event: Passage, time: &AgeTracker) {
         if self.config.taps.are_open() {
             self.config.show(
                 &entry.message,
@@ -368,7 +375,7 @@ impl Reporter {
 
     /// Messages wait in the queue although the binding sends.
     pub(super) fn slow(&mut self) {
-        self.phase = Phase::Replaying;
+        self.phase = LanePhase::Replaying;
         if !std::mem::replace(&mut self.logged_slow, true) {
             info!(
                 event = "binding_slow",
@@ -378,12 +385,12 @@ impl Reporter {
         }
     }
 
-    pub(super) fn phase(&mut self, phase: Phase, usage: &dyn Fn() -> Usage) {
+    pub(super) fn phase(&mut self, phase: LanePhase, usage: &dyn Fn() -> Usage) {
         if std::mem::replace(&mut self.phase, phase) == phase {
             return;
         }
         match phase {
-            Phase::LinkDown | Phase::Blocked | Phase::Paused if !self.logged_held => {
+            LanePhase::LinkDown | LanePhase::Blocked | LanePhase::Paused if !self.logged_held => {
                 self.logged_held = true;
                 info!(
                     event = "binding_held",
@@ -393,7 +400,7 @@ impl Reporter {
                     "the first message of the queue cannot be sent; messages wait"
                 );
             }
-            Phase::Live if self.logged_held || self.logged_slow => {
+            LanePhase::Live if self.logged_held || self.logged_slow => {
                 (self.logged_held, self.logged_slow) = (false, false);
                 info!(
                     event = "binding_live",
@@ -411,7 +418,7 @@ impl Reporter {
 
 /// How long the binding has had a message, and how long the message waited in the queue before its
 /// latest offer, if it waited there.
-pub(super) fn durations(entry: &Entry, time: &Ages) -> (Duration, Option<Duration>) {
+pub(super) fn durations(entry: &LaneEntry, time: &AgeTracker) -> (Duration, Option<Duration>) {
     let now = time.now().monotonic;
     if entry.is_new() {
         return (now.saturating_sub(entry.since), None);

@@ -16,7 +16,7 @@ use crate::poison::PoisonEvidence;
 /// How many messages of the queue may be parked. Then the rest of the queue waits behind them.
 const MAX_PARKED: usize = 100_000;
 /// The time between two retries of [`KeyClass::Closing`] keys, however many there are.
-const BETWEEN_RETRIES: Duration = Duration::from_secs(5);
+const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// What the messages of a key wait for. Times are monotonic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -344,7 +344,7 @@ impl Scheduler {
             self.last_probe = Some(message.class);
         }
         if message.class == KeyClass::Closing {
-            self.next_closing_retry = now + BETWEEN_RETRIES.min(retry_interval);
+            self.next_closing_retry = now + CLOSING_RETRY_INTERVAL.min(retry_interval);
         }
         self.update(&message.key, |queue| {
             let ends_burst = queue.burst.as_mut().is_some_and(|burst| {
@@ -359,7 +359,8 @@ impl Scheduler {
         })
     }
 
-    /// The offer of an entry has ended. If its key still waits for that, it goes on.
+    /// The offer of an entry has ended. If its key still waits for this answer, the key is
+    /// released.
     pub(super) fn answered(&mut self, key: &Topic, handle: EntryHandle, accepted: bool) {
         if self.gate(key) == Some(KeyGate::Answer(handle)) {
             self.update(key, |queue| {

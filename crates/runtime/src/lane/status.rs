@@ -5,25 +5,25 @@ use std::time::Duration;
 
 use bridge_core::{Link, Timestamp};
 
-use super::entries::Group;
-use super::entry::{DeliveryState, Entry, Provenance};
-use super::{Lane, Phase, UsageFn};
+use super::entries::EntryGroup;
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
+use super::{Lane, LanePhase, UsageFn};
 use crate::DeliveryMode;
-use crate::held::HeadHeld;
+use crate::head_refusals::HeadRefusals;
 
 /// If the store has not answered after this time, the disk hangs and is not only slow.
-const SLOWEST_STORE: Duration = Duration::from_secs(60);
+const STORE_HANG_TIMEOUT: Duration = Duration::from_secs(60);
 /// The destination is too slow if a message has waited this long in the queue.
-const SLOW: Duration = Duration::from_secs(1);
+const SLOW_AFTER: Duration = Duration::from_secs(1);
 
 /// The state of a binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LaneStatus {
-    pub(crate) phase: Phase,
+    pub(crate) phase: LanePhase,
     /// Whether the latest attempt to publish the first message of the queue failed (I12).
     pub(crate) head_failed: bool,
     /// The refusals, if the first message was refused.
-    pub(crate) held: Option<Arc<HeadHeld>>,
+    pub(crate) held: Option<Arc<HeadRefusals>>,
     /// Messages of the binding that have not settled, and messages of the queue that are being
     /// sent.
     pub(crate) open: u64,
@@ -38,12 +38,12 @@ pub(crate) struct LaneStatus {
 }
 
 impl Lane {
-    pub(crate) fn phase(&self) -> Phase {
+    pub(crate) fn phase(&self) -> LanePhase {
         let halted = match self.link.get() {
-            _ if self.lifecycle.paused().is_some() => Phase::Paused,
-            Link::Overloaded => Phase::Overloaded,
-            Link::Down => Phase::LinkDown,
-            Link::Up { .. } if self.head.is_blocked(self.now()) => Phase::Blocked,
+            _ if self.lifecycle.paused().is_some() => LanePhase::Paused,
+            Link::Overloaded => LanePhase::Overloaded,
+            Link::Down => LanePhase::LinkDown,
+            Link::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
             Link::Up { .. } => {
                 let replays = self.config.mode == DeliveryMode::Outbox
                     || self.has_queue()
@@ -52,17 +52,17 @@ impl Lane {
                     || !self.prefetcher.knows_deferrals()
                     || self
                         .entries
-                        .first(Group::Writing)
+                        .first(EntryGroup::Writing)
                         .is_some_and(|(_, entry)| entry.is_unsent());
                 return if replays {
-                    Phase::Replaying
+                    LanePhase::Replaying
                 } else {
-                    Phase::Live
+                    LanePhase::Live
                 };
             }
         };
-        if self.entries.has(Group::InFlight) && !self.can_send() {
-            Phase::Recalling
+        if self.entries.has(EntryGroup::InFlight) && !self.can_send() {
+            LanePhase::Recalling
         } else {
             halted
         }
@@ -70,17 +70,18 @@ impl Lane {
 
     pub(crate) fn status(&self) -> LaneStatus {
         let entries = self.entries.all();
-        let count = |counts: fn(&Entry) -> bool| {
+        let count = |counts: fn(&LaneEntry) -> bool| {
             entries.clone().filter(|entry| counts(entry)).count() as u64
         };
-        let given_up = |entry: &Entry| match &entry.delivery {
+        let given_up = |entry: &LaneEntry| match &entry.delivery {
             DeliveryState::GivenUp { info, .. } => Some(info.last_refusal),
             _ => None,
         };
         let cannot_write = self.writer.has_failed() || self.reporter.are_dead_letters_full();
         // A disk that hangs reports no failure.
-        let is_held =
-            |since: &Timestamp| cannot_write || self.time.now().wall.since(*since) > SLOWEST_STORE;
+        let is_held = |since: &Timestamp| {
+            cannot_write || self.time.now().wall.since(*since) > STORE_HANG_TIMEOUT
+        };
         let unburied = entries.clone().filter_map(given_up).filter(is_held);
         LaneStatus {
             phase: self.phase(),
@@ -98,11 +99,12 @@ impl Lane {
 
     /// Whether a message of the queue has waited long for its offer or for its answer.
     fn is_slow(&self) -> bool {
-        let oldest = [Group::InFlight, Group::Prefetched].map(|group| self.entries.first(group));
+        let oldest =
+            [EntryGroup::InFlight, EntryGroup::Prefetched].map(|group| self.entries.first(group));
         oldest.into_iter().flatten().any(|(_, entry)| {
             entry.seq().is_some()
-                && entry.provenance != Provenance::Deferred
-                && self.time.age(entry.message.id.given_at()) > SLOW
+                && entry.origin != EntryOrigin::Deferred
+                && self.time.age(entry.message.id.given_at()) > SLOW_AFTER
         })
     }
 
@@ -111,15 +113,15 @@ impl Lane {
         let is_slow = self.is_slow();
         match self.phase() {
             // A broker at its quota refuses several times a second, so this is not logged.
-            Phase::Blocked
+            LanePhase::Blocked
                 if self
                     .head
                     .held()
-                    .is_some_and(|held| held.next_attempt.since(held.since) < SLOW / 2) => {}
+                    .is_some_and(|held| held.next_attempt.since(held.since) < SLOW_AFTER / 2) => {}
             // A broker that refuses by closing ends the connection often, so this is not logged.
-            Phase::LinkDown
+            LanePhase::LinkDown
                 if !is_slow && self.session.detector(|detector| detector.is_probing()) => {}
-            Phase::Replaying if is_slow => self.reporter.slow(),
+            LanePhase::Replaying if is_slow => self.reporter.slow(),
             phase => self.reporter.phase(phase, usage),
         }
     }

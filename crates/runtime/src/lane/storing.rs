@@ -8,12 +8,12 @@ use bridge_core::{Placement, Quantity, ReadLimit, Seq, StoreError, Timestamp};
 use bridge_trail::DropPolicy;
 
 use super::deferrals::{DeferralChange, DeferralId};
-use super::entries::{EntryHandle, Group};
-use super::entry::{DeliveryState, Entry, Provenance, SendOrder, StorageState};
+use super::entries::{EntryGroup, EntryHandle};
+use super::entry::{DeliveryState, EntryOrigin, LaneEntry, SendOrder, StorageState};
 use super::prefetcher::{LOW_WATER, READ_AHEAD, ReadPurpose, is_below};
 use super::store_writer::MAX_UNWRITTEN_AGE;
-use super::{Effect, Lane, UsageFn};
-use crate::settlement::Token;
+use super::{Lane, LaneEffect, UsageFn};
+use crate::settlement::SettlementToken;
 use crate::{DeliveryMode, OnDeadLettersFull, OnFull};
 
 /// No write begins while the store still writes this much that is already delivered. The store is
@@ -34,7 +34,7 @@ impl Lane {
             .or_else(|| {
                 self.deferrals
                     .begin_save()
-                    .map(|(id, info)| Effect::Defer(id, info))
+                    .map(|(id, info)| LaneEffect::Defer(id, info))
             })
             .or_else(|| {
                 self.effects
@@ -51,21 +51,27 @@ impl Lane {
 
     /// When the oldest unwritten message is written, on the monotonic clock. The delivery modes
     /// differ in this.
-    fn write_at(&self, entry: &Entry) -> Option<Duration> {
+    fn write_at(&self, entry: &LaneEntry) -> Option<Duration> {
         let lifecycle = &self.lifecycle;
-        if lifecycle.is_restarting() && !self.entries.has(Group::InFlight) {
+        if lifecycle.is_restarting() && !self.entries.has(EntryGroup::InFlight) {
             // New settings take effect as soon as the store has answered.
             return None;
         }
         match self.config.mode {
-            _ if lifecycle.is_retired() || entry.provenance == Provenance::Operator => {
+            _ if lifecycle.is_retired() || entry.origin == EntryOrigin::Operator => {
                 Some(Duration::ZERO)
             }
-            _ if !is_below(self.entries.quantity(Group::Done), MAX_DELIVERED_WRITES) => None,
+            _ if !is_below(
+                self.entries.quantity(EntryGroup::Done),
+                MAX_DELIVERED_WRITES,
+            ) =>
+            {
+                None
+            }
             DeliveryMode::Outbox => Some(Duration::ZERO),
             DeliveryMode::DirectHold { .. } => {
                 // A binding that has settled the message would get it twice if it were left.
-                let shared = entry.token.as_ref().is_some_and(Token::is_shared);
+                let shared = entry.token.as_ref().is_some_and(SettlementToken::is_shared);
                 shared.then_some(entry.since + MAX_UNWRITTEN_AGE)
             }
             DeliveryMode::StoreAndForward => {
@@ -90,13 +96,16 @@ impl Lane {
         }
     }
 
-    pub(super) fn is_write_due(&self, entry: &Entry) -> bool {
+    pub(super) fn is_write_due(&self, entry: &LaneEntry) -> bool {
         self.write_at(entry).is_some_and(|at| at <= self.now())
     }
 
     /// When writes that wait for a time are due.
     pub(super) fn write_times(&self) -> impl Iterator<Item = Duration> {
-        let oldest = self.entries.first(Group::Unwritten).map(|(_, entry)| entry);
+        let oldest = self
+            .entries
+            .first(EntryGroup::Unwritten)
+            .map(|(_, entry)| entry);
         // With `direct_hold`, check again later: another binding may have settled the message by then.
         let write = oldest.map(|entry| {
             self.write_at(entry)
@@ -112,18 +121,18 @@ impl Lane {
     }
 
     /// Writes messages in the order of their arrival, whether they wait or are in flight.
-    fn write_to_queue(&mut self, usage: UsageFn<'_>) -> Option<Effect> {
+    fn write_to_queue(&mut self, usage: UsageFn<'_>) -> Option<LaneEffect> {
         let (handle, entry) = self
             .entries
-            .first(Group::Unwritten)
+            .first(EntryGroup::Unwritten)
             .filter(|(_, entry)| self.is_write_due(entry))?;
         if !self.queue_has_room(entry.size(), usage) {
             self.make_room(handle, usage);
             return None;
         }
         let message = entry.message.clone();
-        self.entries.update(handle, Entry::begin_write);
-        Some(Effect::Put(handle, message, Placement::Queue))
+        self.entries.update(handle, LaneEntry::begin_write);
+        Some(LaneEffect::Put(handle, message, Placement::Queue))
     }
 
     // === the bounds of the queue ===
@@ -183,8 +192,9 @@ impl Lane {
                 Ok(_) => {}
             }
         }
-        let is_idle = !self.entries.has(Group::InFlight) && self.writer.is_idle();
-        if on_full == OnFull::DropNewest && self.entries.get(new).is_some_and(Entry::is_unsent) {
+        let is_idle = !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
+        if on_full == OnFull::DropNewest && self.entries.get(new).is_some_and(LaneEntry::is_unsent)
+        {
             self.drop_message(new, DropPolicy::Newest);
         } else if self.lifecycle.is_stopping() && is_idle {
             // Nothing makes room any more. Later messages are left too, or they would overtake.
@@ -196,7 +206,7 @@ impl Lane {
 
     /// The oldest message of the queue that is not in flight, or the read that is needed to get it.
     fn load_oldest_waiting(&mut self) -> Result<Option<EntryHandle>, ReadPurpose> {
-        let next = self.entries.first(Group::Prefetched);
+        let next = self.entries.first(EntryGroup::Prefetched);
         let next_seq = next.and_then(|(_, entry)| entry.seq());
         match self.scheduler.oldest_stored() {
             Some((seq, key)) if next_seq.is_none_or(|next| seq < next) => {
@@ -214,14 +224,14 @@ impl Lane {
     // === dead letters ===
 
     /// Writes dead letters in their order, as long as there is room for them.
-    fn write_dead_letter(&mut self, usage: UsageFn<'_>) -> Option<Effect> {
-        let (handle, entry) = self.entries.first(Group::GivenUp)?;
+    fn write_dead_letter(&mut self, usage: UsageFn<'_>) -> Option<LaneEffect> {
+        let (handle, entry) = self.entries.first(EntryGroup::GivenUp)?;
         let (bounds, waiting) = (
             self.config.spec.dead_letters,
-            self.entries.quantity(Group::GivenUp).entries,
+            self.entries.quantity(EntryGroup::GivenUp).entries,
         );
         let mut kept = usage().dead_letters;
-        kept += self.entries.quantity(Group::DeadLetterMove);
+        kept += self.entries.quantity(EntryGroup::DeadLetterMove);
         if self.lifecycle.is_retired() || bounds.have_room(&kept, entry.size()) {
             self.reporter.dead_letter_fits();
             return self.entries.update(handle, |entry| {
@@ -231,13 +241,15 @@ impl Lane {
                 *requested = true;
                 let info = (**info).clone();
                 Some(match entry.seq() {
-                    Some(seq) => Effect::DeadLetter(handle, seq, info),
-                    None => Effect::Put(handle, entry.message.clone(), Placement::DeadLetter(info)),
+                    Some(seq) => LaneEffect::DeadLetter(handle, seq, info),
+                    None => {
+                        LaneEffect::Put(handle, entry.message.clone(), Placement::DeadLetter(info))
+                    }
                 })
             })?;
         }
         // The store may already have counted the dead letters that it is moving.
-        if self.entries.has(Group::DeadLetterMove) {
+        if self.entries.has(EntryGroup::DeadLetterMove) {
             return None;
         }
         self.reporter.dead_letters_full(waiting);
@@ -247,7 +259,7 @@ impl Lane {
             // Nobody makes room during a stop.
             let in_memory = self
                 .entries
-                .of(Group::GivenUp)
+                .of(EntryGroup::GivenUp)
                 .filter(|(_, entry)| entry.seq().is_none());
             for handle in in_memory.map(|(handle, _)| handle).collect::<Vec<_>>() {
                 self.leave(handle);
@@ -258,8 +270,8 @@ impl Lane {
 
     // === answers ===
 
-    /// Processes the answer to an [`Effect::Put`] or an [`Effect::DeadLetter`]: the number of the
-    /// entry, or `None` if the entry was not there any more.
+    /// Processes the answer to an [`LaneEffect::Put`] or an [`LaneEffect::DeadLetter`]: the number
+    /// of the entry, or `None` if the entry was not there any more.
     pub(crate) fn stored(
         &mut self,
         handle: EntryHandle,
@@ -290,14 +302,15 @@ impl Lane {
                 if let Some(entry) = self.entries.remove(handle) {
                     entry.seq().inspect(|seq| self.prefetcher.removed(*seq));
                     self.reporter.dead_lettered(&entry, seq, &self.time);
-                    self.effects.extend(entry.token.map(Effect::Acknowledge));
+                    self.effects
+                        .extend(entry.token.map(LaneEffect::Acknowledge));
                 }
             }
             Err(_) => self.not_stored(handle, permanent),
         }
     }
 
-    /// Processes the answer to an [`Effect::Defer`].
+    /// Processes the answer to an [`LaneEffect::Defer`].
     pub(crate) fn deferral_saved(&mut self, id: &DeferralId, result: &Result<(), StoreError>) {
         self.store_answered(result.as_ref().err());
         if result.is_err() {
@@ -325,7 +338,7 @@ impl Lane {
             .writer
             .answered(failure.is_some(), self.now(), |n| self.config.delay(n))
         {
-            self.effects.push_back(Effect::Resume);
+            self.effects.push_back(LaneEffect::Resume);
         }
         match failure {
             Some(failure) => self.reporter.store_failed(failure),
@@ -334,23 +347,23 @@ impl Lane {
         }
     }
 
-    /// A message is in the queue now. Its delivery goes on where it is.
+    /// A message is in the queue now. Its delivery state does not change.
     fn queued(&mut self, handle: EntryHandle, seq: Seq, usage: UsageFn<'_>) {
         let has_room = if self.prefetcher.is_behind() {
             // The end of a short queue stays in memory. Otherwise the reads would never reach it.
             self.prefetcher.has_read(seq) || is_below(usage().queue, LOW_WATER)
         } else {
             self.prefetcher.has_read(seq)
-                || is_below(self.entries.quantity(Group::Prefetched), READ_AHEAD)
+                || is_below(self.entries.quantity(EntryGroup::Prefetched), READ_AHEAD)
         };
         let before = self.entries.update(handle, |entry| {
             let before = entry.position();
             entry.storage = StorageState::Stored(seq);
             self.effects
-                .extend(entry.token.take().map(Effect::Acknowledge));
+                .extend(entry.token.take().map(LaneEffect::Acknowledge));
             before
         });
-        if self.entries.get(handle).is_some_and(Entry::is_unsent) {
+        if self.entries.get(handle).is_some_and(LaneEntry::is_unsent) {
             self.join_queue(handle);
         }
         let Some((before, entry)) = before.zip(self.entries.get(handle)) else {
@@ -405,10 +418,15 @@ impl Lane {
     /// Leaves messages with their source if a reload has ended the source, or if `direct_hold` has
     /// held them as long as it may.
     pub(super) fn leave_held_messages(&mut self) {
-        let source_ended = |entry: &Entry| entry.token.as_ref().is_some_and(Token::is_left_behind);
+        let source_ended = |entry: &LaneEntry| {
+            entry
+                .token
+                .as_ref()
+                .is_some_and(SettlementToken::is_left_behind)
+        };
         if self
             .entries
-            .first(Group::Unwritten)
+            .first(EntryGroup::Unwritten)
             .is_some_and(|(_, entry)| source_ended(entry))
         {
             while let Some(handle) = self
@@ -424,7 +442,7 @@ impl Lane {
         let is_stuck = !self.can_send() || self.head.is_blocked(self.now());
         let stops = self.lifecycle.is_stopping() && !self.lifecycle.is_retired();
         let cannot_go = !self.link.get().is_up() || self.lifecycle.paused().is_some();
-        if stops && (cannot_go || self.has_queue() || self.entries.has(Group::Parked)) {
+        if stops && (cannot_go || self.has_queue() || self.entries.has(EntryGroup::Parked)) {
             // The source is about to be closed. It keeps every message that is not acknowledged.
             while let Some(handle) = self.first_unsent() {
                 self.leave(handle);
@@ -443,25 +461,25 @@ impl Lane {
             is_over |= entry.since + budget <= self.now();
             // The evidence against a suspect would be lost, and a message that has failed would never
             // reach `max_attempts`.
-            let stays = entry.token.as_ref().is_some_and(Token::is_shared)
+            let stays = entry.token.as_ref().is_some_and(SettlementToken::is_shared)
                 || entry.failures.is_some()
                 || self.scheduler.evidence(entry.key()).is_some();
             if !is_over || stays {
                 return;
             }
             let token = self.leave(handle);
-            self.effects.extend(token.map(Effect::Leave));
+            self.effects.extend(token.map(LaneEffect::Leave));
         }
     }
 
     /// The oldest message that is only in memory and waits for an offer.
     fn first_unsent(&self) -> Option<EntryHandle> {
-        let mut unwritten = self.entries.of(Group::Unwritten);
+        let mut unwritten = self.entries.of(EntryGroup::Unwritten);
         unwritten.find_map(|(handle, entry)| entry.is_unsent().then_some(handle))
     }
 
     /// Removes a message that is only in memory, without settling it.
-    fn leave(&mut self, handle: EntryHandle) -> Option<Token> {
+    fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
         self.withdraw(handle);
         self.config.metrics.left.inc();
         self.entries.remove(handle)?.token

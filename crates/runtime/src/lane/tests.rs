@@ -19,8 +19,8 @@ use super::deferrals::{Deferral, DeferralChange};
 use super::entry::SendOrder;
 use super::scheduler::{KeyGate, KeyRefusal};
 use super::*;
-use crate::metrics::Metrics;
-use crate::session::Session;
+use crate::metrics::RuntimeMetrics;
+use crate::session::SinkSession;
 use crate::tap::Taps;
 use crate::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
@@ -84,17 +84,17 @@ fn spec() -> BindingSpec {
 }
 
 /// A lane with a simulated store that accepts everything.
-struct Table {
+struct LaneHarness {
     lane: Lane,
     heard: Heard,
     queue: u64,
     /// Returns the queue entry with this number.
-    seated: fn(u64) -> bridge_core::Seated,
+    entry: fn(u64) -> bridge_core::Seated,
 }
 
-impl Table {
+impl LaneHarness {
     fn new(queue: u64) -> Self {
-        let metrics = Metrics::register(&Registry::new()).unwrap();
+        let metrics = RuntimeMetrics::register(&Registry::new()).unwrap();
         let key = BindingKey::new(Name::parse("r").unwrap(), Name::parse("b").unwrap());
         let config = LaneConfig {
             metrics: metrics.binding(&key),
@@ -108,19 +108,19 @@ impl Table {
             taps: Taps::default(),
             annotate: None,
         };
-        let share = Arc::new(Session::default()).join(Arc::new(Notify::new()));
+        let share = Arc::new(SinkSession::default()).join(Arc::new(Notify::new()));
         let now = at(1);
-        let lane = Lane::new(Arc::new(config), share, Ages::new(now), &usage(queue));
+        let lane = Lane::new(Arc::new(config), share, AgeTracker::new(now), &usage(queue));
         let heard = Heard::default();
         Self {
             lane,
             heard,
             queue,
-            seated,
+            entry,
         }
     }
 
-    fn next(&mut self) -> Option<Effect> {
+    fn next(&mut self) -> Option<LaneEffect> {
         let usage = usage(self.queue);
         let next = self.lane.next(true, &|| usage);
         self.is_consistent();
@@ -132,20 +132,22 @@ impl Table {
     fn offer(&mut self) -> Option<EntryHandle> {
         for _ in 0..1_000 {
             match self.next()? {
-                Effect::Offer(handle, _) => return Some(handle),
-                Effect::Acknowledge(token) => token.settled(),
-                Effect::Put(handle, ..) | Effect::DeadLetter(handle, ..) => {
+                LaneEffect::Offer(handle, _) => return Some(handle),
+                LaneEffect::Acknowledge(token) => token.settled(),
+                LaneEffect::Put(handle, ..) | LaneEffect::DeadLetter(handle, ..) => {
                     happens(&mut self.lane, handle, "stored");
                 }
-                Effect::Defer(id, _) => self.lane.deferral_saved(&id, &Ok(())),
-                Effect::Read(view, after, limit) => {
+                LaneEffect::Defer(id, _) => self.lane.deferral_saved(&id, &Ok(())),
+                LaneEffect::Read(view, after, limit) => {
                     let last = after.map_or(0, Seq::get);
                     let there = view == View::Queue && last < self.queue;
-                    let page = (last + 1..=self.queue).filter(|_| there).map(self.seated);
+                    let page = (last + 1..=self.queue).filter(|_| there).map(self.entry);
                     self.lane.read(Ok(page.take(limit.entries).collect()));
                 }
-                Effect::Retained(_, token) => token.into_iter().for_each(Token::settled),
-                Effect::Leave(_) | Effect::Resume | Effect::Settle { .. } => {}
+                LaneEffect::Retained(_, token) => {
+                    token.into_iter().for_each(SettlementToken::settled);
+                }
+                LaneEffect::Leave(_) | LaneEffect::Resume | LaneEffect::Settle { .. } => {}
             }
         }
         panic!("the lane never comes to rest: {:?}", self.lane.entries);
@@ -200,9 +202,9 @@ impl Table {
     }
 }
 
-fn at(seconds: u64) -> Now {
+fn at(seconds: u64) -> ClockReading {
     let monotonic = Duration::from_secs(seconds);
-    Now {
+    ClockReading {
         wall: Timestamp::from_millis(1_764_486_000_000).after(monotonic),
         monotonic,
     }
@@ -231,7 +233,7 @@ fn message(n: u64, topic: &str) -> Arc<StoredMessage> {
     })
 }
 
-fn seated(n: u64) -> bridge_core::Seated {
+fn entry(n: u64) -> bridge_core::Seated {
     bridge_core::Seated {
         seq: Seq::new(n),
         message: Ok(message(n, "t")),
@@ -249,7 +251,7 @@ fn answer(code: u8) -> Answer {
     }
 }
 
-fn token(heard: &Heard) -> Token {
+fn token(heard: &Heard) -> SettlementToken {
     let share = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let tokens = settlement::tokens(
         Box::new(heard.clone()),
@@ -371,9 +373,9 @@ fn every_state_answers_every_event() {
 }
 
 /// Carries out the pending acknowledgements, and returns how many the source has got.
-fn acknowledged(table: &mut Table) -> usize {
+fn acknowledged(table: &mut LaneHarness) -> usize {
     for effect in table.lane.effects.drain(..) {
-        if let Effect::Acknowledge(token) = effect {
+        if let LaneEffect::Acknowledge(token) = effect {
             token.settled();
         }
     }
@@ -381,7 +383,7 @@ fn acknowledged(table: &mut Table) -> usize {
 }
 
 /// A lane with one message in this state.
-fn in_state(state: &str) -> (Table, EntryHandle) {
+fn in_state(state: &str) -> (LaneHarness, EntryHandle) {
     let steps: &[&str] = match state {
         "memory, waiting" => &[],
         "memory, live" => &["offer"],
@@ -396,7 +398,7 @@ fn in_state(state: &str) -> (Table, EntryHandle) {
         "stored, given up" => &["write", "stored", "offer", "refused for good", "write"],
         _ => &["write", "stored", "offer", "refused by policy"],
     };
-    let mut table = Table::new(0);
+    let mut table = LaneHarness::new(0);
     table.lane.set_link(UP);
     let (handle, _) = table
         .lane
@@ -408,7 +410,10 @@ fn in_state(state: &str) -> (Table, EntryHandle) {
                 table.lane.advance_time(at(2));
                 let write = table.lane.next(false, &|| usage(0));
                 assert!(
-                    matches!(write, Some(Effect::Put(..) | Effect::DeadLetter(..))),
+                    matches!(
+                        write,
+                        Some(LaneEffect::Put(..) | LaneEffect::DeadLetter(..))
+                    ),
                     "{state}"
                 );
             }
@@ -423,12 +428,12 @@ fn in_state(state: &str) -> (Table, EntryHandle) {
 fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
     let (mut table, handle) = in_state("writing, live");
     table.lane.redriven(0, Some(Seq::new(7)));
-    assert!(matches!(table.next(), Some(Effect::Read(..))));
+    assert!(matches!(table.next(), Some(LaneEffect::Read(..))));
     let written = bridge_core::Seated {
         seq: Seq::new(1_001),
-        ..seated(1)
+        ..entry(1)
     };
-    table.lane.read(Ok(vec![seated(7), written]));
+    table.lane.read(Ok(vec![entry(7), written]));
     happens(&mut table.lane, handle, "stored");
     table.offers(7);
     assert_eq!(table.offer(), None);
@@ -436,7 +441,7 @@ fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
 
 #[test]
 fn i08_what_is_in_the_store_goes_before_what_has_arrived_and_a_lost_message_before_both() {
-    let mut table = Table::new(2);
+    let mut table = LaneHarness::new(2);
     table.lane.set_link(UP);
     let no_queue = usage(0);
     let (heard, stored) = (table.heard.clone(), message(9, "t"));
@@ -454,7 +459,7 @@ fn i08_what_is_in_the_store_goes_before_what_has_arrived_and_a_lost_message_befo
 #[test]
 fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set_back_adds_nothing()
 {
-    let mut table = Table::new(2);
+    let mut table = LaneHarness::new(2);
     let metrics = table.lane.config.metrics.clone();
     let sum = |of: &prometheus::Histogram| Duration::from_secs_f64(of.get_sample_sum()).as_secs();
     let sums = || [&metrics.delivery_duration, &metrics.queue_wait].map(sum);
@@ -468,7 +473,7 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
         [5, 4],
         "it came at 1 s, was sent at 5 s and accepted at 6 s"
     );
-    table.lane.advance_time(Now {
+    table.lane.advance_time(ClockReading {
         wall: Timestamp::from_millis(0),
         ..at(7)
     });
@@ -484,7 +489,7 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
 
 #[tokio::test]
 async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() {
-    let mut table = Table::new(1);
+    let mut table = LaneHarness::new(1);
     let mut tap = table.lane.config.taps.ends(1).unwrap();
     table.lane.set_link(UP);
     let handle = table.offer().unwrap();
@@ -499,10 +504,10 @@ async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() 
 }
 
 /// A lane whose queue begins with 600 messages of one topic. The first of them has ended two
-/// connections. `seated` returns the queue entries.
-fn suspicious(seated: fn(u64) -> bridge_core::Seated) -> Table {
-    let mut table = Table::new(603);
-    table.seated = seated;
+/// connections. `entry` returns the queue entries.
+fn suspicious(entry: fn(u64) -> bridge_core::Seated) -> LaneHarness {
+    let mut table = LaneHarness::new(603);
+    table.entry = entry;
 
     for epoch in 1..=2 {
         reconnect(&mut table, epoch);
@@ -518,7 +523,7 @@ fn suspicious(seated: fn(u64) -> bridge_core::Seated) -> Table {
     table
 }
 
-fn reconnect(table: &mut Table, epoch: u64) {
+fn reconnect(table: &mut LaneHarness, epoch: u64) {
     table.lane.set_link(Link::Down);
     let Link::Up { limits, .. } = UP else { return };
     table.lane.set_link(Link::Up {
@@ -531,16 +536,16 @@ fn reconnect(table: &mut Table, epoch: u64) {
 #[test]
 fn i11_a_look_for_others_goes_on_behind_one_that_has_expired() {
     let mut table = suspicious(|n| {
-        let mut seated = seated(n);
+        let mut entry = entry(n);
         let mut other = (*message(n, "other")).clone();
         if n == 601 {
             other.received = at(0).wall;
             other.message.properties.message_expiry = Some(1);
         }
         if n > 600 {
-            seated.message = Ok(Arc::new(other));
+            entry.message = Ok(Arc::new(other));
         }
-        seated
+        entry
     });
     table.offers(602);
 }
@@ -548,11 +553,11 @@ fn i11_a_look_for_others_goes_on_behind_one_that_has_expired() {
 #[test]
 fn i08_what_was_found_goes_before_what_follows_of_its_topic_also_when_it_comes_back() {
     let mut table = suspicious(|n| {
-        let mut seated = seated(n);
+        let mut entry = entry(n);
         if n > 600 {
-            seated.message = Ok(message(n, "other"));
+            entry.message = Ok(message(n, "other"));
         }
-        seated
+        entry
     });
     let found = table.offers(601);
     assert_eq!(table.offer(), None, "one at a time");
@@ -566,11 +571,11 @@ fn i08_what_was_found_goes_before_what_follows_of_its_topic_also_when_it_comes_b
 #[test]
 fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
     let mut table = suspicious(|n| {
-        let mut seated = seated(n);
+        let mut entry = entry(n);
         if n == 2 || n == 603 {
-            seated.message = Ok(message(n, "other"));
+            entry.message = Ok(message(n, "other"));
         }
-        seated
+        entry
     });
     let second = table.offers(2);
     assert_eq!(table.offer(), None, "one at a time");
@@ -583,7 +588,7 @@ fn i11_a_look_for_others_begins_anew_when_one_comes_back() {
 /// Messages of other topics show whether the first message is at fault.
 #[test]
 fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
-    let mut table = Table::new(1);
+    let mut table = LaneHarness::new(1);
     for epoch in 1..=2 {
         reconnect(&mut table, epoch);
         let first = table.offer().unwrap();
@@ -591,7 +596,7 @@ fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
     }
     table.lane.set_link(Link::Down);
     let (heard, waits) = (table.heard.clone(), usage(1));
-    let arrive = |table: &mut Table, n| {
+    let arrive = |table: &mut LaneHarness, n| {
         let message = message(n, "other");
         table.lane.arrive(&message, token(&heard), &|| waits)
     };
@@ -614,10 +619,10 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
         value.message.retain = true;
         Arc::new(value)
     }
-    let mut table = Table::new(1);
-    table.seated = |n| bridge_core::Seated {
+    let mut table = LaneHarness::new(1);
+    table.entry = |n| bridge_core::Seated {
         message: Ok(retained(n)),
-        ..seated(n)
+        ..entry(n)
     };
     table.lane.set_link(UP);
     let old = table.offer().unwrap();
@@ -649,7 +654,7 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
 
 #[test]
 fn i08_the_retry_of_an_old_value_waits_for_the_answer_to_a_newer_one() {
-    let mut table = Table::new(1);
+    let mut table = LaneHarness::new(1);
     Arc::make_mut(&mut table.lane.config).spec.retain = RetainPolicy::Always;
     table.lane.set_link(UP);
     let old = table.offers(1);
@@ -662,19 +667,19 @@ fn i08_the_retry_of_an_old_value_waits_for_the_answer_to_a_newer_one() {
     table.lane.try_now(Seq::new(1), &message(1, "t"));
     assert!(matches!(
         table.next(),
-        Some(Effect::Read(View::Deferred, ..))
+        Some(LaneEffect::Read(View::Deferred, ..))
     ));
-    table.lane.read(Ok(vec![seated(1)]));
+    table.lane.read(Ok(vec![entry(1)]));
     assert_eq!(table.offer(), None);
     happens(&mut table.lane, newer, "accepted");
-    assert!(matches!(table.next(), Some(Effect::Offer(_, old)) if !old.message.retain));
+    assert!(matches!(table.next(), Some(LaneEffect::Offer(_, old)) if !old.message.retain));
 }
 
 #[test]
 fn a_test_message_that_is_being_written_survives_a_restart_of_the_lane() {
     let (mut table, _) = in_state("stored, waiting");
     let handle = table.lane.add(&message(2, "t"), token(&table.heard), None);
-    let session = Arc::new(Session::default()).join(Arc::default());
+    let session = Arc::new(SinkSession::default()).join(Arc::default());
     table
         .lane
         .restart(table.lane.config.clone(), session, &usage(0));
@@ -685,7 +690,7 @@ fn a_test_message_that_is_being_written_survives_a_restart_of_the_lane() {
 
 #[test]
 fn i12_the_head_is_blocked_also_when_an_older_message_was_accepted_after_its_refusal() {
-    let mut table = Table::new(2);
+    let mut table = LaneHarness::new(2);
     table.lane.set_link(UP);
     let handles: Vec<EntryHandle> = std::iter::from_fn(|| table.offer()).collect();
     happens(&mut table.lane, handles[1], "refused for now");
@@ -741,7 +746,7 @@ fn i11_a_message_that_joins_its_key_late_is_offered() {
 
 #[test]
 fn a_redrive_finds_room_while_others_leave_the_queue() {
-    let mut table = Table::new(2);
+    let mut table = LaneHarness::new(2);
     table.lane.set_link(UP);
     for handle in std::iter::from_fn(|| table.offer()).collect::<Vec<_>>() {
         happens(&mut table.lane, handle, "refused by policy");
@@ -753,7 +758,7 @@ fn a_redrive_finds_room_while_others_leave_the_queue() {
 
 #[test]
 fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
-    let mut table = Table::new(0);
+    let mut table = LaneHarness::new(0);
     let config = Arc::make_mut(&mut table.lane.config);
     config.mode = DeliveryMode::DirectHold {
         send_retry_budget: Duration::from_secs(8),
@@ -769,14 +774,14 @@ fn a_lane_that_shares_its_source_wakes_up_when_a_held_message_has_to_be_left() {
         assert_eq!(wakes_at, at(next).monotonic);
     }
     table.lane.advance_time(at(9));
-    assert!(matches!(table.next(), Some(Effect::Leave(_))));
+    assert!(matches!(table.next(), Some(LaneEffect::Leave(_))));
 }
 
 #[test]
 fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_slow() {
     let (mut table, handle) = in_state("memory, given up");
     table.lane.advance_time(at(60));
-    let held = |table: &Table| {
+    let held = |table: &LaneHarness| {
         let status = table.lane.status();
         (status.unburied, status.unburied_since.is_some())
     };
@@ -792,7 +797,7 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
 /// makes room any more.
 #[test]
 fn i07_a_stop_does_not_wait_for_room_that_nobody_makes() {
-    let mut table = Table::new(1_000);
+    let mut table = LaneHarness::new(1_000);
     table.lane.set_link(UP);
     while let Some(handle) = table.offer() {
         happens(&mut table.lane, handle, "refused for now");
@@ -825,7 +830,7 @@ fn i31_a_stop_waits_only_a_moment_for_the_answer_to_a_stored_message() {
 
 #[test]
 fn a_stop_sends_new_messages_also_if_they_have_to_be_read_first() {
-    let mut table = Table::new(1_000);
+    let mut table = LaneHarness::new(1_000);
     table.lane.set_link(UP);
     table.lane.lifecycle().stop(at(1).monotonic);
     for number in 1..=1_000 {
@@ -840,16 +845,16 @@ fn a_stop_sends_new_messages_also_if_they_have_to_be_read_first() {
 #[test]
 fn i31_a_destination_that_hangs_is_not_live_and_a_stop_does_not_wait_for_it() {
     let (mut table, _) = in_state("stored, live");
-    assert_eq!(table.lane.phase(), Phase::Live);
+    assert_eq!(table.lane.phase(), LanePhase::Live);
     table.lane.advance_time(at(4));
-    assert_eq!(table.lane.phase(), Phase::Replaying);
+    assert_eq!(table.lane.phase(), LanePhase::Replaying);
     table.lane.lifecycle().stop(at(4).monotonic);
     assert!(table.lane.has_ended());
 }
 
 #[test]
 fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
-    let mut table = Table::new(1_000);
+    let mut table = LaneHarness::new(1_000);
     table.lane.set_link(UP);
     let refused = table.offer().unwrap();
     happens(&mut table.lane, refused, "refused by policy");
@@ -859,19 +864,19 @@ fn i07_a_stop_waits_for_room_that_a_deferral_makes() {
         .lane
         .arrive(&message(2_000, "u"), token(&heard), &|| full);
     table.lane.lifecycle().stop(at(10).monotonic);
-    let Some(Effect::Defer(id, _)) = table.next() else {
+    let Some(LaneEffect::Defer(id, _)) = table.next() else {
         panic!("the refused message is deferred first");
     };
     assert_eq!(id.1, Seq::new(1));
     table.lane.deferral_saved(&id, &Ok(()));
     table.queue = 999;
-    assert!(matches!(table.next(), Some(Effect::Put(handle, ..)) if handle == arrived));
+    assert!(matches!(table.next(), Some(LaneEffect::Put(handle, ..)) if handle == arrived));
     assert_eq!(table.lane.config.metrics.left.get(), 0);
 }
 
 #[test]
 fn i20_nothing_is_known_of_a_message_that_has_ended() {
-    let mut table = Table::new(3);
+    let mut table = LaneHarness::new(3);
     table.lane.set_link(UP);
     for code in [0x97, 0x97, 0x00, 0x90, 0x87, 0x00] {
         table.lane.advance_time(at(table.lane.now().as_secs() + 60));
@@ -906,7 +911,7 @@ fn i13_a_deferral_is_saved_once_and_again_after_a_failure() {
         attempts: 1,
         overtaken: true,
     };
-    let mut table = Table::new(0);
+    let mut table = LaneHarness::new(0);
     let topic = Topic::parse("t").unwrap();
     let deferral = Deferral {
         size: 1,
@@ -919,21 +924,21 @@ fn i13_a_deferral_is_saved_once_and_again_after_a_failure() {
         deferral,
         Some(DeferralChange::Overtaken),
     );
-    assert!(matches!(table.next(), Some(Effect::Defer(..))));
+    assert!(matches!(table.next(), Some(LaneEffect::Defer(..))));
     assert!(table.next().is_none());
     let failure = StoreError::Full { place: "it".into() };
     table
         .lane
         .deferral_saved(&(topic, Seq::new(1)), &Err(failure));
-    assert!(matches!(table.next(), Some(Effect::Resume)));
+    assert!(matches!(table.next(), Some(LaneEffect::Resume)));
     assert!(table.next().is_none(), "the store rests");
     table.lane.advance_time(at(100));
-    assert!(matches!(table.next(), Some(Effect::Defer(..))));
+    assert!(matches!(table.next(), Some(LaneEffect::Defer(..))));
 }
 
 #[test]
 fn i08_a_topic_keeps_its_order_if_it_begins_to_wait_between_two_refusals() {
-    let mut table = Table::new(2);
+    let mut table = LaneHarness::new(2);
     table.lane.set_link(UP);
     let (first, second) = (table.offers(1), table.offers(2));
     happens(&mut table.lane, first, "refused for now");

@@ -10,14 +10,15 @@ use bridge_core::{
 use bridge_trail::{DropPolicy, Outcome};
 
 use super::deferrals::{Deferral, DeferralChange};
-use super::entries::{EntryHandle, Group};
+use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{
-    DeliveryState, Entry, FailedAttempts, Offer, OfferKind, Provenance, SendOrder, StorageState,
+    DeliveryState, EntryOrigin, FailedAttempts, LaneEntry, Offer, OfferKind, SendOrder,
+    StorageState,
 };
 use super::scheduler::{KeyGate, KeyRefusal};
-use super::{Effect, Lane};
+use super::{Lane, LaneEffect};
 use crate::OnExpired;
-use crate::poison::{Culprit, PoisonEvidence, Strike, StrikeKind};
+use crate::poison::{PoisonCause, PoisonEvidence, Strike, StrikeKind};
 
 /// A message that is refused for now holds up the other keys for about this long. Then only its own
 /// key waits, because the quota may be one for its topic.
@@ -132,7 +133,7 @@ impl Lane {
         }
         if self
             .entries
-            .first(Group::Unwritten)
+            .first(EntryGroup::Unwritten)
             .is_some_and(|(first, _)| first == handle)
         {
             self.writer.progress(now);
@@ -179,12 +180,15 @@ impl Lane {
     /// Settles the retained messages that no older value could replace after a crash.
     pub(super) fn settle_retained(&mut self) {
         let ends = self.lifecycle.is_stopping() && !self.lifecycle.is_retired();
-        let ends = ends && !self.entries.has(Group::InFlight) && self.writer.is_idle();
-        let retained = self.entries.of(Group::Retained).map(|(handle, entry)| {
-            let waits =
-                matches!(entry.storage, StorageState::Writing(_)) || self.has_older_value(entry);
-            (handle, waits)
-        });
+        let ends = ends && !self.entries.has(EntryGroup::InFlight) && self.writer.is_idle();
+        let retained = self
+            .entries
+            .of(EntryGroup::Retained)
+            .map(|(handle, entry)| {
+                let waits = matches!(entry.storage, StorageState::Writing(_))
+                    || self.has_older_value(entry);
+                (handle, waits)
+            });
         for (handle, waits) in retained.collect::<Vec<_>>() {
             if !waits {
                 self.settle(handle);
@@ -195,7 +199,7 @@ impl Lane {
         }
     }
 
-    pub(super) fn has_older_value(&self, entry: &Entry) -> bool {
+    pub(super) fn has_older_value(&self, entry: &LaneEntry) -> bool {
         self.deferrals.is_pending(entry.key(), None)
             || self.entries.older_retained(entry).next().is_some()
     }
@@ -209,7 +213,7 @@ impl Lane {
         if how != Unanswered::NeverSent {
             self.config.metrics.unanswered.inc();
         }
-        if entry.provenance != Provenance::Deferred {
+        if entry.origin != EntryOrigin::Deferred {
             self.head.set_failed(true);
         }
         let Offer { alone, kind, .. } = attempt.offer;
@@ -268,15 +272,15 @@ impl Lane {
         }
         let why = match culprit.flatten() {
             None => return self.put_back(attempt.handle),
-            Some(Culprit::Topic) => {
+            Some(PoisonCause::Topic) => {
                 let why = "the connection ends whenever this message is sent".to_owned();
                 return self.refused_by_policy(attempt, Reason::SuspectedRefusal, Some(why));
             }
-            Some(Culprit::Size) => {
+            Some(PoisonCause::Size) => {
                 "the connection ends whenever this message is sent; it is larger than any message \
                  that the broker has accepted"
             }
-            Some(Culprit::Message) => {
+            Some(PoisonCause::Message) => {
                 "the broker accepts later messages of this topic, but never answers this one"
             }
         };
@@ -335,7 +339,7 @@ impl Lane {
         }
         self.reporter
             .attempt_failed(entry, reason, detail.as_deref(), &self.time);
-        if entry.provenance != Provenance::Deferred && attempt.offer.round == self.window.round() {
+        if entry.origin != EntryOrigin::Deferred && attempt.offer.round == self.window.round() {
             let retry_at = now.monotonic + self.config.delay(count);
             self.window.pause(retry_at);
             self.head
@@ -360,7 +364,7 @@ impl Lane {
         let Some(entry) = self.entries.get(handle) else {
             return;
         };
-        let (now, id, provenance) = (self.now(), entry.message.id, entry.provenance);
+        let (now, id, origin) = (self.now(), entry.message.id, entry.origin);
         self.reporter.refused_for_now(entry, reason, &self.time);
         // A refusal says nothing about the other keys if its key already waits, or if the key is
         // refused again and again while others are accepted.
@@ -395,7 +399,7 @@ impl Lane {
         } else {
             self.put_back(handle);
         }
-        if let Some(at) = retry_at.filter(|_| provenance != Provenance::Deferred) {
+        if let Some(at) = retry_at.filter(|_| origin != EntryOrigin::Deferred) {
             self.head
                 .refused(id, reason, reason_string, self.time.now(), at);
         }
@@ -467,14 +471,14 @@ impl Lane {
 
     fn refuse_key_until(&mut self, key: &Topic, refusal: KeyRefusal, retry_at: Duration) {
         for position in self.scheduler.refuse(key, refusal, retry_at) {
-            if let Some(handle) = self.entries.find(Group::Parked, position) {
+            if let Some(handle) = self.entries.find(EntryGroup::Parked, position) {
                 self.entries.set_delivery(handle, DeliveryState::Waiting);
             }
         }
     }
 
     /// Whether an entry is deferred, and its window was over at the monotonic time `at`.
-    pub(super) fn was_overdue(&self, entry: &Entry, at: Duration) -> bool {
+    pub(super) fn was_overdue(&self, entry: &LaneEntry, at: Duration) -> bool {
         self.deferrals.of(entry).is_some_and(|(_, deferral)| {
             let age = self.time.age_of_refusal(deferral.info.first_refusal);
             age.saturating_sub(self.now().saturating_sub(at)) >= self.config.spec.deferral.window
@@ -632,7 +636,7 @@ impl Lane {
     /// If a message that leaves the queue was its first one, the queue is not blocked any more.
     fn leave_queue(&mut self, handle: EntryHandle) {
         let entry = self.entries.get(handle).filter(|_| self.head.has_failed());
-        let Some(entry) = entry.filter(|entry| entry.provenance != Provenance::Deferred) else {
+        let Some(entry) = entry.filter(|entry| entry.origin != EntryOrigin::Deferred) else {
             return;
         };
         if self.head.left(entry.message.id) {
@@ -641,13 +645,13 @@ impl Lane {
         let active = self
             .entries
             .oldest_active()
-            .filter(|oldest| oldest.provenance != Provenance::Deferred);
+            .filter(|oldest| oldest.origin != EntryOrigin::Deferred);
         let parked = self
             .scheduler
             .oldest_stored()
             .map(|(seq, _)| SendOrder::Stored(seq));
         if active
-            .map(Entry::position)
+            .map(LaneEntry::position)
             .into_iter()
             .chain(parked)
             .all(|oldest| oldest >= entry.position())
@@ -663,7 +667,7 @@ impl Lane {
             self.entries.update(handle, |entry| {
                 entry.delivery = DeliveryState::Done;
                 self.effects
-                    .extend(entry.token.take().map(Effect::Acknowledge));
+                    .extend(entry.token.take().map(LaneEffect::Acknowledge));
             });
             return;
         }
@@ -674,18 +678,19 @@ impl Lane {
         if let DeliveryState::Retained = entry.delivery {
             // This comes before the settle, so that the store learns both together.
             self.effects
-                .push_back(Effect::Retained(entry.message, entry.token));
+                .push_back(LaneEffect::Retained(entry.message, entry.token));
         } else {
-            self.effects.extend(entry.token.map(Effect::Acknowledge));
+            self.effects
+                .extend(entry.token.map(LaneEffect::Acknowledge));
         }
         let Some(seq) = seq else { return };
         self.prefetcher.removed(seq);
         match self.effects.back_mut() {
-            Some(Effect::Settle { done, retained }) => {
+            Some(LaneEffect::Settle { done, retained }) => {
                 done.push(seq);
                 *retained |= entry.retain.offered;
             }
-            _ => self.effects.push_back(Effect::Settle {
+            _ => self.effects.push_back(LaneEffect::Settle {
                 done: vec![seq],
                 retained: entry.retain.offered,
             }),

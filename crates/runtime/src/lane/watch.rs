@@ -1,4 +1,4 @@
-//! Callers that wait to hear what becomes of a message.
+//! Callers that wait for the outcome of a message.
 //!
 //! Only messages with a waiting caller are remembered, and only until the caller is told (I20).
 
@@ -10,7 +10,7 @@ use tokio::sync::oneshot;
 
 /// What became of a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fate {
+pub(crate) enum WatchResult {
     /// The destination accepted it.
     Delivered,
     /// It is a dead letter with this number.
@@ -22,21 +22,21 @@ pub(crate) enum Fate {
 }
 
 /// Receives what becomes of a message, or an error if this will never be known.
-pub(crate) type Watched = oneshot::Receiver<Fate>;
+pub(crate) type WatchReceiver = oneshot::Receiver<WatchResult>;
 
 /// The callers that wait for one message.
 #[derive(Debug, Default)]
 struct Watcher {
-    tell: Vec<oneshot::Sender<Fate>>,
+    senders: Vec<oneshot::Sender<WatchResult>>,
     /// The topic of the deferred messages that the message waits behind.
     behind: Option<Topic>,
 }
 
 impl Watcher {
-    fn tell(self, came: Fate) {
-        for tell in self.tell {
+    fn notify(self, result: WatchResult) {
+        for sender in self.senders {
             // The caller may have stopped waiting.
-            let _ = tell.send(came);
+            let _ = sender.send(result);
         }
     }
 }
@@ -46,31 +46,31 @@ impl Watcher {
 pub(super) struct Watchers {
     by_id: HashMap<MessageId, Watcher>,
     /// At this number of messages, the ones without waiting callers are removed.
-    most: usize,
+    prune_at: usize,
 }
 
 impl Watchers {
-    pub(super) fn watch(&mut self, id: MessageId) -> Watched {
-        let waits = |tell: &oneshot::Sender<Fate>| !tell.is_closed();
+    pub(super) fn watch(&mut self, id: MessageId) -> WatchReceiver {
+        let waits = |sender: &oneshot::Sender<WatchResult>| !sender.is_closed();
         // Remove messages without waiting callers when there are twice as many as remained the last
         // time.
-        if self.by_id.len() >= self.most {
+        if self.by_id.len() >= self.prune_at {
             self.by_id
-                .retain(|_, watcher| watcher.tell.iter().any(waits));
-            self.most = 2 * self.by_id.len() + 16;
+                .retain(|_, watcher| watcher.senders.iter().any(waits));
+            self.prune_at = 2 * self.by_id.len() + 16;
         }
-        let (tell, came) = oneshot::channel();
+        let (sender, result) = oneshot::channel();
         let watcher = self.by_id.entry(id).or_default();
-        watcher.tell.retain(waits);
-        watcher.tell.push(tell);
-        came
+        watcher.senders.retain(waits);
+        watcher.senders.push(sender);
+        result
     }
 
-    pub(super) fn tell(&mut self, id: MessageId, came: Fate) {
+    pub(super) fn notify(&mut self, id: MessageId, result: WatchResult) {
         if !self.by_id.is_empty()
             && let Some(watcher) = self.by_id.remove(&id)
         {
-            watcher.tell(came);
+            watcher.notify(result);
         }
     }
 
@@ -93,7 +93,7 @@ impl Watchers {
             .get(&id)
             .is_some_and(|watcher| watcher.behind.is_none())
         {
-            self.tell(id, Fate::Deferred);
+            self.notify(id, WatchResult::Deferred);
         }
     }
 
@@ -101,7 +101,7 @@ impl Watchers {
     pub(super) fn refused(&mut self, topic: &Topic) {
         let behind = |watcher: &Watcher| watcher.behind.as_ref() == Some(topic);
         for (_, watcher) in self.by_id.extract_if(|_, watcher| behind(watcher)) {
-            watcher.tell(Fate::Deferred);
+            watcher.notify(WatchResult::Deferred);
         }
     }
 }
@@ -117,9 +117,9 @@ mod tests {
         let mut watchers = Watchers::default();
         let id = MessageId::new(Timestamp::from_millis(1), [0; 10]);
         let mut waiting = [watchers.watch(id), watchers.watch(id)];
-        watchers.tell(id, Fate::Delivered);
-        for came in &mut waiting {
-            assert_eq!(came.try_recv(), Ok(Fate::Delivered));
+        watchers.notify(id, WatchResult::Delivered);
+        for result in &mut waiting {
+            assert_eq!(result.try_recv(), Ok(WatchResult::Delivered));
         }
     }
 }

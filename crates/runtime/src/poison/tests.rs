@@ -8,7 +8,7 @@ struct Case(PoisonDetector, PoisonEvidence);
 
 impl Case {
     /// The connection existed for `before`, and ended `after` the probe.
-    fn ends(&mut self, before: Duration, after: Duration) -> Option<Culprit> {
+    fn ends(&mut self, before: Duration, after: Duration) -> Option<PoisonCause> {
         let strike = Strike {
             topic: &Topic::parse("t").unwrap(),
             size: 10,
@@ -23,7 +23,7 @@ impl Case {
         self.0.strike(&mut self.1, &strike, |_| Duration::ZERO)
     }
 
-    fn ends_at_once(&mut self) -> Option<Culprit> {
+    fn ends_at_once(&mut self) -> Option<PoisonCause> {
         self.ends(Duration::ZERO, Duration::ZERO)
     }
 }
@@ -40,7 +40,7 @@ fn i06_the_third_strike_with_others_accepted_in_between_is_a_refusal() {
     assert!(case.0.is_conclusive(&case.1));
     assert_eq!(
         [case.ends_at_once(), case.ends_at_once()],
-        [None, Some(Culprit::Topic)]
+        [None, Some(PoisonCause::Topic)]
     );
 }
 
@@ -75,7 +75,7 @@ fn after_a_strike_only_messages_like_accepted_ones_need_no_probe() {
     case.ends_at_once();
     assert!(case.0.needs_probe(&new, 10) && case.0.needs_probe(&known, 41));
     assert!(!case.0.needs_probe(&known, 40));
-    for _ in 0..PROBES {
+    for _ in 0..PROBES_UNTIL_TRUSTED {
         case.0.probe_answered(false);
     }
     assert!(!case.0.needs_probe(&new, 10));

@@ -14,12 +14,12 @@ use tokio::sync::{Notify, Semaphore};
 use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
-use super::{Inlet, Runtime, StartError};
-use crate::binding::Binding;
+use super::{IntakeHandle, Runtime, RuntimeStartError};
+use crate::binding::RunningBinding;
 use crate::intake::{Intake, Router, UNSETTLED_KIB};
 use crate::lane::LaneConfig;
 use crate::pressure::SourcePressure;
-use crate::serving::Served;
+use crate::topology::Topology;
 use crate::{BindingSpec, RouteSpec, worker};
 
 /// The source sessions.
@@ -28,7 +28,7 @@ type Sources = BTreeMap<Name, Arc<dyn Source>>;
 type Sinks = BTreeMap<Name, Arc<dyn Sink>>;
 
 /// How long a reload waits for unsettled messages that the broker would deliver again.
-const KEPT: Duration = Duration::from_secs(3);
+const UNSETTLED_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Runtime {
     /// Changes to other routes and sessions. Every session that the routes name has to exist.
@@ -39,16 +39,16 @@ impl Runtime {
     ///
     /// # Errors
     ///
-    /// Returns [`StartError::NoSuchSession`] if a route names a session that is not in `sources` or
-    /// `sinks`. Nothing is changed then.
+    /// Returns [`RuntimeStartError::NoSuchSession`] if a route names a session that is not in
+    /// `sources` or `sinks`. Nothing is changed then.
     pub fn change(
         &mut self,
         routes: Vec<RouteSpec>,
         sources: &Sources,
         sinks: Sinks,
-    ) -> Result<(), StartError> {
+    ) -> Result<(), RuntimeStartError> {
         check(&routes, sources, &sinks)?;
-        let before = self.overview.serving.now();
+        let before = self.overview.topology.current();
         let before_this = std::mem::take(&mut self.destinations);
         for (name, sink) in &sinks {
             let known = before_this.get(name).zip(before.sinks.get(name));
@@ -57,16 +57,16 @@ impl Runtime {
             self.destinations
                 .insert(name.clone(), session.unwrap_or_default());
         }
-        let mut served = Served {
+        let mut topology = Topology {
             removed: before.removed.clone(),
-            ..Served::default()
+            ..Topology::default()
         };
         for route in &routes {
             for spec in &route.bindings {
                 if let Some(sink) = sinks.get(&spec.sink) {
                     let config = self.config(route, spec, sources);
                     let binding = self.binding(&before, &Arc::new(config), sink);
-                    served.bindings.insert(binding.key.clone(), binding);
+                    topology.bindings.insert(binding.key.clone(), binding);
                 }
             }
         }
@@ -76,22 +76,25 @@ impl Runtime {
         }
         for (name, routes) in by_source {
             if let Some(source) = sources.get(name) {
-                let room = self.take_in(&before, (name, source), &routes, &served.bindings);
-                served.sources.insert(name.clone(), (source.clone(), room));
+                let room =
+                    self.set_intake_routes(&before, (name, source), &routes, &topology.bindings);
+                topology
+                    .sources
+                    .insert(name.clone(), (source.clone(), room));
             }
         }
         // These bindings get no more messages.
         for (key, binding) in &before.bindings {
-            if !served.bindings.contains_key(key) {
+            if !topology.bindings.contains_key(key) {
                 binding.remove();
-                served.removed.push(binding.clone());
+                topology.removed.push(binding.clone());
             }
         }
-        let bindings = &served.bindings;
-        served
+        let bindings = &topology.bindings;
+        topology
             .removed
-            .retain(|removed| !removed.is_over() && !bindings.contains_key(&removed.key));
-        self.move_removed_bindings(&served.removed, &sinks);
+            .retain(|removed| !removed.has_ended() && !bindings.contains_key(&removed.key));
+        self.move_removed_bindings(&topology.removed, &sinks);
         for (name, session) in before_this {
             if let Some(sink) = before.sinks.get(&name)
                 && !sinks.contains_key(&name)
@@ -103,12 +106,12 @@ impl Runtime {
                 });
             }
         }
-        (served.routes, served.sinks) = (routes, sinks);
+        (topology.routes, topology.sinks) = (routes, sinks);
         let gone = before.sources.keys();
         let gone: Vec<_> = gone
-            .filter(|name| !served.sources.contains_key(*name))
+            .filter(|name| !topology.sources.contains_key(*name))
             .collect();
-        self.overview.serving.set(served);
+        self.overview.topology.set(topology);
         for name in gone {
             self.overview.metrics.forget_source(name);
         }
@@ -116,31 +119,31 @@ impl Runtime {
     }
 
     /// Ends these sources: nothing more is received from them, their messages settle, and they
-    /// disconnect. The broker delivers messages again that have not settled after `patience`. If a
+    /// disconnect. The broker delivers messages again that have not settled after `timeout`. If a
     /// broker keeps unacknowledged messages, the wait is shorter.
-    pub async fn end_sources(&mut self, names: &BTreeSet<Name>, patience: Duration) {
-        let served = self.overview.serving.now();
-        let deadline = Instant::now() + patience;
+    pub async fn end_sources(&mut self, names: &BTreeSet<Name>, timeout: Duration) {
+        let topology = self.overview.topology.current();
+        let deadline = Instant::now() + timeout;
         let ending = names.iter().filter_map(|name| {
-            let inlet = self.inlets.remove(name)?;
-            let (source, room) = served.sources.get(name)?;
-            inlet.stop.begun.cancel();
+            let intake_handle = self.intake_handles.remove(name)?;
+            let (source, room) = topology.sources.get(name)?;
+            intake_handle.stop.begun.cancel();
             let redelivers = source.redelivers();
             let deadline = if redelivers {
-                deadline.min(Instant::now() + KEPT)
+                deadline.min(Instant::now() + UNSETTLED_TIMEOUT)
             } else {
                 deadline
             };
             Some(async move {
                 let all = async {
-                    inlet.ended.cancelled().await;
+                    intake_handle.ended.cancelled().await;
                     // If all permits are free, no message is unsettled.
                     drop(room.acquire_many(UNSETTLED_KIB).await);
                 };
                 // Messages that have not settled by then stay with the broker.
                 let _ = timeout_at(deadline, all).await;
-                inlet.stop.time_is_up.cancel();
-                inlet.ended.cancelled().await;
+                intake_handle.stop.deadline_passed.cancel();
+                intake_handle.ended.cancelled().await;
                 source.close().await;
                 if redelivers {
                     room.close();
@@ -153,12 +156,13 @@ impl Runtime {
     /// The store has more messages than before, because this replica owns the queues of another one
     /// now. Every binding reads its queue again, as after a restart.
     pub fn read_again(&self) {
-        let served = self.overview.serving.now();
-        for binding in served.bindings.values() {
+        let topology = self.overview.topology.current();
+        for binding in topology.bindings.values() {
             let name = &binding.config().spec.sink;
-            if let Some((session, sink)) = self.destinations.get(name).zip(served.sinks.get(name)) {
+            if let Some((session, sink)) = self.destinations.get(name).zip(topology.sinks.get(name))
+            {
                 let share = session.join(binding.wake.clone());
-                binding.read_again(session.outlet(sink), share);
+                binding.read_again(session.sink_handle(sink), share);
             }
         }
     }
@@ -184,10 +188,10 @@ impl Runtime {
     /// The existing binding with new settings, or a new binding.
     fn binding(
         &mut self,
-        before: &Served,
+        before: &Topology,
         config: &Arc<LaneConfig>,
         sink: &Arc<dyn Sink>,
-    ) -> Arc<Binding> {
+    ) -> Arc<RunningBinding> {
         let session = self
             .destinations
             .entry(config.spec.sink.clone())
@@ -196,20 +200,27 @@ impl Runtime {
         let known = before.bindings.get(&config.key).or_else(removed);
         let known = known.filter(|known| {
             let share = session.join(known.wake.clone());
-            known.apply_settings(config, session.outlet(sink), share)
+            known.apply_settings(config, session.sink_handle(sink), share)
         });
         if let Some(known) = known {
             return known.clone();
         }
         let wake = Arc::new(Notify::new());
-        let (outlet, share) = (session.outlet(sink), session.join(wake.clone()));
+        let (sink_handle, share) = (session.sink_handle(sink), session.join(wake.clone()));
         let (store, clock) = (self.store.clone(), self.overview.clock.clone());
         // A removed binding with this key may just have deleted the metrics.
         let config = LaneConfig {
             metrics: self.overview.metrics.binding(&config.key),
             ..(**config).clone()
         };
-        let binding = Binding::new(Arc::new(config), outlet, share, wake, store, clock.clone());
+        let binding = RunningBinding::new(
+            Arc::new(config),
+            sink_handle,
+            share,
+            wake,
+            store,
+            clock.clone(),
+        );
         let binding = Arc::new(binding);
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
@@ -218,22 +229,22 @@ impl Runtime {
 
     /// Lets the intake of a source serve these routes. Returns the semaphore that limits its
     /// unsettled messages.
-    fn take_in(
+    fn set_intake_routes(
         &mut self,
-        before: &Served,
+        before: &Topology,
         (name, source): (&Name, &Arc<dyn Source>),
         wanted: &[&RouteSpec],
-        bindings: &BTreeMap<BindingKey, Arc<Binding>>,
+        bindings: &BTreeMap<BindingKey, Arc<RunningBinding>>,
     ) -> Arc<Semaphore> {
-        let known = self.inlets.get(name).zip(before.sources.get(name));
-        if let Some((inlet, (_, room))) = known {
-            inlet.router.set(wanted.iter().copied(), bindings);
+        let known = self.intake_handles.get(name).zip(before.sources.get(name));
+        if let Some((intake_handle, (_, room))) = known {
+            intake_handle.router.set(wanted.iter().copied(), bindings);
             return room.clone();
         }
         let router = Arc::new(Router::default());
         router.set(wanted.iter().copied(), bindings);
         let room = Arc::new(Semaphore::new(UNSETTLED_KIB as usize));
-        let (stop, ended) = (self.stop_intake.of_one(), CancellationToken::new());
+        let (stop, ended) = (self.stop_intake.child(), CancellationToken::new());
         let intake = Intake {
             session: name.clone(),
             ids: MessageIds::new(rand::random()),
@@ -247,18 +258,18 @@ impl Runtime {
         };
         let work = process_task(self.overview.clock.clone(), intake.run(stop.clone()));
         self.intakes.spawn(work);
-        let inlet = Inlet {
+        let intake_handle = IntakeHandle {
             router,
             stop,
             ended,
         };
-        self.inlets.insert(name.clone(), inlet);
+        self.intake_handles.insert(name.clone(), intake_handle);
         room
     }
 
     /// If the session of a removed binding was replaced, and the binding still sends, it uses the
     /// new session.
-    fn move_removed_bindings(&mut self, removed: &[Arc<Binding>], sinks: &Sinks) {
+    fn move_removed_bindings(&mut self, removed: &[Arc<RunningBinding>], sinks: &Sinks) {
         for binding in removed {
             let name = &binding.config().spec.sink;
             let both = sinks.get(name).zip(binding.sink());
@@ -267,20 +278,20 @@ impl Runtime {
             {
                 let session = self.destinations.entry(name.clone()).or_default();
                 let share = session.join(binding.wake.clone());
-                binding.send_by(session.outlet(sink), share);
+                binding.set_sink(session.sink_handle(sink), share);
             }
         }
     }
 }
 
 /// Checks that every session that a route names exists.
-fn check(routes: &[RouteSpec], sources: &Sources, sinks: &Sinks) -> Result<(), StartError> {
+fn check(routes: &[RouteSpec], sources: &Sources, sinks: &Sinks) -> Result<(), RuntimeStartError> {
     for route in routes {
         let source = Some(&route.source).filter(|name| !sources.contains_key(*name));
         let mut named = route.bindings.iter().map(|binding| &binding.sink);
         let missing = source.or_else(|| named.find(|name| !sinks.contains_key(*name)));
         if let Some(session) = missing {
-            return Err(StartError::NoSuchSession {
+            return Err(RuntimeStartError::NoSuchSession {
                 route: route.name.clone(),
                 session: session.clone(),
             });

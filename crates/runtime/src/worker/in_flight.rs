@@ -64,13 +64,13 @@ mod tests {
         answer
     }
 
-    fn told(in_flight: &mut InFlight<u32>) -> Option<Vec<u32>> {
+    fn ready_answers(in_flight: &mut InFlight<u32>) -> Option<Vec<u32>> {
         let mut cx = Context::from_waker(std::task::Waker::noop());
-        let told: Vec<_> = in_flight
+        let answers: Vec<_> = in_flight
             .poll_answers(&mut cx)
             .map(|(item, _)| item)
             .collect();
-        (!told.is_empty()).then_some(told)
+        (!answers.is_empty()).then_some(answers)
     }
 
     #[test]
@@ -79,16 +79,16 @@ mod tests {
         let mut answers: Vec<_> = (0..3).map(|n| offer(&mut in_flight, n)).collect();
         // These answers have been polled, and wait to be woken. The ones below have not been
         // polled.
-        assert_eq!(told(&mut in_flight), None);
+        assert_eq!(ready_answers(&mut in_flight), None);
         answers.extend((3..6).map(|n| offer(&mut in_flight, n)));
         let late = answers.remove(1);
         for answer in answers {
             answer.send(()).unwrap();
         }
-        assert_eq!(told(&mut in_flight), Some(vec![0, 2, 3, 4, 5]));
-        assert_eq!(told(&mut in_flight), None);
+        assert_eq!(ready_answers(&mut in_flight), Some(vec![0, 2, 3, 4, 5]));
+        assert_eq!(ready_answers(&mut in_flight), None);
         late.send(()).unwrap();
-        assert_eq!(told(&mut in_flight), Some(vec![1]));
+        assert_eq!(ready_answers(&mut in_flight), Some(vec![1]));
         assert!(in_flight.answers.is_empty());
     }
 }

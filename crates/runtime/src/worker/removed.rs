@@ -5,23 +5,23 @@ use bridge_trail::Outcome;
 use futures_util::future::join_all;
 use tracing::{error, info};
 
-use crate::binding::Binding;
+use crate::binding::RunningBinding;
 use crate::tap::Passage;
 
 /// How much is read and moved at a time.
-const AT_A_TIME: ReadLimit = ReadLimit {
+const PAGE_LIMIT: ReadLimit = ReadLimit {
     entries: 256,
     bytes: 4 << 20,
 };
 
 /// Moves all waiting messages. Stops if the store fails, or if the binding is added to the
 /// configuration again.
-pub(super) async fn dead_letter_all(binding: &Binding) {
+pub(super) async fn dead_letter_all(binding: &RunningBinding) {
     let mut moved = 0;
     for view in [View::Queue, View::Deferred] {
         let mut after = None;
         while binding.dead_letters_its_queue() {
-            match some(binding, view, after).await {
+            match dead_letter_page(binding, view, after).await {
                 Ok((_, None)) => break,
                 Ok((count, last)) => {
                     moved += count;
@@ -50,16 +50,16 @@ pub(super) async fn dead_letter_all(binding: &Binding) {
 }
 
 /// Moves a page of entries after `after`. Returns their number, and the last one.
-async fn some(
-    binding: &Binding,
+async fn dead_letter_page(
+    binding: &RunningBinding,
     view: View,
     after: Option<Seq>,
 ) -> Result<(usize, Option<Seq>), StoreError> {
     let page = binding
         .store
-        .read(&binding.key, view, after, AT_A_TIME)
+        .read(&binding.key, view, after, PAGE_LIMIT)
         .await?;
-    let last = page.last().map(|seated| seated.seq);
+    let last = page.last().map(|entry| entry.seq);
     let now = binding.clock.wall();
     let moves = page.iter().map(|Seated { seq, deferred, .. }| {
         let refused = deferred.as_ref();
@@ -79,7 +79,7 @@ async fn some(
     let done = join_all(moves).await;
     let config = binding.config();
     let mut failure = None;
-    for (seated, moved) in page.iter().zip(done) {
+    for (entry, moved) in page.iter().zip(done) {
         match moved {
             Ok(Moved::NotThere) => continue,
             Ok(_) => {}
@@ -90,9 +90,9 @@ async fn some(
             }
         }
         config.metrics.dead_lettered(Reason::BindingRemoved);
-        if let Ok(stored) = &seated.message {
+        if let Ok(stored) = &entry.message {
             let outcome = Outcome::DeadLetter(Reason::BindingRemoved);
-            let end = (outcome, Some(seated.seq), now);
+            let end = (outcome, Some(entry.seq), now);
             let took = now.since(stored.id.given_at());
             if config.taps.are_open() {
                 config.show(stored, now, (took, Some(took)), Passage::Ended(outcome));

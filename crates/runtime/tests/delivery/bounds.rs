@@ -78,14 +78,14 @@ async fn a_store_that_fails_holds_everything_in_order_and_acknowledges_nothing()
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i20_a_dead_letter_that_cannot_be_written_is_held_until_it_can() {
-    use crate::fixture::Reply;
+    use crate::fixture::SinkReply;
     for queued in [false, true] {
         let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
         fixture
             .sink()
             .policy(|message| match message.topic.as_str() {
-                "bad" => Reply::Refuse(0x99),
-                _ => Reply::Accept,
+                "bad" => SinkReply::Refuse(0x99),
+                _ => SinkReply::Accept,
             });
         if queued {
             fixture.source.arrive("bad");

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bridge_core::{Clock, ManualClock, Reason, ReasonCode, Timestamp, View};
 use bridge_runtime::DeliveryMode;
 
-use crate::fixture::{Fixture, Reply, Setup, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -21,9 +21,9 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
     let asked = denied.clone();
     fixture.sink().policy(move |message| {
         if message.topic.as_str().starts_with("denied") && asked.load(Ordering::SeqCst) {
-            Reply::Refuse(0x87)
+            SinkReply::Refuse(0x87)
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     denied
@@ -48,8 +48,8 @@ async fn i02_behind_a_refused_head_8404_messages_arrive_in_the_same_pass() {
         fixture
             .sink()
             .policy(move |message| match message.topic.as_str() {
-                "head" => Reply::Refuse(code),
-                _ => Reply::Accept,
+                "head" => SinkReply::Refuse(code),
+                _ => SinkReply::Accept,
             });
         fixture.go_live().await;
         assert_eq!(fixture.sink().accepted(), (1..8_405).collect::<Vec<_>>());
@@ -270,9 +270,9 @@ async fn i08_after_a_recovery_the_retained_value_is_the_newest_payload() {
     fixture.sink().policy(move |_| {
         if refusals > 0 {
             refusals -= 1;
-            return Reply::Refuse(0x87);
+            return SinkReply::Refuse(0x87);
         }
-        Reply::Accept
+        SinkReply::Accept
     });
     for _ in 0..6 {
         fixture
@@ -356,15 +356,15 @@ async fn i03_every_code_in_the_middle_of_a_full_window_is_its_messages_own() {
     fixture.sink().policy(move |message| {
         let code = asked.load(Ordering::SeqCst);
         if message.topic.as_str() != "odd" {
-            return Reply::Accept;
+            return SinkReply::Accept;
         }
         if matches!(code, 0x91 | 0x97) {
             refused_for_now += 1;
             if refused_for_now % 3 == 0 {
-                return Reply::Accept;
+                return SinkReply::Accept;
             }
         }
-        Reply::Refuse(code)
+        SinkReply::Refuse(code)
     });
     let mut expected = Vec::new();
     let (mut deferred, mut dead) = (0, 0);
@@ -449,7 +449,7 @@ async fn a_sweep_that_is_due_waits_for_room_in_the_window_and_does_not_spin() {
     fixture.acknowledges(1).await;
     fixture.go_live().await;
     fixture.waits(0, (0, 1, 0)).await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(50, "t");
     wait_until("the window is full", || fixture.sink().held() == 50).await;
     clock.clock.advance(MINUTE * 2);
@@ -460,7 +460,7 @@ async fn a_sweep_that_is_due_waits_for_room_in_the_window_and_does_not_spin() {
     tokio::time::sleep(Duration::from_millis(100)).await;
     let looks = clock.looks.load(Ordering::SeqCst) - before;
     assert!(looks < 100, "{looks} looks at the clock");
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     fixture.waits(0, (0, 0, 0)).await;
     fixture.ledger_balances(0).await;

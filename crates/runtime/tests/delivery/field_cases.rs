@@ -10,7 +10,7 @@ use bridge_runtime::{
     RedriveVerdict, Selection,
 };
 
-use crate::fixture::{Fixture, Reply, Setup, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 const START: Timestamp = Timestamp::from_millis(1_764_486_000_000);
 
@@ -73,15 +73,15 @@ async fn case_48_messages_that_are_refused_for_now_together_are_one_attempt() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.source.arrive_many(50, "t");
     fixture.acknowledges(50).await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().connect();
     wait_until("under way", || fixture.sink().held() == 50).await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().refuse_held(0x97);
     wait_until("offered again", || fixture.sink().held() == 1).await;
     let held = fixture.binding(0).held.expect("the first one is held up");
     assert_eq!(held.times, 1);
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     fixture.waits(0, (0, 0, 0)).await;
     assert_eq!(fixture.sink().accepted(), (0..50).collect::<Vec<_>>());
@@ -96,8 +96,8 @@ async fn i12_a_later_message_that_is_accepted_does_not_hide_why_the_first_one_wa
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "busy" => Reply::Refuse(0x97),
-            _ => Reply::Accept,
+            "busy" => SinkReply::Refuse(0x97),
+            _ => SinkReply::Accept,
         });
     fixture.sink().connect();
     wait_until("the others are through", || fixture.depth(0) == 1).await;
@@ -115,7 +115,7 @@ async fn case_49_a_refused_message_at_the_head_does_not_keep_the_oldest_from_bei
             spec.dead_letters.on_full = OnDeadLettersFull::Hold;
         })
         .start();
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.source.arrive_many(2, "bad");
     fixture.acknowledges(2).await;
     fixture.sink().connect();
@@ -127,7 +127,7 @@ async fn case_49_a_refused_message_at_the_head_does_not_keep_the_oldest_from_bei
     assert_eq!(fixture.waiting(0), (10, 0, 1));
     let policy = Some(("policy", "drop_oldest"));
     assert_eq!(fixture.metric("dropped_total", 0, policy), 31);
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().connect();
     wait_until("the newest", || fixture.sink().accepted().len() == 9).await;
     assert_eq!(fixture.sink().accepted(), (33..42).collect::<Vec<_>>());
@@ -139,9 +139,9 @@ fn deny(fixture: &Fixture) -> Arc<AtomicBool> {
     let asked = denied.clone();
     fixture.sink().policy(move |_| {
         if asked.load(Ordering::SeqCst) {
-            Reply::Refuse(0x87)
+            SinkReply::Refuse(0x87)
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     denied
@@ -187,15 +187,15 @@ async fn case_63_a_message_that_is_never_answered_holds_up_no_other() {
     fixture.source.arrive_many(20, "t");
     fixture.acknowledges(21).await;
     // After such an end of the connection, only one message is sent at a time.
-    fixture.sink().policy(|_| Reply::Cut);
+    fixture.sink().policy(|_| SinkReply::Cut);
     fixture.sink().connect();
     wait_until("the cut", || fixture.sink().offered() == 1).await;
     fixture.is_in(0, "link_down").await;
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "silent" => Reply::Hold,
-            _ => Reply::Accept,
+            "silent" => SinkReply::Hold,
+            _ => SinkReply::Accept,
         });
     fixture.sink().connect();
     wait_until("the others", || fixture.sink().accepted().len() == 20).await;

@@ -12,10 +12,10 @@ use bridge_runtime::{
 
 use tokio::time::timeout;
 
-use crate::fixture::{Fixture, Reply, Setup, key, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, key, wait_until};
 
 /// How long to wait for an expected event.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 
 fn of(topic: &str) -> MessageFilter {
@@ -48,7 +48,7 @@ async fn entry_of(fixture: &Fixture, topic: &str) -> EntryId {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, entry).await.unwrap()
+    timeout(TIMEOUT, entry).await.unwrap()
 }
 
 /// Where the messages of a topic are, in words and without times.
@@ -69,9 +69,9 @@ async fn i30_each_message_is_found_where_it_is() {
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "denied" => Reply::Refuse(0x87),
-            "invalid" => Reply::Refuse(0x99),
-            _ => Reply::Accept,
+            "denied" => SinkReply::Refuse(0x87),
+            "invalid" => SinkReply::Refuse(0x99),
+            _ => SinkReply::Accept,
         });
     fixture.go_live().await;
     fixture.source.arrive("good");
@@ -170,7 +170,7 @@ async fn i30_many_dead_letters_do_not_hide_a_delivered_message() {
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.source.arrive_many(60, "t");
     fixture.waits(0, (0, 0, 60)).await;
     fixture.ledger_balances(0).await;
@@ -186,7 +186,7 @@ async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_
     let template = TopicTemplate::parse("plants/{topic}").unwrap();
     let setup = Setup::new(MODE).adjust(move |spec| spec.topic = template.clone());
     let fixture = setup.start();
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     fixture.source.arrive("t");
     entry_of(&fixture, "t").await;
@@ -223,7 +223,7 @@ async fn i30_a_message_that_moves_on_during_a_search_is_not_left_out() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i30_an_id_finds_the_message_through_all_its_redrives() {
     let fixture = Setup::new(MODE).start();
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.source.arrive("other");
@@ -234,7 +234,7 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
     let control = fixture.runtime.control();
     for redrives in 1..=3 {
         if redrives == 3 {
-            fixture.sink().policy(|_| Reply::Accept);
+            fixture.sink().policy(|_| SinkReply::Accept);
         }
         let entry = entry_of(&fixture, "t").await;
         let options = RedriveOptions {
@@ -285,7 +285,7 @@ async fn messages_that_are_held_in_memory_are_found_page_by_page() {
             tokio::task::yield_now().await;
         }
     };
-    timeout(PATIENCE, expected).await.unwrap();
+    timeout(TIMEOUT, expected).await.unwrap();
     wait_until("all are held", || {
         (0..2).all(|n| fixture.binding(n).open == 60)
     })
@@ -354,7 +354,7 @@ async fn a_message_that_is_being_sent_is_not_given_up() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().connect();
     wait_until("it is sent", || fixture.sink().held() == 1).await;
     let control = fixture.runtime.control();
@@ -370,7 +370,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
     let fixture = Setup::new(MODE).start();
     fixture.source.arrive_many(3, "denied");
     fixture.acknowledges(3).await;
-    fixture.sink().policy(|_| Reply::Refuse(0x87));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x87));
     fixture.sink().connect();
     fixture.waits(0, (0, 3, 0)).await;
     let control = fixture.runtime.control();
@@ -389,7 +389,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
         tokio::task::yield_now().await;
     }
     fixture.waits(0, (0, 2, 1)).await;
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     let tried = control.try_now(entries[2], wait).await;
     assert_eq!(tried, Ok(Some(RedriveVerdict::Delivered)));
     assert_eq!(control.try_now(entries[2], wait).await, Ok(None));
@@ -401,7 +401,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
 async fn i30_a_stored_message_that_waits_for_its_answer_is_shown_as_being_sent() {
     let fixture = Setup::new(MODE).start();
     fixture.go_live().await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(50, "sent");
     fixture.source.arrive("waiting");
     fixture.acknowledges(51).await;

@@ -20,7 +20,7 @@ use bridge_runtime::{
 use bridge_trail::{End, Keeper, Limits, Query, Trail};
 use prometheus::Registry;
 
-pub(crate) use self::sink::{Reply, TestSink};
+pub(crate) use self::sink::{SinkReply, TestSink};
 pub(crate) use self::source::TestSource;
 pub(crate) use self::store::SwitchedStore;
 
@@ -33,14 +33,14 @@ pub(crate) fn key(binding: &str) -> BindingKey {
 }
 
 /// How long to wait for an expected event.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 /// How long a stop may wait for unsettled messages. A stop that has nothing to wait for is shorter
 /// than this.
 const DRAIN: Duration = Duration::from_secs(60);
 pub(crate) const NOT_WAITED: Duration = Duration::from_secs(30);
 
 pub(crate) async fn wait_until(what: &str, condition: impl FnMut() -> bool) {
-    bridge_testkit::wait_until(what, PATIENCE, condition).await;
+    bridge_testkit::wait_until(what, TIMEOUT, condition).await;
 }
 
 /// A route named `route` from `#` to one binding for each sink.
@@ -238,7 +238,7 @@ impl Fixture {
 
     /// Waits until the binding has these numbers. On a timeout, it shows the current ones.
     pub(crate) async fn waits(&self, n: usize, expected: (u64, u64, u64)) {
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
         while self.waiting(n) != expected {
             assert!(
                 tokio::time::Instant::now() < deadline,
@@ -260,7 +260,7 @@ impl Fixture {
     }
 
     pub(crate) async fn is_in(&self, n: usize, state: &str) {
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
         while self.binding(n).state != state {
             assert!(
                 tokio::time::Instant::now() < deadline,
@@ -320,7 +320,7 @@ impl Fixture {
     /// I24: every message of the binding is in exactly one place, and the trail says the same.
     /// Messages may still be on their way, so this retries until all numbers agree.
     pub(crate) async fn ledger_balances(&self, binding: usize) {
-        let deadline = tokio::time::Instant::now() + PATIENCE;
+        let deadline = tokio::time::Instant::now() + TIMEOUT;
         let of = |metric| self.metric(metric, binding, None);
         loop {
             let status = self.binding(binding);

@@ -7,14 +7,14 @@ use std::time::Duration;
 use bridge_core::{Reason, ReasonCode, Seated, Store, View};
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, OnDeadLettersFull, Selection};
 
-use crate::fixture::{Fixture, NOT_WAITED, Reply, Setup, key, wait_until};
+use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
 
 fn refuse_bad(fixture: &Fixture) {
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "bad" => Reply::Refuse(0x99),
-            _ => Reply::Accept,
+            "bad" => SinkReply::Refuse(0x99),
+            _ => SinkReply::Accept,
         });
 }
 
@@ -201,9 +201,9 @@ fn fail_hard(fixture: &Fixture) -> Arc<AtomicBool> {
     let asked = failing.clone();
     fixture.sink().policy(move |message| {
         if message.topic.as_str() == "hard" && asked.load(Ordering::SeqCst) {
-            Reply::Fail
+            SinkReply::Fail
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     failing
@@ -280,8 +280,8 @@ async fn i19_a_failure_amid_a_second_chance_is_counted_and_forgotten_with_its_me
     fixture.sink().policy(move |_| {
         offers += 1;
         match offers {
-            2 => Reply::Fail,
-            _ => Reply::Refuse(0x87),
+            2 => SinkReply::Fail,
+            _ => SinkReply::Refuse(0x87),
         }
     });
     fixture.sink().connect();
@@ -339,25 +339,25 @@ async fn i20_what_is_refused_when_the_store_works_again_does_not_overtake_what_i
     fixture.go_live().await;
     let dead = async || {
         let dead = fixture.view(0, View::DeadLetters).await.into_iter();
-        let payload = |seated: Seated| seated.message.unwrap().message.payload.clone();
+        let payload = |entry: Seated| entry.message.unwrap().message.payload.clone();
         dead.map(payload).collect::<Vec<_>>()
     };
     for round in 1..=30 {
-        fixture.sink().policy(|_| Reply::Refuse(0x99));
+        fixture.sink().policy(|_| SinkReply::Refuse(0x99));
         fixture.store.fail(true);
         fixture.source.arrive_many(3, "bad");
         wait_until("three are held", || {
             fixture.metric("dead_letters_held", 0, None) == 3
         })
         .await;
-        fixture.sink().policy(|_| Reply::Hold);
+        fixture.sink().policy(|_| SinkReply::Hold);
         fixture.source.arrive("bad");
         wait_until("one is under way", || fixture.sink().held() == 1).await;
         let answer = fixture.store.hold_next();
         fixture.store.fail(false);
         let before = 4 * (round - 1);
-        let patience = Duration::from_secs(30);
-        bridge_testkit::wait_for("the first is stored", patience, async || {
+        let timeout = Duration::from_secs(30);
+        bridge_testkit::wait_for("the first is stored", timeout, async || {
             (dead().await.len() > before).then_some(())
         })
         .await;

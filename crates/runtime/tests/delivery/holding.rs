@@ -4,7 +4,7 @@ use std::time::Duration;
 use bridge_core::Name;
 use bridge_runtime::DeliveryMode;
 
-use crate::fixture::{NOT_WAITED, Reply, Setup, wait_until};
+use crate::fixture::{NOT_WAITED, Setup, SinkReply, wait_until};
 
 fn holding(budget: Duration) -> Setup {
     Setup::new(DeliveryMode::DirectHold {
@@ -29,12 +29,12 @@ async fn direct_hold_waits_for_the_link_and_never_stores() {
 async fn direct_hold_sends_again_what_was_lost_in_order() {
     let fixture = holding(Duration::from_secs(60)).start();
     fixture.go_live().await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(20, "t");
     wait_until("under way", || fixture.sink().held() == 20).await;
     fixture.sink().cut();
     fixture.source.arrive_many(5, "t");
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().connect();
     fixture.acknowledges(25).await;
     assert_eq!(fixture.sink().accepted(), (0..25).collect::<Vec<_>>());
@@ -55,7 +55,7 @@ async fn direct_hold_leaves_with_the_source_what_it_cannot_deliver_in_time() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn direct_hold_keeps_a_dead_letter_of_what_is_refused_for_good() {
     let fixture = holding(Duration::from_secs(60)).start();
-    fixture.sink().policy(|_| Reply::Refuse(0x87));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x87));
     fixture.go_live().await;
     fixture.source.arrive("t");
     fixture.acknowledges(1).await;
@@ -85,8 +85,8 @@ async fn what_a_source_that_is_left_delivers_again_is_not_sent_twice() {
     fixture.source.arrive_many(5, "t");
     wait_until("they are held", || fixture.binding(0).open == 5).await;
     let source = BTreeSet::from([Name::parse("source").unwrap()]);
-    let patience = Duration::from_millis(50);
-    fixture.runtime.end_sources(&source, patience).await;
+    let timeout = Duration::from_millis(50);
+    fixture.runtime.end_sources(&source, timeout).await;
     fixture.sink().connect();
     wait_until("they are left", || fixture.binding(0).open == 0).await;
     assert_eq!(fixture.sink().accepted(), [0_u64; 0]);

@@ -7,11 +7,11 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
 use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, HeldUp, Job, JobKind, JobState, OnFull, Outcome,
+    DeadLetterFilter, DeliveryMode, Job, JobKind, JobStall, JobState, OnFull, Outcome,
     RedriveOptions, Selection,
 };
 
-use crate::fixture::{Fixture, NOT_WAITED, Reply, Setup, key, wait_until};
+use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
 
 /// A binding that has refused `count` messages, and whose destination now accepts everything.
 pub(crate) async fn refused(count: usize) -> Fixture {
@@ -20,13 +20,13 @@ pub(crate) async fn refused(count: usize) -> Fixture {
 
 async fn refused_by(setup: Setup, count: usize) -> Fixture {
     let fixture = setup.start();
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     // They are refused from the queue, so they keep the numbers of their arrival.
     fixture.source.arrive_many(count, "t");
     fixture.acknowledges(count).await;
     fixture.go_live().await;
     fixture.waits(0, (0, 0, count as u64)).await;
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture
 }
 
@@ -47,9 +47,9 @@ async fn i21_a_job_moves_each_entry_once_and_not_what_is_refused_again() {
             .parse()
             .unwrap();
         if number.is_multiple_of(3) {
-            Reply::Refuse(0x99)
+            SinkReply::Refuse(0x99)
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     let control = fixture.runtime.control();
@@ -84,7 +84,7 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
     };
     let fixture = setup.start();
     for sink in &fixture.sinks {
-        sink.policy(|_| Reply::Refuse(0x99));
+        sink.policy(|_| SinkReply::Refuse(0x99));
     }
     fixture.go_live().await;
     // The messages arrive one by one. If they waited in memory for a second, they would go through
@@ -95,7 +95,7 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
     }
     for n in 0..2 {
         fixture.waits(n, (0, 0, 50)).await;
-        fixture.sinks[n].policy(|_| Reply::Accept);
+        fixture.sinks[n].policy(|_| SinkReply::Accept);
     }
     fixture.sink().cut();
     fixture.is_in(0, "link_down").await;
@@ -162,7 +162,7 @@ async fn what_does_not_move_for_ten_minutes_stays_and_is_counted_by_its_reason()
     let job = begin(&fixture, JobKind::Redrive);
     let held_up = || now(&fixture, &job).held_up.remove(&key("b0"));
     wait_until("the first is held up", || held_up().is_some()).await;
-    let HeldUp { by, since } = held_up().unwrap();
+    let JobStall { by, since } = held_up().unwrap();
     assert_eq!(by, Outcome::QueueFull);
     assert_eq!(since, Timestamp::from_millis(1_764_486_000_000));
     // The queue of the other binding is full at times too, but never for ten minutes.
@@ -374,7 +374,7 @@ async fn what_arrives_beside_a_job_does_not_go_through_the_queue_and_keeps_its_o
 async fn what_arrives_beside_a_redrive_of_very_many_goes_through_the_queue() {
     let fixture = refused(1_000).await;
     // The first redriven messages stay unanswered, and the others make the queue long.
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     let control = fixture.runtime.control();
     let all = Selection::Matching {
         filter: DeadLetterFilter::default(),
@@ -386,7 +386,7 @@ async fn what_arrives_beside_a_redrive_of_very_many_goes_through_the_queue() {
     fixture.source.arrive_many(3, "live");
     fixture.acknowledges(1_003).await;
     assert_eq!(fixture.waiting(0), (1_003, 0, 0));
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     fixture.waits(0, (0, 0, 0)).await;
     assert_eq!(fixture.sink().accepted(), (0..1_003).collect::<Vec<_>>());

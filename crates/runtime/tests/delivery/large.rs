@@ -178,7 +178,7 @@ async fn latencies(fixture: &Fixture, mut end: impl FnMut(usize) -> bool) -> Vec
                 .unwrap();
             note.lock().unwrap().push((number, Instant::now()));
         }
-        crate::fixture::Reply::Accept
+        crate::fixture::SinkReply::Accept
     });
     let mut sent = Vec::new();
     while !end(sent.len()) {

@@ -4,7 +4,7 @@ use bridge_core::View;
 use bridge_runtime::{DeliveryMode, OnExpired, RetainPolicy};
 use futures_util::FutureExt;
 
-use crate::fixture::{Fixture, Reply, Setup, key, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, key, wait_until};
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
@@ -34,7 +34,7 @@ async fn i07_nothing_is_acknowledged_before_it_has_settled() {
         .stopped_clock()
         .start();
     fixture.go_live().await;
-    fixture.sinks[1].policy(|_| Reply::Hold);
+    fixture.sinks[1].policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(10, "t");
     wait_until("both sinks have them", || {
         fixture.sinks[0].accepted().len() == 10 && fixture.sinks[1].held() == 10
@@ -53,10 +53,10 @@ async fn i04_a_refusal_on_the_live_path_is_a_dead_letter_at_once() {
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "denied" => Reply::Refuse(0x87),
-            "invalid" => Reply::Refuse(0x90),
-            "unknown" => Reply::Refuse(0xE5),
-            _ => Reply::Accept,
+            "denied" => SinkReply::Refuse(0x87),
+            "invalid" => SinkReply::Refuse(0x90),
+            "unknown" => SinkReply::Refuse(0xE5),
+            _ => SinkReply::Accept,
         });
     fixture.go_live().await;
     for topic in ["a", "denied", "b", "invalid", "c", "unknown", "d"] {
@@ -93,9 +93,9 @@ async fn a_refusal_for_now_on_the_live_path_is_queued_and_offered_again() {
     fixture.sink().policy(move |message| {
         if message.topic.as_str() == "busy" && busy > 0 {
             busy -= 1;
-            return Reply::Refuse(0x97);
+            return SinkReply::Refuse(0x97);
         }
-        Reply::Accept
+        SinkReply::Accept
     });
     fixture.go_live().await;
     fixture.source.arrive("a");
@@ -119,7 +119,7 @@ async fn case_25_each_binding_of_a_fan_out_has_its_own_pace() {
     }
     fixture.is_in(0, "live").await;
     fixture.is_in(1, "live").await;
-    fixture.sinks[1].policy(|_| Reply::Hold);
+    fixture.sinks[1].policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(20, "t");
     wait_until("the healthy one has all", || {
         fixture.sinks[0].accepted().len() == 20
@@ -194,8 +194,8 @@ async fn a_stop_stores_what_is_recalled_before_what_came_after_it() {
         .start();
     fixture.go_live().await;
     fixture.sink().policy(|message| match &*message.payload {
-        b"0" => Reply::Hold,
-        _ => Reply::Refuse(0x97),
+        b"0" => SinkReply::Hold,
+        _ => SinkReply::Refuse(0x97),
     });
     fixture.source.arrive_many(2, "t");
     fixture.is_in(0, "recalling").await;

@@ -6,10 +6,10 @@
     reason = "a test says what it expects by unwrapping it"
 )]
 
-mod at_rest;
 mod bounds;
 mod catching_up;
 mod deferral;
+mod drain;
 mod field_cases;
 mod find;
 mod fixture;
@@ -19,13 +19,13 @@ mod job;
 mod large;
 mod lists;
 mod live;
+mod offline;
 mod operator;
+mod poison;
+mod poison_isolation;
 mod redrive;
 mod replay;
 mod retained;
 mod schedule;
-mod suspicion;
-mod suspicion_alone;
 mod transfer;
-mod winding_down;
 mod write_behind;

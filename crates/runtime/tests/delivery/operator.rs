@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use bridge_core::{ManualClock, Message, Timestamp, Topic};
 use bridge_runtime::{ControlError, DeliveryMode, InjectTarget, OnFull, RedriveVerdict};
 
-use crate::fixture::{Reply, Setup, key, name, wait_until};
+use crate::fixture::{Setup, SinkReply, key, name, wait_until};
 
 const LONG: Option<Duration> = Some(Duration::from_secs(20));
 
@@ -22,7 +22,7 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
     fixture.go_live().await;
     let control = fixture.runtime.control();
     // Two messages are being sent when the binding is paused. One is accepted, one is lost.
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(2, "t");
     wait_until("both under way", || fixture.sink().held() == 2).await;
     assert_eq!(control.pause(&key("b0")), Ok(true));
@@ -30,7 +30,7 @@ async fn a_paused_binding_queues_and_goes_on_in_order() {
     assert!(fixture.binding(0).paused);
     fixture.source.arrive_many(3, "t");
     fixture.is_in(0, "recalling").await;
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     fixture.is_in(0, "paused").await;
     fixture.acknowledges(5).await;
@@ -112,7 +112,7 @@ async fn i24_a_test_message_goes_through_the_pipeline_or_to_one_binding_and_is_c
     let fixture = Setup::new(DeliveryMode::StoreAndForward)
         .bindings(2)
         .start();
-    fixture.sinks[1].policy(|_| Reply::Refuse(0x99));
+    fixture.sinks[1].policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     let control = fixture.runtime.control();
     let route = name("route");
@@ -186,7 +186,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
         .adjust(|spec| spec.max_in_flight = 3.try_into().unwrap())
         .start();
     fixture.go_live().await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(5, "t");
     wait_until("three under way, and two behind", || {
         fixture.sink().held() == 3 && fixture.binding(0).open == 5
@@ -211,7 +211,7 @@ async fn i08_a_test_message_that_the_store_fails_on_puts_nothing_out_of_order() 
     clock.advance(Duration::from_secs(1));
     fixture.acknowledges(5).await;
     assert!(by_hand.await.unwrap().unwrap().stored);
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().connect();
     fixture.waits(0, (0, 0, 0)).await;
     assert_eq!(fixture.sink().accepted(), [0, 1, 2, 3, 4, 100]);
@@ -226,8 +226,8 @@ async fn i11_what_leaves_the_queue_hides_nothing_that_is_put_there_meanwhile() {
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "refused" => Reply::Refuse(0x90),
-            _ => Reply::Accept,
+            "refused" => SinkReply::Refuse(0x90),
+            _ => SinkReply::Accept,
         });
     // The message is a dead letter in the store, but the worker does not know it yet.
     fixture.store.answer_moves(false);

@@ -11,7 +11,7 @@ use bridge_runtime::{
     RedriveOptions, RedriveVerdict, Selection, Total,
 };
 
-use crate::fixture::{Fixture, Reply, Setup, name};
+use crate::fixture::{Fixture, Setup, SinkReply, name};
 use crate::job::ended;
 
 const WAIT: RedriveOptions = RedriveOptions {
@@ -34,7 +34,7 @@ fn all() -> Selection {
 /// from the queue, so they keep the numbers of their arrival.
 async fn with_dead_letters(setup: Setup, n: usize, count: usize) -> Fixture {
     let fixture = setup.start();
-    fixture.sinks[n].policy(|_| Reply::Refuse(0x99));
+    fixture.sinks[n].policy(|_| SinkReply::Refuse(0x99));
     fixture.source.arrive_many(count, "t");
     fixture.acknowledges(count).await;
     fixture.go_live().await;
@@ -43,7 +43,7 @@ async fn with_dead_letters(setup: Setup, n: usize, count: usize) -> Fixture {
 }
 
 fn mended(fixture: &Fixture, n: usize) {
-    fixture.sinks[n].policy(|_| Reply::Accept);
+    fixture.sinks[n].policy(|_| SinkReply::Accept);
 }
 
 async fn ids(fixture: &Fixture) -> Vec<EntryId> {
@@ -83,7 +83,7 @@ async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mod
     };
     for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox, held] {
         let fixture = Setup::new(mode).start();
-        fixture.sink().policy(|_| Reply::Refuse(0x99));
+        fixture.sink().policy(|_| SinkReply::Refuse(0x99));
         fixture.sink().connect();
         fixture.source.arrive("t");
         fixture.waits(0, (0, 0, 1)).await;
@@ -241,7 +241,7 @@ async fn case_37_a_redrive_that_is_refused_again_says_so() {
 async fn a_verdict_says_deferred_where_the_message_has_a_second_chance() {
     let setup = Setup::new(DeliveryMode::StoreAndForward);
     let fixture = with_dead_letters(setup, 0, 2).await;
-    fixture.sink().policy(|_| Reply::Refuse(0x87));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x87));
     let control = fixture.runtime.control();
     let results = control.redrive(all(), WAIT).await.unwrap();
     for result in results {
@@ -331,7 +331,7 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
 async fn i13_a_redrive_finds_a_full_queue_and_stays() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).queue(2, OnFull::DropOldest);
     let fixture = setup.start();
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture.go_live().await;
     for count in 1..=5 {
         fixture.source.arrive("t");
@@ -371,7 +371,7 @@ async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_764_486_000_000)));
     let setup = Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
     let fixture = setup.start();
-    fixture.sink().policy(|_| Reply::Refuse(0x99));
+    fixture.sink().policy(|_| SinkReply::Refuse(0x99));
     fixture
         .source
         .arrive_with("t", |message| message.properties.message_expiry = Some(60));
@@ -470,7 +470,7 @@ async fn a_list_goes_on_where_it_was_whatever_comes_and_goes() {
     let setup = Setup::new(DeliveryMode::StoreAndForward).bindings(2);
     let fixture = setup.start();
     for sink in &fixture.sinks {
-        sink.policy(|_| Reply::Refuse(0x99));
+        sink.policy(|_| SinkReply::Refuse(0x99));
     }
     // Both bindings share one record for each message, so their entries have the same number.
     fixture.source.arrive_many(10, "t");
@@ -510,9 +510,9 @@ async fn a_list_takes_what_its_filter_says() {
         .start();
     for sink in &fixture.sinks {
         sink.policy(|message| match message.topic.as_str() {
-            "good" => Reply::Accept,
-            topic if topic.starts_with("a/") => Reply::Refuse(0x99),
-            _ => Reply::Refuse(0x80),
+            "good" => SinkReply::Accept,
+            topic if topic.starts_with("a/") => SinkReply::Refuse(0x99),
+            _ => SinkReply::Refuse(0x80),
         });
     }
     fixture.go_live().await;

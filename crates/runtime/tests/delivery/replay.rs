@@ -3,7 +3,7 @@ use std::time::Duration;
 use bridge_core::{Reason, ReasonCode};
 use bridge_runtime::DeliveryMode;
 
-use crate::fixture::{Reply, Setup, wait_until};
+use crate::fixture::{Setup, SinkReply, wait_until};
 
 fn numbers(range: std::ops::Range<u64>) -> Vec<u64> {
     range.collect()
@@ -38,12 +38,12 @@ async fn what_waits_is_durable_acknowledged_and_delivered_in_order() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_under_way_when_the_link_broke_comes_again_in_order() {
+async fn what_was_in_flight_when_the_link_broke_comes_again_in_order() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
     fixture.source.arrive_many(5, "t");
     fixture.acknowledges(5).await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(20, "t");
     wait_until("under way", || fixture.sink().held() == 20).await;
     fixture.sink().cut();
@@ -51,7 +51,7 @@ async fn what_was_under_way_when_the_link_broke_comes_again_in_order() {
     fixture.acknowledges(30).await;
     assert_eq!(fixture.depth(0), 25);
     assert_eq!(fixture.metric("publish_unanswered_total", 0, None), 20);
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().connect();
     fixture.is_in(0, "live").await;
     assert_eq!(fixture.sink().accepted(), numbers(0..30));
@@ -69,8 +69,8 @@ async fn i02_a_refused_message_in_the_queue_costs_one_message() {
     fixture
         .sink()
         .policy(|message| match message.topic.as_str() {
-            "bad" => Reply::Refuse(0x90),
-            _ => Reply::Accept,
+            "bad" => SinkReply::Refuse(0x90),
+            _ => SinkReply::Accept,
         });
     fixture.sink().connect();
     fixture.is_in(0, "live").await;
@@ -92,7 +92,7 @@ async fn i03_a_refusal_for_now_keeps_the_head_and_blocks_visibly() {
         let fixture = Setup::new(DeliveryMode::Outbox).start();
         fixture.source.arrive_many(3, "t");
         fixture.acknowledges(3).await;
-        fixture.sink().policy(move |_| Reply::Refuse(code));
+        fixture.sink().policy(move |_| SinkReply::Refuse(code));
         fixture.sink().connect();
         wait_until("blocked", || fixture.binding(0).state == "blocked").await;
         wait_until("tried again and again", || fixture.sink().offered() >= 9).await;
@@ -109,7 +109,7 @@ async fn i03_a_refusal_for_now_keeps_the_head_and_blocks_visibly() {
             held.times >= 2 && held.next_attempt > held.since,
             "{held:?}"
         );
-        fixture.sink().policy(|_| Reply::Accept);
+        fixture.sink().policy(|_| SinkReply::Accept);
         wait_until("drained", || fixture.depth(0) == 0).await;
         assert_eq!(fixture.sink().accepted(), [0, 1, 2]);
         assert!(!fixture.binding(0).blocked);
@@ -139,17 +139,17 @@ async fn i12_a_queue_is_blocked_until_its_head_was_published_after_all() {
     let fixture = Setup::new(DeliveryMode::Outbox).start();
     fixture.source.arrive_many(3, "t");
     fixture.acknowledges(3).await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().connect();
     wait_until("under way", || fixture.sink().held() == 3).await;
     assert_eq!(fixture.binding(0).state, "replaying");
     assert!(fixture.binding(0).blocked, "the latest attempt failed");
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     wait_until("published", || fixture.depth(0) == 0).await;
     assert!(!fixture.binding(0).blocked);
     // New messages are queued too, and have not been tried before.
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive("t");
     wait_until("under way", || fixture.sink().held() == 1).await;
     assert!(!fixture.binding(0).blocked);
@@ -238,9 +238,9 @@ async fn a_link_that_breaks_in_the_middle_of_a_drain_resumes_at_the_head() {
         until_cut -= 1;
         if until_cut == 0 {
             until_cut = 137;
-            return Reply::Cut;
+            return SinkReply::Cut;
         }
-        Reply::Accept
+        SinkReply::Accept
     });
     wait_until("drained", || {
         if !bridge_core::Sink::link(fixture.sink()).is_up() {

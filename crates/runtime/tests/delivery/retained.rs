@@ -3,7 +3,7 @@
 
 use bridge_runtime::DeliveryMode;
 
-use crate::fixture::{Fixture, Reply, Setup, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 /// Puts `count` retained messages of one topic into the queue.
 async fn with_retained(count: u64) -> Fixture {
@@ -35,9 +35,9 @@ fn refuse_first(fixture: &Fixture, count: u32, code: u8) {
     fixture.sink().policy(move |_| {
         if refusals > 0 {
             refusals -= 1;
-            return Reply::Refuse(code);
+            return SinkReply::Refuse(code);
         }
-        Reply::Accept
+        SinkReply::Accept
     });
 }
 
@@ -98,9 +98,9 @@ async fn i08_a_refusal_that_is_heard_after_a_newer_one_was_accepted_is_of_an_old
         let mut first = true;
         fixture.sink().policy(move |_| {
             if std::mem::take(&mut first) {
-                Reply::Hold
+                SinkReply::Hold
             } else {
-                Reply::Accept
+                SinkReply::Accept
             }
         });
         fixture.sink().connect();
@@ -125,10 +125,10 @@ async fn i08_a_refusal_that_is_heard_after_a_newer_one_was_accepted_is_of_an_old
 async fn i08_what_was_refused_for_now_live_and_overtaken_is_not_the_retained_value() {
     let fixture = with_retained(0).await;
     fixture.go_live().await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     retained(&fixture);
     wait_until("held", || fixture.sink().held() == 1).await;
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     retained(&fixture);
     wait_until("the newer one is through", || {
         fixture.sink().accepted() == [1]

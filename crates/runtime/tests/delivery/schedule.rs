@@ -7,7 +7,7 @@ use bridge_runtime::DeliveryMode;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use crate::fixture::{Reply, Setup, name, wait_until};
+use crate::fixture::{Setup, SinkReply, name, wait_until};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i24_the_ledger_balances_after_any_schedule() {
@@ -38,14 +38,14 @@ async fn run(seed: u64, mode: DeliveryMode) {
     for (n, sink) in fixture.sinks.iter().enumerate() {
         let mut random = StdRng::seed_from_u64(seed * 7 + n as u64);
         sink.policy(move |message| match random.random_range(0..300) {
-            0 => Reply::Cut,
-            1..5 => Reply::Refuse(0x97),
-            5..15 if message.topic.as_str() == "refused" => Reply::Refuse(0x90),
-            5..100 if message.topic.as_str() == "denied" => Reply::Refuse(0x87),
-            5..60 if message.topic.as_str() == "closing" => Reply::Cut,
-            100..110 => Reply::Fail,
-            15..20 => Reply::Hold,
-            _ => Reply::Accept,
+            0 => SinkReply::Cut,
+            1..5 => SinkReply::Refuse(0x97),
+            5..15 if message.topic.as_str() == "refused" => SinkReply::Refuse(0x90),
+            5..100 if message.topic.as_str() == "denied" => SinkReply::Refuse(0x87),
+            5..60 if message.topic.as_str() == "closing" => SinkReply::Cut,
+            100..110 => SinkReply::Fail,
+            15..20 => SinkReply::Hold,
+            _ => SinkReply::Accept,
         });
     }
     let mut sent = 0;
@@ -72,7 +72,7 @@ async fn run(seed: u64, mode: DeliveryMode) {
     }
     fixture.store.fail(false);
     for sink in &fixture.sinks {
-        sink.policy(|_| Reply::Accept);
+        sink.policy(|_| SinkReply::Accept);
         sink.release();
     }
     wait_until(&format!("seed {seed}: everything has settled"), || {

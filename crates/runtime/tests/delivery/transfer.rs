@@ -202,7 +202,7 @@ async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn one_import_is_under_way_at_a_time_also_when_who_asked_has_gone() {
+async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
     let fixture = refused(1).await;
     let control = fixture.runtime.control();
     let imports = exported(&control, &DeadLetterFilter::default()).await;

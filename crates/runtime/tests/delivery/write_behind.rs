@@ -3,13 +3,13 @@
 use bridge_core::QoS;
 use bridge_runtime::{DeliveryMode, OnFull};
 
-use crate::fixture::{Fixture, Reply, Setup, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 /// A binding with a window of 50 whose destination is connected, but answers nothing.
 async fn halted(setup: Setup) -> Fixture {
     let fixture = setup.start();
     fixture.go_live().await;
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture
 }
 
@@ -23,7 +23,7 @@ async fn i31_the_source_does_not_wait_for_a_destination_that_does_not_answer() {
         fixture.acknowledges(5_000).await;
         assert_eq!((fixture.depth(0), fixture.sink().held()), (5_000, 50));
         assert_eq!(fixture.binding(0).state, "replaying");
-        fixture.sink().policy(|_| Reply::Accept);
+        fixture.sink().policy(|_| SinkReply::Accept);
         fixture.sink().release();
         fixture.waits(0, (0, 0, 0)).await;
         assert_eq!(
@@ -58,7 +58,7 @@ async fn i13_a_full_queue_drops_no_message_that_is_in_flight() {
         let fixture = halted(Setup::new(DeliveryMode::StoreAndForward).queue(60, on_full)).await;
         fixture.source.arrive_many(200, "t");
         fixture.acknowledges(200).await;
-        fixture.sink().policy(|_| Reply::Accept);
+        fixture.sink().policy(|_| SinkReply::Accept);
         fixture.sink().release();
         fixture.waits(0, (0, 0, 0)).await;
         assert_eq!(
@@ -76,7 +76,7 @@ async fn i14_a_slow_destination_gets_its_messages_while_the_disk_is_full() {
     fixture.source.arrive_many(200, "t");
     wait_until("a write fails", || fixture.store.failed() > 0).await;
     assert!(fixture.source.acknowledged().is_empty());
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     fixture.acknowledges(200).await;
     assert_eq!(fixture.sink().offers(), (0..200).collect::<Vec<_>>());

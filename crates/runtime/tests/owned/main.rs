@@ -24,7 +24,7 @@ use bridge_runtime::DeliveryMode;
 use bridge_transport_memory::{MemoryBroker, Options};
 
 use self::parts::{
-    Outage, PausedClock, Reluctant, Running, Unmarked, asking, message, name, outage,
+    NoDeadLetterStore, PausedClock, Reluctant, Running, Unmarked, asking, message, name, outage,
 };
 
 const ROUNDS: u64 = 10_000;
@@ -41,7 +41,7 @@ fn broker() -> MemoryBroker {
 }
 
 /// Starts a runtime on the live path from `source` to a destination that refuses all messages.
-async fn refused_by_all(source: Arc<dyn Source>, store: &Arc<Outage>) -> Running {
+async fn refused_by_all(source: Arc<dyn Source>, store: &Arc<NoDeadLetterStore>) -> Running {
     let running = Running::start(DeliveryMode::StoreAndForward, source, store.clone());
     running.sink.answer_with(0x99);
     while !running.is_live() {
@@ -52,8 +52,8 @@ async fn refused_by_all(source: Arc<dyn Source>, store: &Arc<Outage>) -> Running
 
 /// Whether the source still has the message, in flight or waiting, and has not given it up.
 fn is_held(broker: &MemoryBroker) -> bool {
-    let standing = broker.standing(&name("reader"), &asking("#").filter);
-    standing.is_some_and(|s| s.held.entries == 1 && s.dead_letters == 0 && s.owned)
+    let stats = broker.stats(&name("reader"), &asking("#").filter);
+    stats.is_some_and(|s| s.held.entries == 1 && s.dead_letters == 0 && s.owned)
 }
 
 /// After the outage: checks that the message has become one acknowledged dead letter, and that
@@ -66,10 +66,10 @@ async fn settles_as_one_dead_letter(broker: &MemoryBroker, running: &Running, at
     };
     let info = dead.dead_letter.as_ref().unwrap();
     assert_eq!(info.attempts, attempts, "{info:?}");
-    let standing = broker.standing(&name("reader"), &asking("#").filter);
-    let standing = standing.unwrap();
-    assert_eq!((standing.held.entries, standing.in_flight), (0, 0));
-    assert_eq!((standing.dead_letters, standing.discarded), (0, 0));
+    let stats = broker.stats(&name("reader"), &asking("#").filter);
+    let stats = stats.unwrap();
+    assert_eq!((stats.held.entries, stats.in_flight), (0, 0));
+    assert_eq!((stats.dead_letters, stats.discarded), (0, 0));
     assert_eq!((running.open(), running.counted()), (0, 0));
 }
 

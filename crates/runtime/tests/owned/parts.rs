@@ -103,10 +103,10 @@ impl<S: Source> Source for Unmarked<S> {
 }
 
 /// A store in memory that cannot write dead letters.
-pub(crate) type Outage = FailingStore<MemoryStore>;
+pub(crate) type NoDeadLetterStore = FailingStore<MemoryStore>;
 
 /// Creates a store that fails until `fail(false)` is called.
-pub(crate) fn outage() -> Outage {
+pub(crate) fn outage() -> NoDeadLetterStore {
     let store = FailingStore::new(MemoryStore::new(), |write| {
         let dead = match write {
             Write::Put(to) => to
@@ -129,20 +129,24 @@ pub(crate) fn outage() -> Outage {
 pub(crate) struct Running {
     /// Fails on every message without a verdict, until `answer_with` is called.
     pub(crate) sink: Arc<SteadySink>,
-    store: Arc<Outage>,
+    store: Arc<NoDeadLetterStore>,
     registry: Registry,
     runtime: Runtime,
 }
 
 impl Running {
-    pub(crate) fn start(mode: DeliveryMode, source: Arc<dyn Source>, store: Arc<Outage>) -> Self {
+    pub(crate) fn start(
+        mode: DeliveryMode,
+        source: Arc<dyn Source>,
+        store: Arc<NoDeadLetterStore>,
+    ) -> Self {
         Self::adjusted(mode, source, store, |_| {})
     }
 
     pub(crate) fn adjusted(
         mode: DeliveryMode,
         source: Arc<dyn Source>,
-        store: Arc<Outage>,
+        store: Arc<NoDeadLetterStore>,
         adjust: impl FnOnce(&mut BindingSpec),
     ) -> Self {
         let sink = Arc::new(SteadySink::default());

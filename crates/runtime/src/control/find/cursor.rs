@@ -15,16 +15,16 @@ use crate::control::EntryId;
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct FindCursor {
     /// The position among the waiting messages.
-    pub(super) waiting: Part<Reached>,
+    pub(super) waiting: SearchProgress<WaitingPosition>,
     /// The position among the messages that have left.
-    pub(super) left: Part<Position>,
+    pub(super) left: SearchProgress<Position>,
     /// Whether messages that have left since the search began still have to be searched.
-    pub(super) late: Late,
+    pub(super) late: LateRecords,
 }
 
 /// How far one part of a search has come.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) enum Part<T> {
+pub(super) enum SearchProgress<T> {
     #[default]
     Start,
     After(T),
@@ -34,7 +34,7 @@ pub(super) enum Part<T> {
 /// Whether to search the messages that have left since the search began. They may have left before
 /// the search reached the place where they waited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(super) enum Late {
+pub(super) enum LateRecords {
     /// No: the search read all waiting messages before it read the trail.
     #[default]
     None,
@@ -46,15 +46,15 @@ pub(super) enum Late {
 
 /// The last message that the search has looked at.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Reached {
+pub(super) enum WaitingPosition {
     /// A message that is only in memory.
     Memory(BindingKey, MessageId),
-    Stored(Stored),
+    Stored(StorePosition),
 }
 
 /// The last entry of the store that the search has looked at.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Stored {
+pub(super) struct StorePosition {
     pub(super) view: View,
     /// The number of the entry is 0 before the first one.
     pub(super) id: EntryId,
@@ -72,23 +72,23 @@ impl FindCursor {
     pub(super) fn next_page(self) -> Option<Self> {
         match self {
             Self {
-                waiting: Part::End,
-                left: Part::End,
+                waiting: SearchProgress::End,
+                left: SearchProgress::End,
                 late,
             } => match late {
-                Late::Later(from) => Some(Self {
-                    waiting: Part::End,
-                    left: Part::Start,
-                    late: Late::Now(from),
+                LateRecords::Later(from) => Some(Self {
+                    waiting: SearchProgress::End,
+                    left: SearchProgress::Start,
+                    late: LateRecords::Now(from),
                 }),
-                Late::None | Late::Now(_) => None,
+                LateRecords::None | LateRecords::Now(_) => None,
             },
             other => Some(other),
         }
     }
 }
 
-impl Stored {
+impl StorePosition {
     pub(super) fn beginning(view: View, binding: &BindingKey) -> Self {
         let binding = binding.clone();
         let seq = Seq::new(0);
@@ -133,14 +133,14 @@ impl fmt::Display for FindCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.waiting, self.left)?;
         match self.late {
-            Late::None => Ok(()),
-            Late::Later(from) => write!(f, ".later.{from}"),
-            Late::Now(from) => write!(f, ".now.{from}"),
+            LateRecords::None => Ok(()),
+            LateRecords::Later(from) => write!(f, ".later.{from}"),
+            LateRecords::Now(from) => write!(f, ".now.{from}"),
         }
     }
 }
 
-impl<T: fmt::Display> fmt::Display for Part<T> {
+impl<T: fmt::Display> fmt::Display for SearchProgress<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Start => f.write_str("start"),
@@ -150,13 +150,13 @@ impl<T: fmt::Display> fmt::Display for Part<T> {
     }
 }
 
-impl fmt::Display for Reached {
+impl fmt::Display for WaitingPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Memory(BindingKey { route, binding }, id) => {
                 write!(f, "memory~{route}~{binding}~{id}")
             }
-            Self::Stored(Stored { view, id, count }) => {
+            Self::Stored(StorePosition { view, id, count }) => {
                 write!(f, "{}~{id}~{count}", name(*view))
             }
         }
@@ -171,13 +171,13 @@ impl FromStr for FindCursor {
         let mut next = || parts.next().ok_or(InvalidCursor);
         let (waiting, left) = (part(next()?)?, part(next()?)?);
         let late = match parts.next() {
-            None => Late::None,
+            None => LateRecords::None,
             Some(when) => {
                 let from = parts.next().ok_or(InvalidCursor)?;
                 let from = from.parse().map_err(|_| InvalidCursor)?;
                 match when {
-                    "later" => Late::Later(from),
-                    "now" => Late::Now(from),
+                    "later" => LateRecords::Later(from),
+                    "now" => LateRecords::Now(from),
                     _ => return Err(InvalidCursor),
                 }
             }
@@ -195,15 +195,15 @@ impl FromStr for FindCursor {
     }
 }
 
-fn part<T: FromStr>(text: &str) -> Result<Part<T>, InvalidCursor> {
+fn part<T: FromStr>(text: &str) -> Result<SearchProgress<T>, InvalidCursor> {
     Ok(match text {
-        "start" => Part::Start,
-        "end" => Part::End,
-        text => Part::After(text.parse().map_err(|_| InvalidCursor)?),
+        "start" => SearchProgress::Start,
+        "end" => SearchProgress::End,
+        text => SearchProgress::After(text.parse().map_err(|_| InvalidCursor)?),
     })
 }
 
-impl FromStr for Reached {
+impl FromStr for WaitingPosition {
     type Err = InvalidCursor;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -217,7 +217,7 @@ impl FromStr for Reached {
             return Ok(Self::Memory(binding, id));
         }
         let view = VIEWS.into_iter().find(|known| name(*known) == view);
-        Ok(Self::Stored(Stored {
+        Ok(Self::Stored(StorePosition {
             view: view.ok_or(InvalidCursor)?,
             id: place.parse().map_err(|_| InvalidCursor)?,
             count: last.parse().map_err(|_| InvalidCursor)?,

@@ -11,23 +11,23 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::patience::Patience;
-use super::{HeldUp, Job, JobKind, JobObserver, JobState};
-use crate::control::moves::{Change, MessageFacts};
-use crate::control::scan::{ReadOrder, Reader};
-use crate::control::{ControlError, EntryId, EntryResult, Outcome, Shared};
+use super::stall_timer::StallTimer;
+use super::{Job, JobKind, JobObserver, JobStall, JobState};
+use crate::control::moves::{DeadLetterAction, MessageFacts};
+use crate::control::scan::{DeadLetterReader, ReadOrder};
+use crate::control::{ControlError, ControlShared, EntryId, EntryResult, Outcome};
 
 /// How many entries a job moves at a time.
-const BATCH: usize = 32;
+const BATCH_SIZE: usize = 32;
 /// While a binding is sending, the job adds to its queue only if the queue is not longer than this.
-const SHORT: u64 = 64;
+const SHORT_QUEUE: u64 = 64;
 /// The longest rest after a turn.
-const LONGEST_REST: Duration = Duration::from_millis(100);
+const MAX_PAUSE: Duration = Duration::from_millis(100);
 /// How long a cancelled job waits for answers of the store.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(1);
+const CANCEL_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) struct Worker {
-    pub(super) shared: Arc<Shared>,
+pub(super) struct JobWorker {
+    pub(super) shared: Arc<ControlShared>,
     /// The job when it began.
     pub(super) job: Job,
     pub(super) cancelled: CancellationToken,
@@ -37,27 +37,27 @@ pub(super) struct Worker {
 }
 
 /// The progress of the job at one binding.
-struct Track {
-    reader: Reader,
+struct BindingProgress {
+    reader: DeadLetterReader,
     /// Entries that were read but not moved yet.
-    in_hand: VecDeque<(EntryId, MessageFacts)>,
-    patience: Patience,
+    pending: VecDeque<(EntryId, MessageFacts)>,
+    stall_timer: StallTimer,
     /// If set, the job only counts the remaining entries, with this outcome.
     given_up: Option<Outcome>,
 }
 
-impl Worker {
+impl JobWorker {
     pub(super) async fn run(self) -> JobState {
         let store = &*self.shared.store;
         let bindings = self.shared.bindings(&self.job.filter);
-        let track = |binding: &BindingKey| Track {
-            reader: Reader::new(ReadOrder::OldestFirst, binding.clone()),
-            in_hand: VecDeque::new(),
-            patience: Patience::default(),
+        let progress = |binding: &BindingKey| BindingProgress {
+            reader: DeadLetterReader::new(ReadOrder::OldestFirst, binding.clone()),
+            pending: VecDeque::new(),
+            stall_timer: StallTimer::default(),
             given_up: None,
         };
-        let mut tracks: Vec<_> = bindings.iter().map(track).collect();
-        let readers = tracks.iter_mut().map(|track| &mut track.reader);
+        let mut tracks: Vec<_> = bindings.iter().map(progress).collect();
+        let readers = tracks.iter_mut().map(|progress| &mut progress.reader);
         let ends = join_all(readers.map(|reader| reader.find_last(store, &self.job.filter)));
         let among = self.shared.count(&bindings, &self.job.filter);
         // If this fails, the turn of the binding does it again, and `among` keeps its first
@@ -66,7 +66,12 @@ impl Worker {
         if let Some((Ok(among), _)) = found {
             self.shared.change_job(self.job.id, |job| job.among = among);
         }
-        let ended = join_all(tracks.into_iter().map(|track| self.go_through(track))).await;
+        let ended = join_all(
+            tracks
+                .into_iter()
+                .map(|progress| self.run_binding(progress)),
+        )
+        .await;
         match ended.into_iter().find_map(Result::err) {
             _ if self.cancelled.is_cancelled() => JobState::Cancelled,
             Some(StoreError::Closed) => JobState::Cancelled,
@@ -76,19 +81,19 @@ impl Worker {
     }
 
     /// Handles one binding. Returns an error if the binding could not be read to the end.
-    async fn go_through(&self, mut track: Track) -> Result<(), StoreError> {
+    async fn run_binding(&self, mut progress: BindingProgress) -> Result<(), StoreError> {
         while !self.cancelled.is_cancelled() {
             let turn = self.turn.lock().await;
             let began = Instant::now();
-            let wait = self.go_on(&mut track).await?;
+            let wait = self.run_turn(&mut progress).await?;
             let ended = Instant::now();
             // If there is live traffic, rest as long as the turn has taken.
             if self.shared.delivering {
-                self.rest((ended - began).min(LONGEST_REST)).await;
+                self.pause((ended - began).min(MAX_PAUSE)).await;
             }
             drop(turn);
             match wait {
-                Some(wait) => self.rest(wait.saturating_sub(ended.elapsed())).await,
+                Some(wait) => self.pause(wait.saturating_sub(ended.elapsed())).await,
                 None => break,
             }
         }
@@ -96,79 +101,83 @@ impl Worker {
     }
 
     /// One turn of a binding. Returns how long to wait for the next turn; `None` at the end.
-    async fn go_on(&self, track: &mut Track) -> Result<Option<Duration>, StoreError> {
-        if track.in_hand.is_empty() && !track.reader.is_at_end {
-            let read = track.reader.read(&*self.shared.store, &self.job.filter);
+    async fn run_turn(
+        &self,
+        progress: &mut BindingProgress,
+    ) -> Result<Option<Duration>, StoreError> {
+        if progress.pending.is_empty() && !progress.reader.is_at_end {
+            let read = progress.reader.read(&*self.shared.store, &self.job.filter);
             let found = match self.cancelled.run_until_cancelled(read).await {
                 None => return Ok(None),
                 Some(Ok(found)) => found,
                 Some(Err(failure)) => {
                     let by = Outcome::from(failure.clone());
-                    if by.may_pass()
-                        && let Some(wait) = self.held_up(track, &by)
+                    if by.is_transient()
+                        && let Some(wait) = self.held_up(progress, &by)
                     {
                         return Ok(Some(wait));
                     }
-                    self.moved(track);
+                    self.moved(progress);
                     return Err(failure);
                 }
             };
             let looked_at = found.len() as u64;
             let taken = found.into_iter().filter_map(|found| {
-                let facts = found.facts_if_taken(&self.job.filter)?;
+                let facts = found.facts_if_matched(&self.job.filter)?;
                 Some((found.id, facts))
             });
-            track.in_hand.extend(taken);
+            progress.pending.extend(taken);
             self.shared.change_job(self.job.id, |job| {
                 job.looked_at += looked_at;
-                job.matched += track.in_hand.len() as u64;
+                job.matched += progress.pending.len() as u64;
             });
-            self.moved(track);
+            self.moved(progress);
         }
-        match &track.given_up {
-            _ if track.in_hand.is_empty() => {}
+        match &progress.given_up {
+            _ if progress.pending.is_empty() => {}
             Some(by) => {
-                let left = track.in_hand.drain(..);
+                let left = progress.pending.drain(..);
                 let left = left.map(|(id, _)| (id, by.clone()));
                 self.came(left.map(|(id, outcome)| EntryResult { id, outcome }));
             }
             None => {
-                return Ok(Some(match self.is_behind(track) {
+                return Ok(Some(match self.is_behind(progress) {
                     Some(wait) => wait,
-                    None => self.move_some(track).await,
+                    None => self.move_batch(progress).await,
                 }));
             }
         }
-        Ok((!track.reader.is_at_end).then_some(Duration::ZERO))
+        Ok((!progress.reader.is_at_end).then_some(Duration::ZERO))
     }
 
     /// Whether the binding should first send a part of its queue, because new messages wait behind
     /// it. Returns how long to wait for that.
-    fn is_behind(&self, track: &mut Track) -> Option<Duration> {
+    fn is_behind(&self, progress: &mut BindingProgress) -> Option<Duration> {
         // If the binding is not served, everything waits anyway.
-        let binding = self.shared.serving.binding(&track.reader.binding)?;
-        let is_long = binding.is_sending() && binding.usage().queue.entries > SHORT;
+        let binding = self.shared.topology.binding(&progress.reader.binding)?;
+        let is_long = binding.is_sending() && binding.usage().queue.entries > SHORT_QUEUE;
         let now = self.shared.clock.monotonic();
-        (self.job.kind == JobKind::Redrive && is_long).then(|| track.patience.is_behind(now))?
+        (self.job.kind == JobKind::Redrive && is_long)
+            .then(|| progress.stall_timer.is_behind(now))?
     }
 
     /// Moves as many of the entries that were read as possible now. Returns how long to wait after
     /// that.
-    async fn move_some(&self, track: &mut Track) -> Duration {
-        let binding = self.shared.serving.binding(&track.reader.binding);
+    async fn move_batch(&self, progress: &mut BindingProgress) -> Duration {
+        let binding = self.shared.topology.binding(&progress.reader.binding);
         let has_room = |size| {
             binding
                 .as_ref()
                 .is_none_or(|binding| binding.leaves_room(size))
         };
-        let mut begun = Vec::with_capacity(BATCH);
-        for (id, facts) in track.in_hand.iter().take(BATCH) {
+        let mut begun = Vec::with_capacity(BATCH_SIZE);
+        for (id, facts) in progress.pending.iter().take(BATCH_SIZE) {
             if self.job.kind == JobKind::Redrive && !has_room(facts.size) {
                 break;
             }
             let change = match self.job.kind {
-                JobKind::Delete => Change::Delete,
-                JobKind::Redrive => Change::Redrive {
+                JobKind::Delete => DeadLetterAction::Delete,
+                JobKind::Redrive => DeadLetterAction::Redrive {
                     message_id: self.shared.new_id(),
                     facts: Some(*facts),
                 },
@@ -181,7 +190,7 @@ impl Worker {
             begun.push(async move {
                 let given_up = async {
                     cancelled.cancelled().await;
-                    sleep(ANSWERED_WITHIN).await;
+                    sleep(CANCEL_TIMEOUT).await;
                 };
                 tokio::select! {
                     biased;
@@ -192,11 +201,11 @@ impl Worker {
             });
         }
         let outcomes = join_all(begun).await;
-        let batch: Vec<_> = track.in_hand.drain(..outcomes.len()).collect();
+        let batch: Vec<_> = progress.pending.drain(..outcomes.len()).collect();
         let mut held_up = batch.is_empty().then_some(Outcome::QueueFull);
         let (mut came, mut again) = (Vec::new(), VecDeque::new());
         for ((id, facts), outcome) in batch.into_iter().zip(outcomes) {
-            if outcome.may_pass() {
+            if outcome.is_transient() {
                 again.push_back((id, facts));
                 held_up = held_up.or(Some(outcome));
             } else if outcome == Outcome::Stopping {
@@ -206,45 +215,45 @@ impl Worker {
             }
         }
         // Keep the order of the entries.
-        again.append(&mut track.in_hand);
-        track.in_hand = again;
+        again.append(&mut progress.pending);
+        progress.pending = again;
         if !came.is_empty() {
             self.came(came);
-            self.moved(track);
+            self.moved(progress);
         }
         let Some(by) = held_up else {
             return Duration::ZERO;
         };
         // If nothing is being sent, the queue gets no room.
-        let wait = self.shared.delivering.then(|| self.held_up(track, &by));
+        let wait = self.shared.delivering.then(|| self.held_up(progress, &by));
         wait.flatten().unwrap_or_else(|| {
-            self.moved(track);
-            track.given_up = Some(by);
+            self.moved(progress);
+            progress.given_up = Some(by);
             Duration::ZERO
         })
     }
 
     /// Nothing moves at a binding, for the reason `by`, which the job reports. Returns how long to
     /// wait; `None` if the job has waited long enough.
-    fn held_up(&self, track: &mut Track, by: &Outcome) -> Option<Duration> {
+    fn held_up(&self, progress: &mut BindingProgress, by: &Outcome) -> Option<Duration> {
         let clock = &self.shared.clock;
-        let (binding, by, since) = (&track.reader.binding, by.clone(), clock.wall());
+        let (binding, by, since) = (&progress.reader.binding, by.clone(), clock.wall());
         self.shared.change_job(self.job.id, |job| {
             // A binding that was already held up keeps its first time.
             let since = job
                 .held_up
                 .get(binding)
                 .map_or(since, |held_up| held_up.since);
-            job.held_up.insert(binding.clone(), HeldUp { by, since });
+            job.held_up.insert(binding.clone(), JobStall { by, since });
         });
-        track.patience.is_held_up(clock.monotonic())
+        progress.stall_timer.is_held_up(clock.monotonic())
     }
 
     /// Something has moved at a binding, so it is not held up any more.
-    fn moved(&self, track: &mut Track) {
-        track.patience = Patience::default();
+    fn moved(&self, progress: &mut BindingProgress) {
+        progress.stall_timer = StallTimer::default();
         self.shared.change_job(self.job.id, |job| {
-            job.held_up.remove(&track.reader.binding);
+            job.held_up.remove(&progress.reader.binding);
         });
     }
 
@@ -269,7 +278,7 @@ impl Worker {
         self.observer.came(self.job.id, &results);
     }
 
-    async fn rest(&self, time: Duration) {
+    async fn pause(&self, time: Duration) {
         // Skip the timer for a rest of zero: it takes at least a millisecond.
         if !time.is_zero() {
             // The rest ends after `time`, or when the job is cancelled.

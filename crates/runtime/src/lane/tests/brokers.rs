@@ -13,19 +13,19 @@ const TICK: u64 = 10;
 const ANSWER_TIMEOUT: u64 = 30_000;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Reply {
+enum ModelReply {
     Code(u8),
     Close,
     CodeAndClose(u8),
     Silence,
 }
 
-type Policy = Box<dyn FnMut(&Message, u64) -> Reply>;
+type ModelPolicy = Box<dyn FnMut(&Message, u64) -> ModelReply>;
 
-struct Scene {
-    table: Table,
+struct LaneScenario {
+    table: LaneHarness,
     store: MemoryStore,
-    policy: Policy,
+    policy: ModelPolicy,
     round_trip: u64,
     connects_per_minute: usize,
     now: u64,
@@ -33,16 +33,16 @@ struct Scene {
     connects: Vec<u64>,
     reconnect_at: Option<u64>,
     /// The unanswered messages, with the time at which the lane learns the reply.
-    in_flight: Vec<(u64, EntryHandle, Reply)>,
+    in_flight: Vec<(u64, EntryHandle, ModelReply)>,
     published: Vec<u64>,
     offers: usize,
     /// The accepted messages in their order: topic, number and delay.
     accepted: Vec<(Topic, usize, u64)>,
 }
 
-impl Scene {
-    fn new(round_trip: u64, policy: impl FnMut(&Message, u64) -> Reply + 'static) -> Self {
-        let mut table = Table::new(0);
+impl LaneScenario {
+    fn new(round_trip: u64, policy: impl FnMut(&Message, u64) -> ModelReply + 'static) -> Self {
+        let mut table = LaneHarness::new(0);
         let spec = &mut Arc::make_mut(&mut table.lane.config).spec;
         (spec.queue.max_entries, spec.queue.max_bytes) = (1 << 20, 1 << 30);
         Self {
@@ -76,7 +76,7 @@ impl Scene {
             .lane
             .arrive(&stored, token(&self.table.heard), &|| usage(0))
         {
-            self.carry_out(Effect::Put(handle, stored, Placement::Queue));
+            self.carry_out(LaneEffect::Put(handle, stored, Placement::Queue));
         }
     }
 
@@ -86,7 +86,9 @@ impl Scene {
             self.now += TICK;
             let passed = Duration::from_millis(self.now);
             let (wall, monotonic) = (at(1).wall.after(passed), at(1).monotonic + passed);
-            self.table.lane.advance_time(Now { wall, monotonic });
+            self.table
+                .lane
+                .advance_time(ClockReading { wall, monotonic });
             self.reply();
             self.connect();
             traffic(self);
@@ -126,10 +128,10 @@ impl Scene {
             let closed = Answer::Unanswered(Unanswered::MayHaveBeenSent);
             let bystander = Answer::Unanswered(Unanswered::AfterAnother);
             let (own, others) = match reply {
-                Reply::Code(code) => (answer(code), None),
-                Reply::Close => (closed.clone(), Some(closed)),
-                Reply::CodeAndClose(code) => (answer(code), Some(bystander)),
-                Reply::Silence => (Answer::Unanswered(Unanswered::TimedOut), Some(bystander)),
+                ModelReply::Code(code) => (answer(code), None),
+                ModelReply::Close => (closed.clone(), Some(closed)),
+                ModelReply::CodeAndClose(code) => (answer(code), Some(bystander)),
+                ModelReply::Silence => (Answer::Unanswered(Unanswered::TimedOut), Some(bystander)),
             };
             lane.answered(handle, Ok(own));
             if let Some(others) = others {
@@ -142,22 +144,21 @@ impl Scene {
         }
     }
 
-    fn carry_out(&mut self, effect: Effect) {
+    fn carry_out(&mut self, effect: LaneEffect) {
         let (lane, store) = (&mut self.table.lane, &self.store);
         let binding = lane.config.key.clone();
         match effect {
-            Effect::Offer(handle, Outgoing { message, .. }) => {
+            LaneEffect::Offer(handle, Outgoing { message, .. }) => {
                 self.offers += 1;
-                let closed = self
-                    .in_flight
-                    .iter()
-                    .any(|(.., reply)| matches!(reply, Reply::Close | Reply::CodeAndClose(_)));
+                let closed = self.in_flight.iter().any(|(.., reply)| {
+                    matches!(reply, ModelReply::Close | ModelReply::CodeAndClose(_))
+                });
                 let reply = if closed {
-                    Reply::Close
+                    ModelReply::Close
                 } else {
                     (self.policy)(&message, self.now)
                 };
-                if reply == Reply::Code(0) {
+                if reply == ModelReply::Code(0) {
                     let number: usize = str::from_utf8(&message.payload)
                         .unwrap()
                         .trim()
@@ -166,36 +167,36 @@ impl Scene {
                     self.accepted
                         .push((message.topic, number, self.now - self.published[number]));
                 }
-                let delay = if reply == Reply::Silence {
+                let delay = if reply == ModelReply::Silence {
                     ANSWER_TIMEOUT
                 } else {
                     self.round_trip
                 };
                 self.in_flight.push((self.now + delay, handle, reply));
             }
-            Effect::Put(handle, message, placement) => {
+            LaneEffect::Put(handle, message, placement) => {
                 let seq = store
                     .put(message, vec![Destination { binding, placement }])
                     .now_or_never()
                     .unwrap();
                 lane.stored(handle, &seq.map(Some), &|| usage(1_000));
             }
-            Effect::DeadLetter(handle, seq, info) => {
+            LaneEffect::DeadLetter(handle, seq, info) => {
                 drop(store.apply(Move::DeadLetter { binding, seq, info }));
                 happens(lane, handle, "stored");
             }
-            Effect::Defer(id @ (_, seq), info) => {
+            LaneEffect::Defer(id @ (_, seq), info) => {
                 drop(store.apply(Move::Defer { binding, seq, info }));
                 lane.deferral_saved(&id, &Ok(()));
             }
-            Effect::Read(view, after, limit) => lane.read(
+            LaneEffect::Read(view, after, limit) => lane.read(
                 store
                     .read(&binding, view, after, limit)
                     .now_or_never()
                     .unwrap(),
             ),
-            Effect::Settle { done, .. } => store.settle(&binding, &done),
-            Effect::Acknowledge(token) => token.settled(),
+            LaneEffect::Settle { done, .. } => store.settle(&binding, &done),
+            LaneEffect::Acknowledge(token) => token.settled(),
             other => panic!("{other:?}"),
         }
     }
@@ -220,18 +221,18 @@ impl Scene {
     }
 }
 
-fn denying(refusal: Reply) -> impl FnMut(&Message, u64) -> Reply {
+fn denying(refusal: ModelReply) -> impl FnMut(&Message, u64) -> ModelReply {
     move |message, _| {
         if message.topic.as_str().starts_with("denied") {
             refusal
         } else {
-            Reply::Code(0)
+            ModelReply::Code(0)
         }
     }
 }
 
 /// 20 permitted messages per second, and one on one of `denied` topics.
-fn mixed(denied: u64) -> impl Fn(&mut Scene) {
+fn mixed(denied: u64) -> impl Fn(&mut LaneScenario) {
     move |scene| {
         if scene.now.is_multiple_of(50) {
             scene.publish(&format!("permitted/{}", scene.now / 50 % 5), 10);
@@ -244,8 +245,8 @@ fn mixed(denied: u64) -> impl Fn(&mut Scene) {
 
 #[test]
 fn case_76_permitted_messages_keep_their_pace_while_each_denied_topic_is_new() {
-    for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
-        let mut scene = Scene::new(100, denying(refusal));
+    for refusal in [ModelReply::Close, ModelReply::CodeAndClose(0x87)] {
+        let mut scene = LaneScenario::new(100, denying(refusal));
         scene.run(300, mixed(u64::MAX));
         scene.publish("permitted/new", 10);
         scene.run(10, mixed(0));
@@ -271,8 +272,8 @@ fn case_76_permitted_messages_keep_their_pace_while_each_denied_topic_is_new() {
 
 #[test]
 fn case_76_probes_stay_within_the_connects_that_the_broker_allows() {
-    for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
-        let mut scene = Scene::new(20, denying(refusal));
+    for refusal in [ModelReply::Close, ModelReply::CodeAndClose(0x87)] {
+        let mut scene = LaneScenario::new(20, denying(refusal));
         scene.connects_per_minute = 5;
         scene.run(480, mixed(10));
         scene.run(5, |_| {});
@@ -300,11 +301,11 @@ fn case_77_a_message_that_is_too_large_does_not_hold_up_its_topic() {
         &[6_000, 20_000, 30_000, 18_000, 12_000],
     ];
     for sizes in beginnings {
-        let mut scene = Scene::new(20, |message, _| {
+        let mut scene = LaneScenario::new(20, |message, _| {
             if message.size() > 16_000 {
-                Reply::Close
+                ModelReply::Close
             } else {
-                Reply::Code(0)
+                ModelReply::Code(0)
             }
         });
         for size in sizes.iter().chain(&[10; 20]) {
@@ -328,11 +329,11 @@ fn case_77_a_message_that_is_too_large_does_not_hold_up_its_topic() {
 
 #[test]
 fn i06_a_broker_that_closes_on_everything_for_minutes_condemns_no_large_message() {
-    let mut scene = Scene::new(20, |_, now| {
+    let mut scene = LaneScenario::new(20, |_, now| {
         if (1_000..200_000).contains(&now) {
-            Reply::Close
+            ModelReply::Close
         } else {
-            Reply::Code(0)
+            ModelReply::Code(0)
         }
     });
     scene.publish("t", 10);
@@ -347,7 +348,7 @@ fn i06_a_broker_that_closes_on_everything_for_minutes_condemns_no_large_message(
 
 #[test]
 fn i10_a_large_message_is_deferred_if_the_broker_closes_on_a_small_one_of_its_topic_too() {
-    let mut scene = Scene::new(20, denying(Reply::Close));
+    let mut scene = LaneScenario::new(20, denying(ModelReply::Close));
     for (topic, size) in [("permitted", 10), ("denied", 20_000), ("denied", 10)] {
         scene.publish(topic, size);
     }
@@ -357,11 +358,11 @@ fn i10_a_large_message_is_deferred_if_the_broker_closes_on_a_small_one_of_its_to
 
 #[test]
 fn case_73_a_message_that_is_never_answered_costs_one_message() {
-    let mut scene = Scene::new(10, |message, _| {
+    let mut scene = LaneScenario::new(10, |message, _| {
         if message.payload.len() == 11 {
-            Reply::Silence
+            ModelReply::Silence
         } else {
-            Reply::Code(0)
+            ModelReply::Code(0)
         }
     });
     scene.run(1, mixed(0));
@@ -389,12 +390,12 @@ fn case_78_a_broker_with_a_quota_gets_few_repeats_and_the_right_order() {
     // The quota of 100 per second is renewed once a second, or continuously.
     for (round_trip, period) in [(10, 1_000), (10, 10), (100, 1_000), (100, 10)] {
         let (mut left, mut renewed) = (50, 0);
-        let mut scene = Scene::new(round_trip, move |_, now| {
+        let mut scene = LaneScenario::new(round_trip, move |_, now| {
             left = (left + (now / period - renewed) * period / 10).min(100);
             renewed = now / period;
             let code = if left == 0 { 0x97 } else { 0 };
             left = left.saturating_sub(1);
-            Reply::Code(code)
+            ModelReply::Code(code)
         });
         for _ in 0..3_000 {
             scene.publish("t", 10);
@@ -413,15 +414,15 @@ fn case_78_a_broker_with_a_quota_gets_few_repeats_and_the_right_order() {
 #[test]
 fn i06_a_message_that_is_never_answered_does_not_stop_a_reduced_window() {
     let mut next_refusal = 0;
-    let mut scene = Scene::new(10, move |message, now| {
+    let mut scene = LaneScenario::new(10, move |message, now| {
         if message.payload.len() == 11 {
-            return Reply::Silence;
+            return ModelReply::Silence;
         }
         if now < next_refusal {
-            return Reply::Code(0);
+            return ModelReply::Code(0);
         }
         next_refusal = now + 1_000;
-        Reply::Code(0x97)
+        ModelReply::Code(0x97)
     });
     scene.run(5, mixed(0));
     scene.publish("silent", 11);
@@ -431,7 +432,7 @@ fn i06_a_message_that_is_never_answered_does_not_stop_a_reduced_window() {
 
 #[test]
 fn i06_quotas_of_some_topics_hold_up_the_others_only_at_first() {
-    let mut scene = Scene::new(10, denying(Reply::Code(0x97)));
+    let mut scene = LaneScenario::new(10, denying(ModelReply::Code(0x97)));
     scene.run(200, mixed(20));
     assert!(scene.longest_delay(0) < 7_000, "{}", scene.longest_delay(0));
     assert!(
@@ -440,7 +441,7 @@ fn i06_quotas_of_some_topics_hold_up_the_others_only_at_first() {
         scene.longest_delay(40_000)
     );
     assert!(scene.table.lane.status().held.is_some());
-    scene.policy = Box::new(|_, _| Reply::Code(0));
+    scene.policy = Box::new(|_, _| ModelReply::Code(0));
     scene.run(60, |_| {});
     assert_eq!(scene.accepted.len(), scene.published.len());
     scene.assert_in_order();
@@ -449,14 +450,14 @@ fn i06_quotas_of_some_topics_hold_up_the_others_only_at_first() {
 #[test]
 fn i06_a_low_rate_for_one_topic_does_not_become_the_rate_of_all() {
     let mut next_at = 0;
-    let mut scene = Scene::new(10, move |message, now| {
+    let mut scene = LaneScenario::new(10, move |message, now| {
         if message.topic.as_str().starts_with("denied") {
             if now < next_at {
-                return Reply::Code(0x97);
+                return ModelReply::Code(0x97);
             }
             next_at = now + 2_000;
         }
-        Reply::Code(0)
+        ModelReply::Code(0)
     });
     scene.run(200, mixed(1));
     scene.assert_in_order();
@@ -473,14 +474,14 @@ fn i06_a_low_rate_for_one_topic_does_not_become_the_rate_of_all() {
 #[test]
 fn i06_a_quota_of_one_busy_topic_does_not_slow_down_the_others_on_a_long_line() {
     let (mut left, mut renewed) = (5, 0);
-    let mut scene = Scene::new(100, move |message, now| {
+    let mut scene = LaneScenario::new(100, move |message, now| {
         if message.topic.as_str() != "t/0" {
-            return Reply::Code(0);
+            return ModelReply::Code(0);
         }
         (left, renewed) = ((left + now / 200 - renewed).min(5), now / 200);
         let code = if left == 0 { 0x97 } else { 0 };
         left = left.saturating_sub(1);
-        Reply::Code(code)
+        ModelReply::Code(code)
     });
     scene.run(120, |scene| {
         scene.publish(&format!("t/{}", scene.now / TICK % 10), 10);
@@ -498,11 +499,11 @@ fn i06_a_quota_of_one_busy_topic_does_not_slow_down_the_others_on_a_long_line() 
 
 #[test]
 fn i06_permitted_topics_flow_when_a_hundred_accepted_topics_lose_their_permission() {
-    let mut scene = Scene::new(100, |message, now| {
+    let mut scene = LaneScenario::new(100, |message, now| {
         if now > 6_000 && message.topic.as_str().starts_with("denied") {
-            Reply::Close
+            ModelReply::Close
         } else {
-            Reply::Code(0)
+            ModelReply::Code(0)
         }
     });
     scene.run(200, |scene| {
@@ -527,11 +528,11 @@ fn i06_permitted_topics_flow_when_a_hundred_accepted_topics_lose_their_permissio
 
 #[test]
 fn case_73_messages_of_several_topics_that_are_never_answered_stop_none_of_them() {
-    let mut scene = Scene::new(10, |message, _| {
+    let mut scene = LaneScenario::new(10, |message, _| {
         if message.payload.len() == 11 {
-            Reply::Silence
+            ModelReply::Silence
         } else {
-            Reply::Code(0)
+            ModelReply::Code(0)
         }
     });
     scene.run(1, mixed(0));
@@ -549,9 +550,9 @@ fn case_73_messages_of_several_topics_that_are_never_answered_stop_none_of_them(
 
 #[test]
 fn case_80_one_refusal_after_the_window_ends_all_overdue_messages_of_its_topic() {
-    for refusal in [Reply::Close, Reply::CodeAndClose(0x87)] {
-        let mut scene = Scene::new(10, denying(refusal));
-        let traffic = |scene: &mut Scene| {
+    for refusal in [ModelReply::Close, ModelReply::CodeAndClose(0x87)] {
+        let mut scene = LaneScenario::new(10, denying(refusal));
+        let traffic = |scene: &mut LaneScenario| {
             if scene.now.is_multiple_of(1_000) {
                 scene.publish("permitted", 10);
             }

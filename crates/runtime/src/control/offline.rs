@@ -14,13 +14,13 @@ use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use super::Shared;
-use crate::binding::Binding;
+use super::ControlShared;
+use crate::binding::RunningBinding;
 use crate::lane::LaneConfig;
-use crate::metrics::Metrics;
-use crate::serving::{Served, Serving};
-use crate::session::Session;
+use crate::metrics::RuntimeMetrics;
+use crate::session::SinkSession;
 use crate::tap::Taps;
+use crate::topology::{SharedTopology, Topology};
 use crate::{Control, RouteSpec, worker};
 
 /// The bindings of a configuration over its store, without connections. Dead letters are read,
@@ -28,7 +28,7 @@ use crate::{Control, RouteSpec, worker};
 /// Redriven messages wait in the queue until the bridge runs.
 #[derive(Debug)]
 pub struct AtRest {
-    shared: Arc<Shared>,
+    shared: Arc<ControlShared>,
     /// They process the answers of the store, and have no connection.
     workers: JoinSet<()>,
     stop_workers: CancellationToken,
@@ -37,9 +37,9 @@ pub struct AtRest {
 
 /// A destination that never has a connection.
 #[derive(Debug)]
-struct Nowhere;
+struct DisconnectedSink;
 
-impl Sink for Nowhere {
+impl Sink for DisconnectedSink {
     fn publish(&self, _: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
         Box::pin(ready(Err(NotAdmitted::LinkDown)))
     }
@@ -71,7 +71,7 @@ impl AtRest {
         found_in: Trail,
     ) -> Result<Self, prometheus::Error> {
         // These counters are never exported. They end with this process.
-        let metrics = Metrics::register(&Registry::new())?;
+        let metrics = RuntimeMetrics::register(&Registry::new())?;
         let (mut workers, stop_workers) = (JoinSet::new(), CancellationToken::new());
         let mut bindings = BTreeMap::new();
         for route in routes {
@@ -92,24 +92,25 @@ impl AtRest {
                     annotate: None,
                 };
                 let wake = Arc::new(Notify::new());
-                let session = Arc::new(Session::default());
+                let session = Arc::new(SinkSession::default());
                 let share = session.join(wake.clone());
                 let (store, clock) = (store.clone(), clock.clone());
-                let nowhere: Arc<dyn Sink> = Arc::new(Nowhere);
-                let outlet = session.outlet(&nowhere);
-                let binding = Binding::new(Arc::new(config), outlet, share, wake, store, clock);
+                let nowhere: Arc<dyn Sink> = Arc::new(DisconnectedSink);
+                let sink_handle = session.sink_handle(&nowhere);
+                let binding =
+                    RunningBinding::new(Arc::new(config), sink_handle, share, wake, store, clock);
                 let binding = Arc::new(binding);
                 bindings.insert(binding.key.clone(), binding.clone());
                 workers.spawn(worker::run(binding, stop_workers.clone()));
             }
         }
-        let serving = Serving::new(Served {
+        let topology = SharedTopology::new(Topology {
             routes: routes.to_vec(),
             bindings,
-            ..Served::default()
+            ..Topology::default()
         });
         Ok(Self {
-            shared: Shared::new(serving, store.clone(), clock, metrics, found_in, false),
+            shared: ControlShared::new(topology, store.clone(), clock, metrics, found_in, false),
             workers,
             stop_workers,
             store,

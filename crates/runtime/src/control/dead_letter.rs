@@ -124,22 +124,22 @@ pub struct DeadLetterSummary {
 
 impl DeadLetter {
     /// Returns an error if the entry cannot be read.
-    pub(super) fn of(binding: &BindingKey, seated: Seated) -> Result<Self, StoreError> {
-        let stored = seated.message?;
+    pub(super) fn of(binding: &BindingKey, entry: Seated) -> Result<Self, StoreError> {
+        let stored = entry.message?;
         let id = EntryId {
             binding: binding.clone(),
-            seq: seated.seq,
+            seq: entry.seq,
         };
-        match seated.dead_letter {
+        match entry.dead_letter {
             Some(info) => Ok(Self {
                 id,
                 stored,
                 info,
-                replica: seated.replica,
+                replica: entry.replica,
             }),
             // The store has lost the reason, so the entry counts as damaged.
             None => Err(StoreError::Damaged {
-                seq: seated.seq,
+                seq: entry.seq,
                 place: "the store".to_owned(),
             }),
         }

@@ -8,30 +8,30 @@ use bridge_core::{Reason, Topic};
 
 /// A binding remembers at least this many of the latest refused topics. If an older one is refused
 /// again, the log names it again.
-const REMEMBERED: usize = 4_096;
+const MIN_REMEMBERED_TOPICS: usize = 4_096;
 /// The log names at most this many topics a minute. Any client may choose topics, and each message
 /// may have a new one.
-const NAMED_PER_MINUTE: u32 = 30;
+const MAX_LOGGED_PER_MINUTE: u32 = 30;
 /// A refusal is over when the broker accepts a message of the topic this long after the last
 /// refusal. If it accepts one earlier, the broker accepts some messages of the topic and refuses
 /// others.
-const OVER_AFTER: Duration = Duration::from_secs(10);
+const RESOLVED_AFTER: Duration = Duration::from_secs(10);
 
 /// Why messages of a topic were refused, with the time of the latest refusal for each reason.
-type Refusals = Vec<(Reason, Duration)>;
+type TopicRefusals = Vec<(Reason, Duration)>;
 
 /// The refusals that the log has named for a binding. All times are monotonic.
 #[derive(Debug, Default)]
-pub(crate) struct Announced {
-    recent: HashMap<Topic, Refusals>,
+pub(crate) struct RefusalLog {
+    recent: HashMap<Topic, TopicRefusals>,
     /// The previous `recent`. It is replaced when `recent` is full.
-    older: HashMap<Topic, Refusals>,
+    older: HashMap<Topic, TopicRefusals>,
     /// When the current minute began, and how many topics the log has named in it.
     minute: (Duration, u32),
-    unnamed: u64,
+    suppressed: u64,
 }
 
-impl Announced {
+impl RefusalLog {
     /// Stores a refusal. Returns `Some` if the log should name it, with the number of refusals that
     /// the log has not named since the last one that it named.
     pub(crate) fn refused(&mut self, topic: &Topic, reason: Reason, now: Duration) -> Option<u64> {
@@ -44,21 +44,21 @@ impl Announced {
         if now.saturating_sub(*began) >= Duration::from_secs(60) {
             (*began, *named) = (now, 0);
         }
-        if *named >= NAMED_PER_MINUTE {
+        if *named >= MAX_LOGGED_PER_MINUTE {
             // The log names the topic later, if it is refused again.
-            self.unnamed += 1;
+            self.suppressed += 1;
             return None;
         }
         *named += 1;
         self.refusals_of(topic).push((reason, now));
-        Some(std::mem::take(&mut self.unnamed))
+        Some(std::mem::take(&mut self.suppressed))
     }
 
     /// The broker has accepted a message of the topic.
     pub(crate) fn accepted(&mut self, topic: &Topic, now: Duration) {
         for topics in [&mut self.recent, &mut self.older] {
             if let Some(refusals) = topics.get_mut(topic) {
-                refusals.retain(|(_, at)| now.saturating_sub(*at) < OVER_AFTER);
+                refusals.retain(|(_, at)| now.saturating_sub(*at) < RESOLVED_AFTER);
                 if refusals.is_empty() {
                     topics.remove(topic);
                 }
@@ -66,9 +66,9 @@ impl Announced {
         }
     }
 
-    fn refusals_of(&mut self, topic: &Topic) -> &mut Refusals {
+    fn refusals_of(&mut self, topic: &Topic) -> &mut TopicRefusals {
         if !self.recent.contains_key(topic) {
-            if self.recent.len() >= REMEMBERED {
+            if self.recent.len() >= MIN_REMEMBERED_TOPICS {
                 self.older = std::mem::take(&mut self.recent);
             }
             let known = self.older.remove(topic).unwrap_or_default();
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn i26_a_topic_is_named_once_per_reason() {
-        let (mut announced, now) = (Announced::default(), Duration::ZERO);
+        let (mut announced, now) = (RefusalLog::default(), Duration::ZERO);
         assert_eq!(announced.refused(&topic(0), DENIED, now), Some(0));
         assert_eq!(announced.refused(&topic(0), DENIED, now), None);
         assert_eq!(announced.refused(&topic(0), Reason::Expired, now), Some(0));
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn case_60_a_refusal_that_returns_is_named_again() {
-        let mut announced = Announced::default();
+        let mut announced = RefusalLog::default();
         let second = Duration::from_secs;
         assert_eq!(announced.refused(&topic(0), DENIED, second(0)), Some(0));
         assert_eq!(announced.refused(&topic(0), DENIED, second(50)), None);
@@ -112,16 +112,16 @@ mod tests {
 
     #[test]
     fn case_60_no_number_of_topics_silences_the_log_for_good() {
-        let mut announced = Announced::default();
+        let mut announced = RefusalLog::default();
         let mut named = 0;
         for minute in 0..10 {
             let now = Duration::from_secs(60 * minute);
-            for n in 0..3 * REMEMBERED {
+            for n in 0..3 * MIN_REMEMBERED_TOPICS {
                 named += u32::from(announced.refused(&topic(n), DENIED, now).is_some());
             }
         }
-        assert_eq!(named, 10 * NAMED_PER_MINUTE);
-        assert!(announced.recent.len() + announced.older.len() <= 2 * REMEMBERED);
+        assert_eq!(named, 10 * MAX_LOGGED_PER_MINUTE);
+        assert!(announced.recent.len() + announced.older.len() <= 2 * MIN_REMEMBERED_TOPICS);
         let later = Duration::from_secs(600);
         let unnamed = announced.refused(&topic(usize::MAX), DENIED, later);
         assert!(unnamed.is_some_and(|unnamed| unnamed > 0));

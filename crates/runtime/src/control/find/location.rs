@@ -229,9 +229,11 @@ impl fmt::Display for Whereabouts {
                 outcome,
                 ..
             } => match outcome {
-                Outcome::Delivered => write!(f, "delivered {ended} after {}", Took(*took)),
+                Outcome::Delivered => {
+                    write!(f, "delivered {ended} after {}", DisplayDuration(*took))
+                }
                 Outcome::Sent => {
-                    let took = Took(*took);
+                    let took = DisplayDuration(*took);
                     write!(f, "sent with QoS 0 (no answer) {ended} after {took}")
                 }
                 Outcome::DeadLetter(reason) => write!(
@@ -252,9 +254,9 @@ fn write_obstacle(f: &mut fmt::Formatter<'_>, obstacle: Option<&Obstacle>) -> fm
 }
 
 /// Prints a duration with enough digits to tell 0.4 ms from 40 ms.
-struct Took(Duration);
+struct DisplayDuration(Duration);
 
-impl fmt::Display for Took {
+impl fmt::Display for DisplayDuration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (seconds, millis) = (self.0.as_secs(), self.0.as_secs_f64() * 1_000.0);
         match seconds {
@@ -282,7 +284,10 @@ mod tests {
             (7_260_000_000, "2 h 1 min"),
             (90_000_000_000, "1 d 1 h"),
         ] {
-            assert_eq!(Took(Duration::from_micros(micros)).to_string(), text);
+            assert_eq!(
+                DisplayDuration(Duration::from_micros(micros)).to_string(),
+                text
+            );
         }
     }
 }

@@ -6,14 +6,14 @@ use bridge_core::{Timestamp, View};
 use bridge_trail::{Found, Gap, Position, Query, Record};
 use tokio::time::timeout;
 
-use super::cursor::{FindCursor, Late, Part};
-use super::{BUDGET, Batch, FoundMessage, MessageFilter, MessageState, Whereabouts};
-use crate::control::{ControlError, EntryId, Shared};
+use super::cursor::{FindCursor, LateRecords, SearchProgress};
+use super::{FoundMessage, MessageFilter, MessageState, SearchBatch, TIME_BUDGET, Whereabouts};
+use crate::control::{ControlError, ControlShared, EntryId};
 
 /// How long a search waits until the latest records are on disk.
-const FLUSH: Duration = Duration::from_secs(1);
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 /// How long a search waits until no other search reads the trail.
-const PATIENCE: Duration = Duration::from_secs(10);
+const SEARCH_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What a search knows about the trail, apart from the records.
 #[derive(Default)]
@@ -28,39 +28,39 @@ pub(super) struct TrailState {
     pub(super) problem: Option<String>,
 }
 
-impl Shared {
+impl ControlShared {
     /// Finds messages that have left the bridge: at least `enough`, unless there are fewer or the
     /// time is over.
-    pub(super) async fn find_left(
+    pub(super) async fn find_in_trail(
         &self,
         filter: &MessageFilter,
         enough: usize,
         from: &FindCursor,
         trail: &mut TrailState,
-    ) -> Result<Batch<Position>, ControlError> {
+    ) -> Result<SearchBatch<Position>, ControlError> {
         let reading = self.trail.clone();
         let begins = tokio::task::spawn_blocking(move || reading.begins());
         trail.begins = begins.await.unwrap_or_default();
-        let mut batch = Batch {
+        let mut batch = SearchBatch {
             found: Vec::new(),
-            next: Part::End,
+            next: SearchProgress::End,
             damaged: 0,
         };
         let end = filter.state.map(MessageState::end);
-        if from.left == Part::End || end == Some(None) {
+        if from.left == SearchProgress::End || end == Some(None) {
             return Ok(batch);
         }
         // A slow disk must not hold up the search.
-        trail.is_late = timeout(FLUSH, self.trail.flush()).await != Ok(true);
+        trail.is_late = timeout(FLUSH_TIMEOUT, self.trail.flush()).await != Ok(true);
         let mut query = Query {
             end: end.flatten(),
             before: match from.left {
-                Part::After(position) => Some(position),
-                Part::Start | Part::End => None,
+                SearchProgress::After(position) => Some(position),
+                SearchProgress::Start | SearchProgress::End => None,
             },
             from: match from.late {
-                Late::Now(from) => from,
-                Late::None | Late::Later(_) => Position::default(),
+                LateRecords::Now(from) => from,
+                LateRecords::None | LateRecords::Later(_) => Position::default(),
             },
             ..filter.which.clone()
         };
@@ -85,7 +85,9 @@ impl Shared {
             }
             trail.is_incomplete |= found.is_incomplete;
             batch.damaged += found.damaged;
-            batch.next = found.next.map_or(Part::End, Part::After);
+            batch.next = found
+                .next
+                .map_or(SearchProgress::End, SearchProgress::After);
             for (at, record) in found.records {
                 let message = self.recorded(filter, record).await?;
                 batch.found.extend(message.map(|message| (message, at)));
@@ -93,7 +95,7 @@ impl Shared {
             query.before = found.next;
             if found.next.is_none()
                 || batch.found.len() >= enough
-                || self.clock.monotonic() >= began + BUDGET
+                || self.clock.monotonic() >= began + TIME_BUDGET
             {
                 return Ok(batch);
             }
@@ -103,7 +105,7 @@ impl Shared {
     async fn search_trail(&self, query: Query, most: usize) -> Result<Found, String> {
         // Only one search reads the trail at a time, because a search may read a gigabyte. This
         // also holds after its client has disconnected.
-        let turn = timeout(PATIENCE, self.searching.clone().lock_owned()).await;
+        let turn = timeout(SEARCH_LOCK_TIMEOUT, self.searching.clone().lock_owned()).await;
         let turn = turn.map_err(|_| "other searches take too long; try again".to_owned())?;
         let trail = self.trail.clone();
         let searched = tokio::task::spawn_blocking(move || {
@@ -127,15 +129,15 @@ impl Shared {
         };
         let binding = found.binding.clone();
         let id = EntryId { binding, seq };
-        if let Some(seated) = self.entry_in(View::DeadLetters, &id).await? {
-            if let Ok(stored) = &seated.message
+        if let Some(stored_entry) = self.entry_in(View::DeadLetters, &id).await? {
+            if let Ok(stored) = &stored_entry.message
                 && filter.takes(stored, self.sent_to(&id.binding, stored).as_ref())
             {
                 return Ok(None);
             }
             // The search of the store does not find this dead letter: only the trail knows its
             // topic at the destination, or its earlier id.
-            found.place = self.whereabouts(seated, id, None, None, None);
+            found.place = self.location_of(stored_entry, id, None, None, None);
         } else if filter.state == Some(MessageState::DeadLetter) {
             // It was redriven or deleted later.
             return Ok(None);

@@ -5,12 +5,12 @@ use std::fmt;
 use bridge_core::{Reason, Timestamp};
 
 /// How many characters of the broker's reason string are kept.
-const SAID: usize = 200;
+const MAX_REASON_CHARS: usize = 200;
 
 /// The latest refusals of the first message of a queue. Each was a refusal for now, or a failure
 /// without a verdict.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HeadHeld {
+pub struct HeadRefusals {
     /// The reason of the latest refusal.
     pub reason: Reason,
     /// The reason string of the latest refusal, at most its first 200 characters.
@@ -25,7 +25,7 @@ pub struct HeadHeld {
     pub next_attempt: Timestamp,
 }
 
-impl HeadHeld {
+impl HeadRefusals {
     /// Adds one more refusal at `now`.
     pub(crate) fn with_refusal(
         earlier: Option<&Self>,
@@ -34,10 +34,11 @@ impl HeadHeld {
         now: Timestamp,
         next_attempt: Timestamp,
     ) -> Self {
-        let reason_string = reason_string.map(|said| match said.char_indices().nth(SAID) {
-            Some((end, _)) => said.get(..end).unwrap_or_default().to_owned() + "…",
-            None => said,
-        });
+        let reason_string =
+            reason_string.map(|text| match text.char_indices().nth(MAX_REASON_CHARS) {
+                Some((end, _)) => text.get(..end).unwrap_or_default().to_owned() + "…",
+                None => text,
+            });
         Self {
             reason,
             reason_string,
@@ -49,7 +50,7 @@ impl HeadHeld {
     }
 }
 
-impl fmt::Display for HeadHeld {
+impl fmt::Display for HeadRefusals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -79,10 +80,10 @@ mod tests {
     fn what_is_told_is_the_latest_refusal_and_how_long_they_have_come() {
         let at = Timestamp::from_millis;
         let reason = |code| Reason::Broker(ReasonCode::new(code));
-        let first = HeadHeld::with_refusal(None, reason(0x97), None, at(5), at(6));
+        let first = HeadRefusals::with_refusal(None, reason(0x97), None, at(5), at(6));
         assert_eq!((first.since, first.times), (at(5), 1));
         let long = Some("ä".repeat(201));
-        let second = HeadHeld::with_refusal(Some(&first), reason(0x91), long, at(7), at(9));
+        let second = HeadRefusals::with_refusal(Some(&first), reason(0x91), long, at(7), at(9));
         assert_eq!(second.reason, reason(0x91));
         assert_eq!(
             (second.since, second.latest, second.times),

@@ -7,25 +7,25 @@ use bridge_core::{BindingKey, Name, Sink, Source};
 use tokio::sync::Semaphore;
 
 use crate::RouteSpec;
-use crate::binding::Binding;
+use crate::binding::RunningBinding;
 
 /// The routes, sessions and bindings at one moment.
 #[derive(Debug, Default, Clone)]
-pub(crate) struct Served {
+pub(crate) struct Topology {
     /// In the order of the configuration.
     pub(crate) routes: Vec<RouteSpec>,
     /// Each source with the semaphore that limits its unsettled messages.
     pub(crate) sources: BTreeMap<Name, (Arc<dyn Source>, Arc<Semaphore>)>,
     pub(crate) sinks: BTreeMap<Name, Arc<dyn Sink>>,
-    pub(crate) bindings: BTreeMap<BindingKey, Arc<Binding>>,
+    pub(crate) bindings: BTreeMap<BindingKey, Arc<RunningBinding>>,
     /// Bindings that are not in the configuration any more, until they have ended.
-    pub(crate) removed: Vec<Arc<Binding>>,
+    pub(crate) removed: Vec<Arc<RunningBinding>>,
 }
 
-impl Served {
+impl Topology {
     /// The bindings, sorted by the names of their routes, and within a route as in the
     /// configuration.
-    pub(crate) fn in_order(&self) -> impl Iterator<Item = &Arc<Binding>> {
+    pub(crate) fn in_order(&self) -> impl Iterator<Item = &Arc<RunningBinding>> {
         let mut routes: Vec<&RouteSpec> = self.routes.iter().collect();
         routes.sort_by_key(|route| &route.name);
         let keys = routes.into_iter().flat_map(|route| {
@@ -37,23 +37,23 @@ impl Served {
 
     /// The binding with this key if it still sends, even if it is not in the configuration any
     /// more.
-    pub(crate) fn sending(&self, key: &BindingKey) -> Option<&Arc<Binding>> {
-        let mut removed = self.removed.iter().filter(|binding| !binding.is_over());
+    pub(crate) fn sending(&self, key: &BindingKey) -> Option<&Arc<RunningBinding>> {
+        let mut removed = self.removed.iter().filter(|binding| !binding.has_ended());
         let configured = self.bindings.get(key);
         configured.or_else(|| removed.find(|binding| binding.key == *key))
     }
 }
 
-/// The current [`Served`], shared by all readers.
+/// The current [`Topology`], shared by all readers.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Serving(Arc<RwLock<Arc<Served>>>);
+pub(crate) struct SharedTopology(Arc<RwLock<Arc<Topology>>>);
 
-impl Serving {
-    pub(crate) fn new(served: Served) -> Self {
-        Self(Arc::new(RwLock::new(Arc::new(served))))
+impl SharedTopology {
+    pub(crate) fn new(topology: Topology) -> Self {
+        Self(Arc::new(RwLock::new(Arc::new(topology))))
     }
 
-    pub(crate) fn now(&self) -> Arc<Served> {
+    pub(crate) fn current(&self) -> Arc<Topology> {
         self.0
             .read()
             .unwrap_or_else(PoisonError::into_inner)
@@ -61,11 +61,11 @@ impl Serving {
     }
 
     /// The binding with this key, if it is in the configuration.
-    pub(crate) fn binding(&self, key: &BindingKey) -> Option<Arc<Binding>> {
-        self.now().bindings.get(key).cloned()
+    pub(crate) fn binding(&self, key: &BindingKey) -> Option<Arc<RunningBinding>> {
+        self.current().bindings.get(key).cloned()
     }
 
-    pub(crate) fn set(&self, served: Served) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(served);
+    pub(crate) fn set(&self, topology: Topology) {
+        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(topology);
     }
 }

@@ -9,7 +9,7 @@ use bridge_core::{ManualClock, Reason, Timestamp, View};
 use bridge_runtime::DeliveryMode;
 
 use crate::fixture::{Fixture, Setup};
-use crate::suspicion::{close_on_bad, reconnecting_until};
+use crate::poison::{close_on_bad, reconnecting_until};
 
 const INTERVAL: Duration = Duration::from_secs(120);
 /// The number of the message that was found out.

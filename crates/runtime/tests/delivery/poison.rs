@@ -7,7 +7,7 @@ use std::time::Duration;
 use bridge_core::{ManualClock, Reason, Sink, Timestamp, View};
 use bridge_runtime::DeliveryMode;
 
-use crate::fixture::{Fixture, Reply, Setup, name, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, name, wait_until};
 
 /// Ends the connection on every message of the topic `bad` while the switch is on.
 pub(crate) fn close_on_bad(fixture: &Fixture) -> Arc<AtomicBool> {
@@ -15,9 +15,9 @@ pub(crate) fn close_on_bad(fixture: &Fixture) -> Arc<AtomicBool> {
     let asked = closing.clone();
     fixture.sink().policy(move |message| {
         if message.topic.as_str() == "bad" && asked.load(Ordering::SeqCst) {
-            Reply::Cut
+            SinkReply::Cut
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     closing
@@ -125,14 +125,14 @@ async fn case_13_a_plain_outage_with_the_same_head_condemns_nobody() {
     fixture.source.arrive_many(20, "other");
     fixture.acknowledges(21).await;
     // Every connection ends on its first message, whichever it is.
-    fixture.sink().policy(|_| Reply::Cut);
+    fixture.sink().policy(|_| SinkReply::Cut);
     reconnecting_until(&fixture, "many connections", || {
         fixture.sink().connections() >= 60
     })
     .await;
     assert_eq!(fixture.waiting(0), (21, 0, 0));
     assert!(fixture.binding(0).blocked);
-    fixture.sink().policy(|_| Reply::Accept);
+    fixture.sink().policy(|_| SinkReply::Accept);
     reconnecting_until(&fixture, "all", || fixture.depth(0) == 0).await;
     assert_eq!(fixture.metric("queue_dead_lettered_total", 0, None), 0);
     assert_eq!(fixture.metric("queue_deferred_total", 0, None), 0);
@@ -267,9 +267,9 @@ async fn i08_no_message_goes_before_one_under_suspicion_of_the_same_topic_at_the
     let asked = closing.clone();
     fixture.sink().policy(move |message| {
         if &*message.payload == b"2" && asked.load(Ordering::SeqCst) {
-            Reply::Cut
+            SinkReply::Cut
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     for n in 0..30 {
@@ -301,9 +301,9 @@ async fn i06_a_session_that_steps_down_says_nothing_about_the_message_it_left_un
     fixture.sink().policy(move |message| {
         if message.topic.as_str() == "bad" && left > 0 {
             left -= 1;
-            Reply::StepDown
+            SinkReply::StepDown
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     reconnecting_until(&fixture, "all is delivered", || {
@@ -324,9 +324,9 @@ async fn i06_a_broker_that_closes_on_large_messages_gets_all_others_of_their_top
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.sink().policy(|message| {
         if message.size() > 2_000 {
-            Reply::Cut
+            SinkReply::Cut
         } else {
-            Reply::Accept
+            SinkReply::Accept
         }
     });
     for round in 0..40 {

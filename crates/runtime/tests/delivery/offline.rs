@@ -9,7 +9,7 @@ use bridge_runtime::{
     RedriveOptions, RouteSpec, Selection, Trail,
 };
 
-use crate::fixture::{Reply, Setup, key, name};
+use crate::fixture::{Setup, SinkReply, key, name};
 
 const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 
@@ -18,7 +18,7 @@ const MODE: DeliveryMode = DeliveryMode::StoreAndForward;
 async fn a_folder() -> tempfile::TempDir {
     let fixture = Setup::new(MODE).bindings(2).start();
     for sink in &fixture.sinks {
-        sink.policy(|_| Reply::Refuse(0x99));
+        sink.policy(|_| SinkReply::Refuse(0x99));
     }
     fixture.go_live().await;
     fixture.source.arrive_many(3, "t");

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use bridge_runtime::DeliveryMode;
 
-use crate::fixture::{Fixture, Reply, Setup, wait_until};
+use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
 
 const BUDGET: Duration = Duration::from_secs(60);
 
@@ -13,7 +13,7 @@ async fn is_emptied(mode: DeliveryMode) {
     let fixture = Setup::new(mode).start();
     fixture.go_live().await;
     fixture.source.loses();
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive_many(3, "t");
     wait_until("they are under way", || fixture.binding(0).open == 3).await;
     let before = fixture.source.acknowledged().len();
@@ -30,7 +30,7 @@ async fn is_emptied(mode: DeliveryMode) {
     source.arrive_many(4, "t");
     wait_until("they are taken", || overview.status().bindings[0].open == 7).await;
     assert!(!stop.is_finished(), "no message has settled yet");
-    sinks[0].policy(|_| Reply::Accept);
+    sinks[0].policy(|_| SinkReply::Accept);
     sinks[0].release();
     wait_until("they settle", || source.acknowledged().len() == before + 7).await;
     assert!(!stop.is_finished(), "the source may deliver more");
@@ -72,7 +72,7 @@ async fn nothing_more_is_taken_from_a_source_that_keeps_it() {
     let fixture = Setup::new(DeliveryMode::StoreAndForward).start();
     fixture.go_live().await;
     let before = fixture.source.acknowledged();
-    fixture.sink().policy(|_| Reply::Hold);
+    fixture.sink().policy(|_| SinkReply::Hold);
     fixture.source.arrive("t");
     wait_until("it is under way", || fixture.sink().held() == 1).await;
     let Fixture {
