@@ -11,7 +11,7 @@ use crate::port::PortLease;
 use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The version that the tests use.
 pub const AEDES_VERSION: &str = "1.2.0";
@@ -53,7 +53,7 @@ impl Aedes {
             .arg(mqtt.port().to_string())
             .arg(denied);
         let mut server = Server::start(&mut command, &folder.path().join("log"));
-        wait_for("aedes starts", PATIENCE, async || {
+        wait_for("aedes starts", TIMEOUT, async || {
             assert!(!server.has_ended(), "aedes ended:\n{}", server.log());
             TcpStream::connect(("127.0.0.1", mqtt.port())).await.ok()
         })

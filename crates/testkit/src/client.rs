@@ -15,14 +15,14 @@ pub use options::ClientOptions;
 pub use report::PublishReport;
 
 use crate::codec::{
-    Ack, AckKind, ConnAck, Disconnect, Frame, Malformed, Packet, Property, Protocol, Publish,
+    Ack, AckKind, ConnAck, Disconnect, Frame, MalformedPacket, Packet, Property, Protocol, Publish,
     Subscribe, Unsubscribe,
 };
 use crate::frames::FrameReader;
-use crate::socket::Socket;
+use crate::socket::SharedSocket;
 
 /// How long the client waits for the answer to its own request.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum number of bytes that are encoded before the socket takes them.
 const OUT_BYTES: usize = 64 * 1024;
 
@@ -32,8 +32,8 @@ const OUT_BYTES: usize = 64 * 1024;
 /// PINGREQ by itself. Without [`ClientOptions::keep_alive`], there is no keep-alive.
 #[derive(Debug)]
 pub struct RawClient {
-    socket: Socket,
-    reader: FrameReader<Socket>,
+    socket: SharedSocket,
+    reader: FrameReader<SharedSocket>,
     /// Encoded packets, written up to `written`.
     out: Vec<u8>,
     written: usize,
@@ -46,13 +46,13 @@ pub struct RawClient {
     control: VecDeque<Packet>,
     /// Received QoS 2 messages that the broker has not released.
     unreleased: HashSet<u16>,
-    sent: Sent,
+    sent: PublishTracker,
     disconnected: Option<Disconnect>,
 }
 
 /// The published messages and their answers.
 #[derive(Debug)]
-struct Sent {
+struct PublishTracker {
     /// The number of the message for each packet identifier.
     open: Vec<Option<u32>>,
     in_flight: usize,
@@ -223,7 +223,7 @@ impl RawClient {
                 self.step().await?;
             }
         };
-        in_time("a message", within, received).await
+        with_timeout("a message", within, received).await
     }
 
     /// Returns the next `count` messages, which must all arrive within the time.
@@ -243,7 +243,7 @@ impl RawClient {
             }
             self.flush().await
         };
-        match in_time("messages", within, all).await {
+        match with_timeout("messages", within, all).await {
             Ok(()) => Ok(collected),
             Err(error) => Err(io::Error::new(
                 error.kind(),
@@ -316,7 +316,7 @@ impl RawClient {
     /// Fails if no packet arrives in time, or if the connection ends or the broker sends an invalid
     /// packet.
     pub async fn read_packet(&mut self, within: Duration) -> io::Result<Packet> {
-        let next = in_time("a packet", within, self.reader.next()).await?;
+        let next = with_timeout("a packet", within, self.reader.next()).await?;
         match next {
             Some(frame) => Ok(Packet::decode_as(frame, self.protocol)?),
             None => Err(self.end_of_stream()),
@@ -353,7 +353,7 @@ impl RawClient {
             while self.step().await.is_ok() {}
             Ok(())
         };
-        in_time("the end of the connection", within, closed).await
+        with_timeout("the end of the connection", within, closed).await
     }
 
     async fn answer<T>(
@@ -371,7 +371,7 @@ impl RawClient {
                 self.step().await?;
             }
         };
-        in_time(what, PATIENCE, answered).await
+        with_timeout(what, TIMEOUT, answered).await
     }
 
     async fn flush(&mut self) -> io::Result<()> {
@@ -411,7 +411,7 @@ impl RawClient {
     }
 
     /// Handles all frames in the buffer. Returns whether there were any.
-    fn take_buffered(&mut self) -> Result<bool, Malformed> {
+    fn take_buffered(&mut self) -> Result<bool, MalformedPacket> {
         let mut any = false;
         while let Some(frame) = self.reader.buffered()? {
             self.take(frame)?;
@@ -431,7 +431,7 @@ impl RawClient {
         )
     }
 
-    fn take(&mut self, frame: Frame) -> Result<(), Malformed> {
+    fn take(&mut self, frame: Frame) -> Result<(), MalformedPacket> {
         match frame.first {
             0x30..=0x3F => {
                 let message = Publish::get(frame.first, frame.body, self.protocol)?;
@@ -484,7 +484,7 @@ impl RawClient {
     }
 }
 
-impl Sent {
+impl PublishTracker {
     fn new() -> Self {
         Self {
             open: vec![None; 1 << 16],
@@ -528,7 +528,7 @@ impl Sent {
     }
 }
 
-async fn in_time<T>(
+async fn with_timeout<T>(
     what: &str,
     within: Duration,
     work: impl Future<Output = io::Result<T>>,

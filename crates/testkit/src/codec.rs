@@ -12,9 +12,9 @@ mod tests;
 pub use packet::{
     Ack, AckKind, ConnAck, Connect, Disconnect, Packet, SubAck, Subscribe, Unsubscribe, Will,
 };
-pub use property::{Properties, Property};
+pub use property::{Property, RawProperties};
 pub use publish::Publish;
-pub use wire::Malformed;
+pub use wire::MalformedPacket;
 
 use bytes::{Buf, Bytes, BytesMut};
 
@@ -54,8 +54,8 @@ impl Frame {
     ///
     /// # Errors
     ///
-    /// Returns [`Malformed::VarInt`] if the remaining length has more than four bytes.
-    pub fn take(from: &mut BytesMut) -> Result<Option<Self>, Malformed> {
+    /// Returns [`MalformedPacket::VarInt`] if the remaining length has more than four bytes.
+    pub fn take(from: &mut BytesMut) -> Result<Option<Self>, MalformedPacket> {
         let Some((header, length)) = wire::header(from)? else {
             return Ok(None);
         };

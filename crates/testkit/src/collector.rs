@@ -13,16 +13,16 @@ use crate::numbered::{Tally, number_of};
 use crate::wait::wait_until;
 
 /// The pause between two attempts to connect.
-const PACE: Duration = Duration::from_millis(20);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// How long the broker may be unreachable.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// The time is kept for this many arrivals, so that long runs need little memory.
 const TIMED: usize = 10_000;
 /// The topic for [`Collector::barrier`].
 const BARRIER: &str = "testkit/barrier";
 
 #[derive(Debug, Default)]
-struct Shared {
+struct CollectorState {
     tally: Tally,
     /// The number and the time of the first [`TIMED`] arrivals.
     arrivals: Vec<(u64, Instant)>,
@@ -37,7 +37,7 @@ struct Shared {
 #[derive(Debug)]
 pub struct Collector {
     port: u16,
-    shared: Arc<Mutex<Shared>>,
+    shared: Arc<Mutex<CollectorState>>,
     task: JoinHandle<()>,
 }
 
@@ -50,7 +50,7 @@ impl Collector {
         let mut client = connect(port).await.expect("the broker accepts");
         let codes = client.subscribe(&[(filter, 1), (BARRIER, 1)]).await;
         assert_eq!(codes.expect("SUBACK"), [1, 1]);
-        let shared = Arc::new(Mutex::new(Shared::default()));
+        let shared = Arc::new(Mutex::new(CollectorState::default()));
         let task = tokio::spawn(collect(client, port, Arc::clone(&shared)));
         Self { port, shared, task }
     }
@@ -96,7 +96,7 @@ impl Collector {
     pub(crate) async fn until_quiet(&self, distinct: u64, quiet: Duration) {
         let (mut seen, mut since) = (self.distinct(), Instant::now());
         while seen < distinct && since.elapsed() < quiet {
-            sleep(PACE).await;
+            sleep(POLL_INTERVAL).await;
             if self.distinct() > seen {
                 (seen, since) = (self.distinct(), Instant::now());
             }
@@ -121,7 +121,7 @@ impl Collector {
             .expect("the broker accepts");
         let code = client.publish(Publish::new(BARRIER, "")).await;
         assert!(code.expect("PUBACK") < 0x80);
-        wait_until("the barrier comes", PATIENCE, || {
+        wait_until("the barrier comes", TIMEOUT, || {
             lock(&self.shared).barriers > before
         })
         .await;
@@ -139,7 +139,7 @@ async fn connect(port: u16) -> io::Result<RawClient> {
     options.connect(port).await
 }
 
-async fn collect(mut client: RawClient, port: u16, shared: Arc<Mutex<Shared>>) {
+async fn collect(mut client: RawClient, port: u16, shared: Arc<Mutex<CollectorState>>) {
     loop {
         lock(&shared).connections += 1;
         while let Ok(batch) = client.recv_batch().await {
@@ -157,13 +157,13 @@ async fn collect(mut client: RawClient, port: u16, shared: Arc<Mutex<Shared>>) {
                 }
             }
         }
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         client = loop {
             match connect(port).await {
                 Ok(client) => break client,
                 Err(error) => assert!(Instant::now() < end, "the broker is away: {error}"),
             }
-            sleep(PACE).await;
+            sleep(POLL_INTERVAL).await;
         };
         assert!(
             client.connack().session_present,
@@ -172,6 +172,6 @@ async fn collect(mut client: RawClient, port: u16, shared: Arc<Mutex<Shared>>) {
     }
 }
 
-fn lock(shared: &Mutex<Shared>) -> MutexGuard<'_, Shared> {
+fn lock(shared: &Mutex<CollectorState>) -> MutexGuard<'_, CollectorState> {
     shared.lock().unwrap_or_else(PoisonError::into_inner)
 }

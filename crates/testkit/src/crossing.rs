@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bridge_core::{Clock as _, SystemClock, Timestamp};
-pub use outcome::{CrossingReport, Loss};
+pub use outcome::{CrossingReport, DuplicateCauses};
 
 use crate::collector::Collector;
 use crate::feeder::{Feeder, Load};
@@ -20,7 +20,7 @@ use crate::process::BridgeProcess;
 use crate::proxy::Proxy;
 
 /// How long each part of a crossing may take.
-const PATIENCE: Duration = Duration::from_secs(300);
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// What is broken in the middle of a crossing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,7 +64,7 @@ pub struct Crossing {
 }
 
 /// All participants of a crossing.
-struct Stage {
+struct CrossingSetup {
     source: Mosquitto,
     destination: Mosquitto,
     line: Proxy,
@@ -103,7 +103,7 @@ impl Crossing {
         let feeder = Feeder::start_with(source.port(), "crossing", self.load, first);
         let began = tokio::time::Instant::now();
         let started = SystemClock::new().wall();
-        let mut stage = Stage {
+        let mut stage = CrossingSetup {
             source,
             destination,
             line,
@@ -114,14 +114,14 @@ impl Crossing {
             killed: Vec::new(),
         };
         let mut loss = stage.disturb(self.disturbance).await;
-        stage.collector.until(self.load.messages, PATIENCE).await;
+        stage.collector.until(self.load.messages, TIMEOUT).await;
         let elapsed = began.elapsed();
         let nothing_waits = "nothing waits in the bridge";
         let ledger = Ledger::until(
             &stage.bridge,
             ("all", "out"),
             nothing_waits,
-            PATIENCE,
+            TIMEOUT,
             Ledger::is_drained,
         )
         .await;

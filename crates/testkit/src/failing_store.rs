@@ -22,13 +22,13 @@ pub enum Write<'a> {
     Flush,
 }
 
-type Failing = Box<dyn Fn(Write<'_>) -> Option<StoreError> + Send + Sync>;
+type FailureRule = Box<dyn Fn(Write<'_>) -> Option<StoreError> + Send + Sync>;
 
 /// Wraps another store. While failing is switched on, some or all writes fail. As the contract of
 /// [`Store::put`] says, a put does not overtake a failed one until its binding is resumed.
 pub struct FailingStore<S> {
     store: S,
-    failing: Failing,
+    failing: FailureRule,
     on: AtomicBool,
     failed: AtomicU64,
     puts: AtomicU64,

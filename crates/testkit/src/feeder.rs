@@ -10,9 +10,9 @@ use crate::client::RawClient;
 use crate::numbered::numbered;
 
 /// The pause between two attempts to connect.
-const PACE: Duration = Duration::from_millis(20);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// How long the broker may be unreachable.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 /// How many messages wait for an answer at a time. The broker may ask for fewer.
 const WINDOW: usize = 256;
 
@@ -27,7 +27,7 @@ pub struct Load {
 
 /// The result of a [`Feeder`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Fed {
+pub struct FeedReport {
     /// How many messages were sent again, because the broker went away before it had answered. The
     /// broker may have them twice.
     pub sent_again: u64,
@@ -39,7 +39,7 @@ pub struct Fed {
 /// on drop.
 #[derive(Debug)]
 pub struct Feeder {
-    task: JoinHandle<Fed>,
+    task: JoinHandle<FeedReport>,
     /// How many messages may be published.
     open: watch::Sender<u64>,
 }
@@ -74,7 +74,7 @@ impl Feeder {
     ///
     /// # Panics
     /// If the broker refuses a message, or stays away.
-    pub async fn finish(mut self) -> Fed {
+    pub async fn finish(mut self) -> FeedReport {
         (&mut self.task).await.expect("the feeder gets through")
     }
 }
@@ -85,11 +85,11 @@ impl Drop for Feeder {
     }
 }
 
-async fn feed(port: u16, topic: &str, load: Load, mut opened: watch::Receiver<u64>) -> Fed {
+async fn feed(port: u16, topic: &str, load: Load, mut opened: watch::Receiver<u64>) -> FeedReport {
     let began = Instant::now();
     let mut sent_again = 0;
     let mut next = 0;
-    let mut end = began + PATIENCE;
+    let mut end = began + TIMEOUT;
     while next < load.messages {
         let open = opened.wait_for(|open| *open > next).await;
         // If the sender is gone, the task is about to be stopped.
@@ -98,7 +98,7 @@ async fn feed(port: u16, topic: &str, load: Load, mut opened: watch::Receiver<u6
             Ok(client) => client,
             Err(error) => {
                 assert!(Instant::now() < end, "the broker is away: {error}");
-                sleep(PACE).await;
+                sleep(RETRY_DELAY).await;
                 continue;
             }
         };
@@ -110,14 +110,14 @@ async fn feed(port: u16, topic: &str, load: Load, mut opened: watch::Receiver<u6
         let answered = answered.count();
         sent_again += (report.codes.len() - answered) as u64;
         next += answered as u64;
-        end = Instant::now() + PATIENCE;
+        end = Instant::now() + TIMEOUT;
         if next == load.messages
             && let Ok(()) = client.disconnect().await
         {
             break;
         }
     }
-    Fed {
+    FeedReport {
         sent_again,
         elapsed: began.elapsed(),
     }

@@ -5,7 +5,7 @@ use std::io;
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use crate::codec::{Frame, Malformed};
+use crate::codec::{Frame, MalformedPacket};
 
 /// Splits the received bytes into frames. Reading can be cancelled at any await without losing
 /// data.
@@ -48,7 +48,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// The next frame from the buffer, without reading.
-    pub(crate) fn buffered(&mut self) -> Result<Option<Frame>, Malformed> {
+    pub(crate) fn buffered(&mut self) -> Result<Option<Frame>, MalformedPacket> {
         Frame::take(&mut self.buffer)
     }
 }

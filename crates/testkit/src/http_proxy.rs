@@ -15,18 +15,18 @@ use crate::port::{self, PortLease};
 #[derive(Debug)]
 pub struct HttpProxy {
     lease: PortLease,
-    shared: Arc<Shared>,
+    shared: Arc<TunnelProxyShared>,
     _acceptor: Acceptor,
 }
 
 #[derive(Debug, Default)]
-struct Shared {
-    rules: Mutex<Rules>,
+struct TunnelProxyShared {
+    rules: Mutex<TunnelRules>,
     requests: Mutex<Vec<RequestHead>>,
 }
 
 #[derive(Debug, Default)]
-struct Rules {
+struct TunnelRules {
     /// The local ports for targets whose host name only the proxy knows.
     hosts: HashMap<String, u16>,
     authorization: Option<String>,
@@ -42,7 +42,7 @@ impl HttpProxy {
     pub async fn start() -> Self {
         let lease = PortLease::take();
         let listener = port::listen(&lease).await;
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(TunnelProxyShared::default());
         let of_task = Arc::clone(&shared);
         let acceptor = Acceptor::start(listener, move |client| {
             let shared = Arc::clone(&of_task);
@@ -84,7 +84,7 @@ impl HttpProxy {
     }
 }
 
-impl Shared {
+impl TunnelProxyShared {
     async fn serve(&self, mut client: TcpStream) -> io::Result<()> {
         let Some(request) = RequestHead::read(&mut client).await? else {
             return Ok(());

@@ -8,7 +8,7 @@ use tokio::time::{Instant, sleep};
 use crate::process::{BridgeProcess, Metrics};
 
 /// The pause between two checks.
-const PACE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Where the messages of one binding are, according to `/metrics`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,7 +78,7 @@ impl Ledger {
                 Instant::now() < end,
                 "after {deadline:?} the ledger does not balance, or not yet: {what}\n{ledger}"
             );
-            sleep(PACE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 

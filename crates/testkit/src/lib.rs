@@ -41,7 +41,6 @@ pub mod transport_conformance;
 mod acceptor;
 mod aedes;
 mod certificates;
-mod chance;
 mod client;
 mod collector;
 mod crossing;
@@ -65,6 +64,7 @@ mod program;
 mod prometheus;
 mod proxy;
 mod rabbitmq;
+mod rng;
 mod scripted;
 mod signal;
 mod socket;
@@ -76,16 +76,15 @@ mod websocket_front;
 
 pub use aedes::{AEDES_VERSION, Aedes, aedes_folder};
 pub use certificates::{Authority, Identity};
-pub use chance::Chance;
 pub use client::{ClientOptions, PublishReport, RawClient};
 pub use codec::{
     Ack, AckKind, ConnAck, Connect, Disconnect, Packet, Property, Protocol, Publish, SubAck,
     Subscribe, Unsubscribe,
 };
 pub use collector::Collector;
-pub use crossing::{Crossing, CrossingReport, Disturbance, Loss};
+pub use crossing::{Crossing, CrossingReport, Disturbance, DuplicateCauses};
 pub use failing_store::{FailingStore, Write};
-pub use feeder::{Fed, Feeder, Load};
+pub use feeder::{FeedReport, Feeder, Load};
 pub use http_head::RequestHead;
 pub use http_proxy::HttpProxy;
 pub use installation::{BridgeConfig, Installation};
@@ -98,11 +97,12 @@ pub use numbered::{Tally, number_of, numbered, trickle};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;
 pub use postgres::{Postgres, postgres_folder};
-pub use process::{BridgeProcess, BridgeProcessBuilder, Metrics, Sample};
+pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, Metrics};
 pub use program::find_program;
 pub use prometheus::{Prometheus, promtool};
 pub use proxy::{Cut, Proxy};
 pub use rabbitmq::Rabbitmq;
+pub use rng::Chance;
 pub use scripted::{Behaviour, BrokerConnection, ReceivedPublish, Reply, ScriptedBroker};
 pub use steady_sink::SteadySink;
 pub use terminal::open_terminal;

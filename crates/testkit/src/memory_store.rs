@@ -12,18 +12,18 @@ use bridge_core::{
 
 /// Keeps everything until it is dropped, and answers at once.
 #[derive(Debug, Default)]
-pub struct MemoryStore(Mutex<Inner>);
+pub struct MemoryStore(Mutex<MemoryStoreState>);
 
 #[derive(Debug, Default)]
-struct Inner {
+struct MemoryStoreState {
     last: u64,
-    bindings: HashMap<BindingKey, Views>,
+    bindings: HashMap<BindingKey, BindingViews>,
     /// The error with which puts and moves fail at the moment.
     failing: Option<StoreError>,
 }
 
 #[derive(Debug, Default)]
-struct Views {
+struct BindingViews {
     queue: BTreeMap<Seq, Arc<StoredMessage>>,
     deferred: BTreeMap<Seq, (Arc<StoredMessage>, DeferInfo)>,
     dead: BTreeMap<Seq, (Arc<StoredMessage>, DeadLetterInfo)>,
@@ -42,26 +42,31 @@ impl MemoryStore {
         self.inner().failing = error;
     }
 
-    fn inner(&self) -> MutexGuard<'_, Inner> {
+    fn inner(&self) -> MutexGuard<'_, MemoryStoreState> {
         self.0.lock().unwrap()
     }
 }
 
-impl Inner {
+impl MemoryStoreState {
     fn next(&mut self) -> Seq {
         self.last += 1;
         Seq::new(self.last)
     }
 
-    fn seated(&self, binding: &BindingKey, view: View) -> Vec<Seated> {
+    fn stored_entry(&self, binding: &BindingKey, view: View) -> Vec<Seated> {
         let views = self.bindings.get(binding);
-        views.map_or_else(Vec::new, |views| views.seated(view))
+        views.map_or_else(Vec::new, |views| views.stored_entry(view))
     }
 
     /// The dead letters that match `which`.
-    fn taken(&self, binding: &BindingKey, which: GivenUp) -> Vec<Seated> {
-        let mut all = self.seated(binding, View::DeadLetters);
-        let taken = |seated: &Seated| seated.dead_letter.as_ref().is_some_and(|i| which.takes(i));
+    fn matching(&self, binding: &BindingKey, which: GivenUp) -> Vec<Seated> {
+        let mut all = self.stored_entry(binding, View::DeadLetters);
+        let taken = |stored_entry: &Seated| {
+            stored_entry
+                .dead_letter
+                .as_ref()
+                .is_some_and(|i| which.takes(i))
+        };
         all.retain(taken);
         all
     }
@@ -140,7 +145,7 @@ impl Inner {
     }
 }
 
-impl Views {
+impl BindingViews {
     fn usage(&self) -> Usage {
         let queue = self.queue.values();
         let deferred = self.deferred.values();
@@ -153,7 +158,7 @@ impl Views {
         }
     }
 
-    fn seated(&self, view: View) -> Vec<Seated> {
+    fn stored_entry(&self, view: View) -> Vec<Seated> {
         let seat = |seq: &Seq, message: &Arc<StoredMessage>| Seated {
             seq: *seq,
             message: Ok(message.clone()),
@@ -194,12 +199,12 @@ fn quantity(sizes: impl Iterator<Item = u64>) -> Quantity {
 fn page(all: Vec<Seated>, limit: ReadLimit) -> Vec<Seated> {
     let mut room = limit.bytes;
     let mut page: Vec<Seated> = Vec::new();
-    for seated in all {
-        if !page.is_empty() && (page.len() >= limit.entries || seated.size() > room) {
+    for stored_entry in all {
+        if !page.is_empty() && (page.len() >= limit.entries || stored_entry.size() > room) {
             break;
         }
-        room = room.saturating_sub(seated.size());
-        page.push(seated);
+        room = room.saturating_sub(stored_entry.size());
+        page.push(stored_entry);
     }
     page
 }
@@ -243,8 +248,8 @@ impl Store for MemoryStore {
         after: Option<Seq>,
         limit: ReadLimit,
     ) -> Pending<Vec<Seated>> {
-        let mut all = self.inner().seated(binding, view);
-        all.retain(|seated| Some(seated.seq) > after);
+        let mut all = self.inner().stored_entry(binding, view);
+        all.retain(|stored_entry| Some(stored_entry.seq) > after);
         ready(Ok(page(all, limit)))
     }
 
@@ -255,11 +260,11 @@ impl Store for MemoryStore {
         from: ReadFrom,
         limit: ReadLimit,
     ) -> Pending<Vec<Seated>> {
-        let mut all = self.inner().taken(binding, which);
+        let mut all = self.inner().matching(binding, which);
         match from {
-            ReadFrom::After(after) => all.retain(|seated| Some(seated.seq) > after),
+            ReadFrom::After(after) => all.retain(|stored_entry| Some(stored_entry.seq) > after),
             ReadFrom::Before(before) => {
-                all.retain(|seated| before.is_none_or(|before| seated.seq < before));
+                all.retain(|stored_entry| before.is_none_or(|before| stored_entry.seq < before));
                 all.reverse();
             }
         }
@@ -267,13 +272,13 @@ impl Store for MemoryStore {
     }
 
     fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
-        ready(Ok(self.inner().taken(binding, which).len() as u64))
+        ready(Ok(self.inner().matching(binding, which).len() as u64))
     }
 
     fn usage(&self, binding: &BindingKey) -> Usage {
         let inner = self.inner();
         let views = inner.bindings.get(binding);
-        views.map_or_else(Usage::default, Views::usage)
+        views.map_or_else(Usage::default, BindingViews::usage)
     }
 
     fn bindings(&self) -> Vec<BindingKey> {

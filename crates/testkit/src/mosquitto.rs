@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use listener::{Kind, Listener};
+use listener::{ListenerKind, MosquittoListener};
 
 use crate::certificates::Identity;
 use crate::port::PortLease;
@@ -25,7 +25,7 @@ use crate::signal::{self, Signal};
 use crate::wait::{wait_for, wait_until};
 
 /// How long a broker may take to start, to stop or to reload.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 /// How many times a start is tried: another program may take the port between the check and the
 /// bind.
 const ATTEMPTS: usize = 5;
@@ -56,7 +56,7 @@ pub struct MosquittoBuilder {
     message_size_limit: Option<u32>,
     terse: bool,
     lines: Vec<String>,
-    listeners: Vec<Kind>,
+    listeners: Vec<ListenerKind>,
 }
 
 impl MosquittoBuilder {
@@ -129,39 +129,40 @@ impl MosquittoBuilder {
 
     /// Adds a listener with TLS: [`Mosquitto::tls_port`].
     pub fn tls(mut self, server: &Identity) -> Self {
-        self.listeners.push(Kind::Tls(server.clone()));
+        self.listeners.push(ListenerKind::Tls(server.clone()));
         self
     }
 
     /// Adds a listener with TLS for clients with a certificate from this authority:
     /// [`Mosquitto::mutual_tls_port`].
     pub fn mutual_tls(mut self, server: &Identity, authority: impl Into<PathBuf>) -> Self {
-        let kind = Kind::MutualTls(server.clone(), authority.into());
+        let kind = ListenerKind::MutualTls(server.clone(), authority.into());
         self.listeners.push(kind);
         self
     }
 
     /// Adds a listener with WebSocket: [`Mosquitto::websocket_port`].
     pub fn websocket(mut self) -> Self {
-        self.listeners.push(Kind::WebSocket);
+        self.listeners.push(ListenerKind::WebSocket);
         self
     }
 
     /// Adds a listener with WebSocket over TLS: [`Mosquitto::secure_websocket_port`].
     pub fn secure_websocket(mut self, server: &Identity) -> Self {
-        self.listeners.push(Kind::SecureWebSocket(server.clone()));
+        self.listeners
+            .push(ListenerKind::SecureWebSocket(server.clone()));
         self
     }
 
     /// Adds a listener at `::1`: [`Mosquitto::ipv6_port`].
     pub fn ipv6(mut self) -> Self {
-        self.listeners.push(Kind::Ipv6);
+        self.listeners.push(ListenerKind::Ipv6);
         self
     }
 
     /// Adds a listener at a Unix socket: [`Mosquitto::unix_socket`].
     pub fn unix_socket(mut self) -> Self {
-        self.listeners.push(Kind::Unix);
+        self.listeners.push(ListenerKind::Unix);
         self
     }
 
@@ -189,7 +190,7 @@ impl MosquittoBuilder {
         panic!("mosquitto found no free port in {ATTEMPTS} attempts:\n{failures}");
     }
 
-    fn config(&self, folder: &Path, port: u16, listeners: &[Listener]) -> String {
+    fn config(&self, folder: &Path, port: u16, listeners: &[MosquittoListener]) -> String {
         let folder = folder.display();
         let mut config = format!(
             "listener {port} 127.0.0.1\n\
@@ -248,7 +249,7 @@ impl MosquittoBuilder {
 #[derive(Debug)]
 pub struct Mosquitto {
     lease: PortLease,
-    listeners: Vec<Listener>,
+    listeners: Vec<MosquittoListener>,
     folder: TempDir,
     child: Option<Child>,
 }
@@ -291,37 +292,41 @@ impl Mosquitto {
     /// # Panics
     /// If [`MosquittoBuilder::tls`] was not called. The same applies to the other listeners below.
     pub fn tls_port(&self) -> u16 {
-        self.listener(|kind| matches!(kind, Kind::Tls(_))).port()
+        self.listener(|kind| matches!(kind, ListenerKind::Tls(_)))
+            .port()
     }
 
     /// The port with TLS that requires a client certificate.
     pub fn mutual_tls_port(&self) -> u16 {
-        self.listener(|kind| matches!(kind, Kind::MutualTls(..)))
+        self.listener(|kind| matches!(kind, ListenerKind::MutualTls(..)))
             .port()
     }
 
     /// The port with WebSocket. It accepts every path.
     pub fn websocket_port(&self) -> u16 {
-        self.listener(|kind| matches!(kind, Kind::WebSocket)).port()
+        self.listener(|kind| matches!(kind, ListenerKind::WebSocket))
+            .port()
     }
 
     /// The port with WebSocket over TLS.
     pub fn secure_websocket_port(&self) -> u16 {
-        self.listener(|kind| matches!(kind, Kind::SecureWebSocket(_)))
+        self.listener(|kind| matches!(kind, ListenerKind::SecureWebSocket(_)))
             .port()
     }
 
     /// The port at `::1`.
     pub fn ipv6_port(&self) -> u16 {
-        self.listener(|kind| matches!(kind, Kind::Ipv6)).port()
+        self.listener(|kind| matches!(kind, ListenerKind::Ipv6))
+            .port()
     }
 
     /// The path of the Unix socket.
     pub fn unix_socket(&self) -> &Path {
-        self.listener(|kind| matches!(kind, Kind::Unix)).path()
+        self.listener(|kind| matches!(kind, ListenerKind::Unix))
+            .path()
     }
 
-    fn listener(&self, wanted: impl Fn(&Kind) -> bool) -> &Listener {
+    fn listener(&self, wanted: impl Fn(&ListenerKind) -> bool) -> &MosquittoListener {
         let mut listeners = self.listeners.iter();
         listeners
             .find(|listener| wanted(listener.kind()))
@@ -380,7 +385,7 @@ impl Mosquitto {
         signal::send(self.running(), Signal::HUP);
         // The broker has only one thread: after this log line, it reads the files before the next
         // packet.
-        wait_until("mosquitto reloads its config", PATIENCE, || {
+        wait_until("mosquitto reloads its config", TIMEOUT, || {
             self.log().matches(RELOADED).count() > before
         })
         .await;
@@ -427,7 +432,9 @@ impl Mosquitto {
             .expect("a temporary folder");
         let path = folder.path();
         let kinds = builder.listeners.iter().cloned();
-        let listeners: Vec<_> = kinds.map(|kind| Listener::new(kind, path)).collect();
+        let listeners: Vec<_> = kinds
+            .map(|kind| MosquittoListener::new(kind, path))
+            .collect();
         let config = builder.config(path, lease.port(), &listeners);
         fs::write(path.join("mosquitto.conf"), config).expect("the config is writable");
         if let Some(acl) = &builder.acl {
@@ -473,7 +480,7 @@ impl Mosquitto {
             String::from_utf8_lossy(bytes.get(before..).unwrap_or_default()).into_owned()
         };
         let started = async {
-            wait_for("mosquitto starts", PATIENCE, async || {
+            wait_for("mosquitto starts", TIMEOUT, async || {
                 if child
                     .try_wait()
                     .expect("the child can be waited for")
@@ -493,7 +500,7 @@ impl Mosquitto {
             connection.shutdown().await?;
             connection.read_to_end(&mut Vec::new()).await
         };
-        match timeout(PATIENCE, answered).await {
+        match timeout(TIMEOUT, answered).await {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(error)) => Err(format!("{error}\n{}", new_log())),
             Err(_) => Err(format!("mosquitto does not answer\n{}", new_log())),
@@ -505,7 +512,7 @@ impl Mosquitto {
         // A halted process handles SIGTERM only after it is resumed.
         signal::send(&child, Signal::CONT);
         signal::send(&child, with);
-        timeout(PATIENCE, child.wait())
+        timeout(TIMEOUT, child.wait())
             .await
             .unwrap_or_else(|_| panic!("mosquitto did not end after {with:?}"))
             .expect("the child can be waited for");

@@ -11,7 +11,7 @@ use crate::port::PortLease;
 use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A running NATS server with default settings, except for `ack_wait`: it sends an unacknowledged
 /// message again after 5 s instead of 30 s.
@@ -80,7 +80,7 @@ impl Nats {
         let mut command = Command::new(program);
         command.arg("-c").arg(&config);
         let mut server = Server::start(&mut command, &folder.path().join("log"));
-        wait_for("NATS starts", PATIENCE, async || {
+        wait_for("NATS starts", TIMEOUT, async || {
             assert!(!server.has_ended(), "NATS ended:\n{}", server.log());
             TcpStream::connect(("127.0.0.1", mqtt.port())).await.ok()
         })

@@ -27,14 +27,14 @@ pub fn numbered(topic: &str, number: u64, size: usize) -> Publish {
 /// Publishes a few hundred numbered messages per second below the topic `t`, until `stop` is called.
 /// Returns the number of messages.
 pub async fn trickle(port: u16, mut stop: oneshot::Receiver<()>) -> u64 {
-    const AT_ONCE: u64 = 20;
+    const BATCH_SIZE: u64 = 20;
     let client = RawClient::connect(port, "trickle").await;
     let mut client = client.expect("a broker that accepts the client");
     let mut published = 0;
     while stop.try_recv().is_err() {
-        let batch = (published..published + AT_ONCE).map(|number| numbered("t", number, 64));
+        let batch = (published..published + BATCH_SIZE).map(|number| numbered("t", number, 64));
         client.publish_all(batch, 20).await.expect_all_accepted();
-        published += AT_ONCE;
+        published += BATCH_SIZE;
         sleep(Duration::from_millis(50)).await;
     }
     client.disconnect().await.expect("a connection to close");

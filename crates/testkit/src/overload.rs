@@ -19,7 +19,7 @@ use clap::ValueEnum;
 use serde_json::json;
 use tokio::time::{Instant, interval, sleep};
 
-use self::destination::Destination;
+use self::destination::DestinationServer;
 pub use self::destination::{Fault, Transport};
 pub use self::report::OverloadReport;
 use crate::{
@@ -76,10 +76,10 @@ pub struct Overload {
 }
 
 /// All participants of a run.
-struct Stage {
+struct OverloadSetup {
     bridge: BridgeProcess,
     source: Mosquitto,
-    destination: Destination,
+    destination: DestinationServer,
     healthy: Option<(Collector, Mosquitto)>,
     publisher: RawClient,
     _installation: Installation,
@@ -146,7 +146,7 @@ impl Overload {
     pub async fn read_rate(self, program: &Path, delivery: &str) -> f64 {
         // Enough for some seconds: `store_and_forward` waits once for 50 ms before it writes.
         const BACKLOG: u32 = 250_000;
-        const LONGEST: Duration = Duration::from_secs(3);
+        const MAX_DURATION: Duration = Duration::from_secs(3);
         let source = Mosquitto::builder().stock().max_queued_messages(BACKLOG);
         let stage = self.start(program, source, Some(delivery)).await;
         stage.destination.cause(self.fault, self.rate * self.size());
@@ -164,7 +164,7 @@ impl Overload {
             sleep(Duration::from_millis(50)).await;
             let stored = u32::try_from(stage.ledger().await.queued).unwrap();
             // Stop before the source is empty, so that no idle time is measured.
-            if stored >= BACKLOG * 3 / 4 || began.elapsed() > LONGEST {
+            if stored >= BACKLOG * 3 / 4 || began.elapsed() > MAX_DURATION {
                 return f64::from(stored) / began.elapsed().as_secs_f64();
             }
         }
@@ -194,9 +194,9 @@ impl Overload {
         program: &Path,
         source: MosquittoBuilder,
         delivery: Option<&str>,
-    ) -> Stage {
+    ) -> OverloadSetup {
         let source = source.start().await;
-        let destination = Destination::start(self.destination).await;
+        let destination = DestinationServer::start(self.destination).await;
         let (url, address) = destination.url_and_address();
         // The configuration of the README, with a monitor instead of the admin API.
         let mut config = json!({
@@ -250,7 +250,7 @@ impl Overload {
             .unwrap();
         let delivered = |ledger: &Ledger| ledger.delivered > 0;
         Ledger::until(&bridge, BINDING, "the first message", TIMEOUT, delivered).await;
-        Stage {
+        OverloadSetup {
             bridge,
             source,
             destination,
@@ -297,7 +297,7 @@ impl Overload {
     }
 }
 
-impl Stage {
+impl OverloadSetup {
     async fn ledger(&self) -> Ledger {
         Ledger::of(&self.bridge.metrics().await, BINDING.0, BINDING.1)
     }

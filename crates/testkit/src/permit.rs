@@ -10,7 +10,7 @@ use tokio::sync::Notify;
 #[derive(Debug)]
 pub struct ScriptedPermit {
     permission: Mutex<Permission>,
-    told: Notify,
+    changed: Notify,
 }
 
 impl ScriptedPermit {
@@ -18,14 +18,14 @@ impl ScriptedPermit {
     pub fn new(permission: Permission) -> Self {
         Self {
             permission: Mutex::new(permission),
-            told: Notify::new(),
+            changed: Notify::new(),
         }
     }
 
     /// Sets the permission.
     pub fn set(&self, permission: Permission) {
         *self.lock() = permission;
-        self.told.notify_waiters();
+        self.changed.notify_waiters();
     }
 
     /// Grants the permission until `until`. Writes are allowed for `grace` longer.
@@ -63,12 +63,12 @@ impl Permit for ScriptedPermit {
     fn changed(&self, seen: Permission) -> BoxFuture<'_, Permission> {
         Box::pin(async move {
             loop {
-                let told = self.told.notified();
+                let changed = self.changed.notified();
                 let now = self.now();
                 if now != seen {
                     return now;
                 }
-                told.await;
+                changed.await;
             }
         })
     }

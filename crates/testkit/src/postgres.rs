@@ -20,7 +20,7 @@ use crate::signal::{self, Signal};
 use crate::wait::wait_for;
 
 /// How long a server may take to start or to stop.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 const SUPERUSER: &str = "postgres";
 
 /// A running PostgreSQL with the database [`Postgres::DATABASE`]. Its owner is the user
@@ -317,7 +317,7 @@ impl Postgres {
             .spawn()
             .unwrap_or_else(|error| panic!("postgres cannot be executed: {error}"));
         self.child = Some(child);
-        wait_for("PostgreSQL starts", PATIENCE, async || {
+        wait_for("PostgreSQL starts", TIMEOUT, async || {
             let status = self.child.as_mut().and_then(|child| child.try_wait().ok());
             assert!(
                 !matches!(status, Some(Some(_))),
@@ -339,7 +339,7 @@ impl Postgres {
             return;
         };
         signal::send(&child, how);
-        match timeout(PATIENCE, child.wait()).await {
+        match timeout(TIMEOUT, child.wait()).await {
             Ok(ended) => drop(ended.expect("the child can be waited for")),
             Err(elapsed) => panic!("PostgreSQL does not stop, {elapsed}:\n{}", self.log()),
         }
@@ -368,7 +368,7 @@ impl Postgres {
             command.arg(last);
         }
         let output = command.stdin(Stdio::null()).kill_on_drop(true).output();
-        let output = timeout(PATIENCE, output)
+        let output = timeout(TIMEOUT, output)
             .await
             .unwrap_or_else(|_| panic!("{program} does not end"))
             .unwrap_or_else(|error| panic!("{program} cannot be executed: {error}"));

@@ -12,16 +12,16 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
-pub use metrics::{Metrics, Sample};
+pub use metrics::{MetricSample, Metrics};
 
 use crate::http;
 use crate::signal::{self, Signal};
 use crate::wait::wait_for;
 
 /// How long the process may take until it is ready, and until it ends.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two checks whether it is ready.
-const PACE: Duration = Duration::from_millis(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The command to run; created by [`BridgeProcess::builder`].
 #[derive(Debug, Clone)]
@@ -126,7 +126,7 @@ impl BridgeProcess {
     pub async fn ready(&mut self) {
         let port = self.monitor_port();
         let path = self.command.ready_path.clone();
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         loop {
             let answer = http::get(port, &path).await;
             if matches!(&answer, Ok(answer) if answer.status == 200) {
@@ -138,7 +138,7 @@ impl BridgeProcess {
                 "the process is not ready; ended: {ended:?}; latest answer: {answer:?}\n{}",
                 self.output()
             );
-            sleep(PACE).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
@@ -168,7 +168,7 @@ impl BridgeProcess {
     /// If the process ends before that, or has no metrics within a minute; the message contains its
     /// output.
     pub async fn first_metrics(&mut self) -> Metrics {
-        wait_for("the monitor answers", PATIENCE, async || {
+        wait_for("the monitor answers", TIMEOUT, async || {
             if let Some(status) = self.try_wait() {
                 panic!("the process has ended: {status}\n{}", self.output());
             }
@@ -221,9 +221,9 @@ impl BridgeProcess {
     /// If it does not end within a minute; the message contains its output.
     pub async fn wait(&mut self) -> ExitStatus {
         let child = self.child.as_mut().expect("the process runs");
-        let Ok(status) = timeout(PATIENCE, child.wait()).await else {
+        let Ok(status) = timeout(TIMEOUT, child.wait()).await else {
             panic!(
-                "the process still runs after {PATIENCE:?}:\n{}",
+                "the process still runs after {TIMEOUT:?}:\n{}",
                 self.output()
             );
         };

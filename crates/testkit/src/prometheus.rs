@@ -14,7 +14,7 @@ use crate::port::PortLease;
 use crate::program::{Server, find_program, installed};
 use crate::wait::wait_for;
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A running Prometheus, which scrapes its targets every second. It is killed on drop.
 #[derive(Debug)]
@@ -63,7 +63,7 @@ impl Prometheus {
             folder,
             targets: Mutex::default(),
         };
-        wait_for("Prometheus answers", PATIENCE, async || {
+        wait_for("Prometheus answers", TIMEOUT, async || {
             let ended = prometheus.server.has_ended();
             assert!(!ended, "{}", prometheus.server.log());
             let answer = http::get(prometheus.port.port(), "/-/ready").await.ok()?;
@@ -94,7 +94,7 @@ impl Prometheus {
     /// If this does not happen in time.
     pub async fn until(&self, alert: &str, port: Option<u16>, fires: bool) {
         let what = if fires { "fires" } else { "is over" };
-        wait_for(&format!("{alert} {what}"), PATIENCE, async || {
+        wait_for(&format!("{alert} {what}"), TIMEOUT, async || {
             let answer = http::get(self.port.port(), "/api/v1/alerts").await.ok()?;
             let answer: Value = serde_json::from_str(&answer.body).ok()?;
             let alerts = answer["data"]["alerts"].as_array()?;

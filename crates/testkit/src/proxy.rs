@@ -17,7 +17,7 @@ use crate::port::{self, PortLease};
 /// The maximum number of pieces of data in the proxy in each direction. With a long delay, the
 /// proxy has to hold everything that arrives during the delay. Otherwise it would slow down the
 /// sender.
-const PIECES: usize = 1 << 16;
+const MAX_CHUNKS: usize = 1 << 16;
 /// With a limited bandwidth, data passes in pieces of at most this size, like TCP on Ethernet.
 const SEGMENT: usize = 1_460;
 /// A timer may be this late without costing bandwidth.
@@ -36,7 +36,7 @@ pub enum Cut {
 
 /// What the proxy does with bytes.
 #[derive(Debug, Clone, Copy, Default)]
-struct Line {
+struct LinkConditions {
     to_server_stalled: bool,
     to_client_stalled: bool,
     delay: Duration,
@@ -45,13 +45,13 @@ struct Line {
 
 /// One direction of the line. All connections share its bandwidth.
 #[derive(Debug)]
-struct Direction {
-    stalled: fn(&Line) -> bool,
+struct ProxyDirection {
+    stalled: fn(&LinkConditions) -> bool,
     busy_until: Mutex<Instant>,
 }
 
-impl Direction {
-    fn new(stalled: fn(&Line) -> bool) -> Self {
+impl ProxyDirection {
+    fn new(stalled: fn(&LinkConditions) -> bool) -> Self {
         Self {
             stalled,
             busy_until: Mutex::new(Instant::now()),
@@ -68,11 +68,11 @@ impl Direction {
 }
 
 #[derive(Debug)]
-struct Shared {
+struct ProxyShared {
     upstream: u16,
-    line: watch::Sender<Line>,
-    to_server: Direction,
-    to_client: Direction,
+    line: watch::Sender<LinkConditions>,
+    to_server: ProxyDirection,
+    to_client: ProxyDirection,
     cut: broadcast::Sender<Cut>,
     /// The number of bytes until a cut.
     until_cut: Mutex<Option<usize>>,
@@ -84,7 +84,7 @@ struct Shared {
 #[derive(Debug)]
 pub struct Proxy {
     lease: PortLease,
-    shared: Arc<Shared>,
+    shared: Arc<ProxyShared>,
     acceptor: Option<JoinHandle<()>>,
 }
 
@@ -96,11 +96,11 @@ impl Proxy {
     pub async fn start(upstream: u16) -> Self {
         let mut proxy = Self {
             lease: PortLease::take(),
-            shared: Arc::new(Shared {
+            shared: Arc::new(ProxyShared {
                 upstream,
                 line: watch::Sender::default(),
-                to_server: Direction::new(|line| line.to_server_stalled),
-                to_client: Direction::new(|line| line.to_client_stalled),
+                to_server: ProxyDirection::new(|line| line.to_server_stalled),
+                to_client: ProxyDirection::new(|line| line.to_client_stalled),
                 cut: broadcast::Sender::new(16),
                 until_cut: Mutex::default(),
                 accepted: AtomicUsize::new(0),
@@ -227,7 +227,7 @@ impl Drop for Proxy {
 }
 
 /// Forwards one connection until it ends or is cut.
-async fn carry(mut client: TcpStream, shared: Arc<Shared>, mut cut: broadcast::Receiver<Cut>) {
+async fn carry(mut client: TcpStream, shared: Arc<ProxyShared>, mut cut: broadcast::Receiver<Cut>) {
     let Ok(mut server) = TcpStream::connect(("127.0.0.1", shared.upstream)).await else {
         let _ = client.set_zero_linger();
         return;
@@ -279,11 +279,11 @@ async fn drain(stream: &mut TcpStream) {
 async fn pump(
     mut from: ReadHalf<'_>,
     mut to: WriteHalf<'_>,
-    shared: &Shared,
-    direction: &Direction,
+    shared: &ProxyShared,
+    direction: &ProxyDirection,
 ) -> io::Result<()> {
     let stalled = direction.stalled;
-    let (sender, mut receiver) = mpsc::channel::<(Instant, Vec<u8>)>(PIECES);
+    let (sender, mut receiver) = mpsc::channel::<(Instant, Vec<u8>)>(MAX_CHUNKS);
     let mut reading = shared.line.subscribe();
     let mut writing = shared.line.subscribe();
     let read = async move {
@@ -328,7 +328,7 @@ async fn pump(
 }
 
 /// Waits until this direction is not stalled.
-async fn flowing(line: &mut watch::Receiver<Line>, stalled: fn(&Line) -> bool) {
+async fn flowing(line: &mut watch::Receiver<LinkConditions>, stalled: fn(&LinkConditions) -> bool) {
     // An error means that the proxy is gone and its tasks are about to end.
     let _ = line.wait_for(|line| !stalled(line)).await;
 }

@@ -15,7 +15,7 @@ use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
 /// How long RabbitMQ may take to start. It needs ten seconds on an idle machine.
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A running RabbitMQ. The supported version of MQTT depends on its plugin: 3.1.1 before RabbitMQ
 /// 3.13. It is killed on drop.
@@ -96,7 +96,7 @@ impl Rabbitmq {
             // With fewer threads, it starts faster beside other tests.
             .env("RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS", "+S 1:1 +A 4");
         let mut server = Server::start(&mut command, &path("out"));
-        wait_for("RabbitMQ starts", PATIENCE, async || {
+        wait_for("RabbitMQ starts", TIMEOUT, async || {
             assert!(!server.has_ended(), "RabbitMQ ended:\n{}", server.log());
             if !server.log().contains("Starting broker... completed") {
                 return None;

@@ -15,7 +15,7 @@ pub use connection::BrokerConnection;
 
 use crate::codec::{Connect, Disconnect, Packet, Protocol};
 use crate::port::{self, PortLease};
-use crate::socket::Socket;
+use crate::socket::SharedSocket;
 
 /// A scripted broker on 127.0.0.1. On drop, all its connections are closed.
 ///
@@ -27,32 +27,32 @@ use crate::socket::Socket;
 #[derive(Debug)]
 pub struct ScriptedBroker {
     lease: PortLease,
-    shared: Arc<Shared>,
+    shared: Arc<ScriptedBrokerShared>,
     acceptor: JoinHandle<()>,
 }
 
 /// The records and the open connections.
 #[derive(Debug, Default)]
-struct Shared {
+struct ScriptedBrokerShared {
     accepted: AtomicUsize,
     open: AtomicUsize,
     packets: Mutex<Vec<(usize, Packet)>>,
     publishes: Mutex<Vec<ReceivedPublish>>,
-    sockets: Mutex<Vec<Open>>,
+    sockets: Mutex<Vec<OpenConnection>>,
     failures: Mutex<Vec<String>>,
 }
 
 /// A connection that is open.
 #[derive(Debug, Clone)]
-struct Open {
+struct OpenConnection {
     number: usize,
-    socket: Socket,
+    socket: SharedSocket,
     protocol: Protocol,
     /// Known after CONNECT.
     client_id: Option<String>,
 }
 
-impl Open {
+impl OpenConnection {
     async fn send(&self, packet: &Packet) {
         let bytes = packet.encode_as(self.protocol);
         // The connection may end at this moment; the script will notice.
@@ -60,7 +60,7 @@ impl Open {
     }
 
     /// Sends DISCONNECT if the version allows it, and ends the connection for the script.
-    async fn dismiss(&self, disconnect: Disconnect) {
+    async fn disconnect_taken_over(&self, disconnect: Disconnect) {
         if self.protocol == Protocol::V5 {
             self.send(&Packet::Disconnect(disconnect)).await;
         }
@@ -80,7 +80,7 @@ impl ScriptedBroker {
     {
         let lease = PortLease::take();
         let listener = port::listen(&lease).await;
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(ScriptedBrokerShared::default());
         let acceptor = tokio::spawn(serve(listener, Arc::clone(&shared), script));
         Self {
             lease,
@@ -170,7 +170,7 @@ impl ScriptedBroker {
         }
     }
 
-    fn sockets(&self) -> Vec<Open> {
+    fn sockets(&self) -> Vec<OpenConnection> {
         lock(&self.shared.sockets).clone()
     }
 }
@@ -186,7 +186,7 @@ impl Drop for ScriptedBroker {
 }
 
 /// Accepts connections and runs their scripts. The scripts end with this task.
-async fn serve<S, F>(listener: TcpListener, shared: Arc<Shared>, script: S)
+async fn serve<S, F>(listener: TcpListener, shared: Arc<ScriptedBrokerShared>, script: S)
 where
     S: Fn(BrokerConnection) -> F,
     F: Future<Output = ()> + Send + 'static,
@@ -197,7 +197,7 @@ where
             accepted = listener.accept() => {
                 let Ok((stream, _)) = accepted else { continue };
                 // The client may have closed the connection already.
-                let Ok(socket) = Socket::new(stream) else { continue };
+                let Ok(socket) = SharedSocket::new(stream) else { continue };
                 let number = shared.accepted.fetch_add(1, Ordering::SeqCst);
                 scripts.spawn(script(BrokerConnection::new(socket, number, Arc::clone(&shared))));
             }

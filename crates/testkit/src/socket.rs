@@ -12,21 +12,21 @@ use tokio::sync::{Mutex, watch};
 /// The shared stream. The socket is closed when the last handle is dropped. The halves of a tokio
 /// stream send a FIN earlier, which would prevent a RST.
 #[derive(Debug, Clone)]
-pub(crate) struct Socket(Arc<Inner>);
+pub(crate) struct SharedSocket(Arc<SharedSocketState>);
 
 #[derive(Debug)]
-struct Inner {
+struct SharedSocketState {
     stream: TcpStream,
     /// Locked during a whole write, so that two writes never mix.
     writing: Mutex<()>,
     ended: watch::Sender<bool>,
 }
 
-impl Socket {
+impl SharedSocket {
     pub(crate) fn new(stream: TcpStream) -> io::Result<Self> {
         // Otherwise an answer would wait for the delayed acknowledgement of the peer.
         stream.set_nodelay(true)?;
-        Ok(Self(Arc::new(Inner {
+        Ok(Self(Arc::new(SharedSocketState {
             stream,
             writing: Mutex::default(),
             ended: watch::Sender::new(false),
@@ -66,19 +66,19 @@ impl Socket {
         let _ = self.0.stream.set_zero_linger();
     }
 
-    /// Makes all calls of [`Socket::ended`] return.
+    /// Makes all calls of [`SharedSocket::ended`] return.
     pub(crate) fn end(&self) {
         self.0.ended.send_replace(true);
     }
 
-    /// Waits for [`Socket::end`].
+    /// Waits for [`SharedSocket::end`].
     pub(crate) async fn ended(&self) {
         // The sender lives as long as `self`.
         let _ = self.0.ended.subscribe().wait_for(|ended| *ended).await;
     }
 }
 
-impl AsyncRead for Socket {
+impl AsyncRead for SharedSocket {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,

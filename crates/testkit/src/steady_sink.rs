@@ -11,10 +11,10 @@ use bridge_core::{
 /// A destination that is always connected and gives every message the same answer. At first it
 /// accepts all messages.
 #[derive(Debug)]
-pub struct SteadySink(Mutex<State>);
+pub struct SteadySink(Mutex<SteadySinkState>);
 
 #[derive(Debug)]
-struct State {
+struct SteadySinkState {
     answer: Answer,
     offered: u64,
     accepted: Vec<String>,
@@ -22,7 +22,7 @@ struct State {
 
 impl Default for SteadySink {
     fn default() -> Self {
-        Self(Mutex::new(State {
+        Self(Mutex::new(SteadySinkState {
             answer: answered(0),
             offered: 0,
             accepted: Vec::new(),
@@ -54,7 +54,7 @@ impl SteadySink {
         self.state().accepted.clone()
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, SteadySinkState> {
         self.0.lock().unwrap()
     }
 }

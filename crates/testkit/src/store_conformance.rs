@@ -149,7 +149,7 @@ pub fn a_message_comes_back_as_it_was(test: &mut dyn StoreUnderTest) {
     let page = read(store, "a", View::Queue);
     let found: Vec<_> = page
         .into_iter()
-        .map(|seated| seated.message.unwrap())
+        .map(|stored_entry| stored_entry.message.unwrap())
         .collect();
     assert_eq!(found, expected);
 }
@@ -392,7 +392,9 @@ pub fn a_page_is_bounded_and_goes_on_where_the_last_one_ended(test: &mut dyn Sto
     let page = |view, after, entries, bytes| {
         let limit = ReadLimit { entries, bytes };
         let page = block_on(store.read(&key("a"), view, after, limit)).unwrap();
-        page.iter().map(|seated| seated.seq).collect::<Vec<_>>()
+        page.iter()
+            .map(|stored_entry| stored_entry.seq)
+            .collect::<Vec<_>>()
     };
     for (view, all) in [(View::Queue, &all[..5]), (View::DeadLetters, &all[5..])] {
         assert_eq!(page(view, None, 2, u64::MAX), &all[..2]);
@@ -448,7 +450,7 @@ pub fn nothing_overtakes_a_failure(test: &mut dyn StoreUnderTest) {
 }
 
 /// After reopening, a durable store has the same entries in all three views, in the same order and
-/// with the same circumstances.
+/// with the same refusal details.
 pub fn i07_what_was_acknowledged_is_there_after_reopening(test: &mut dyn StoreUnderTest) {
     let store = test.store();
     let all: Vec<Seq> = (0..6).map(|number| put(store, number)).collect();

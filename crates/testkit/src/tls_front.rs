@@ -69,7 +69,7 @@ impl TlsFrontBuilder {
     pub async fn start(self, upstream: u16) -> TlsFront {
         let lease = PortLease::take();
         let listener = port::listen(&lease).await;
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(TlsFrontShared {
             config: Mutex::new(self.config()),
             handshakes: Mutex::default(),
             failures: Mutex::default(),
@@ -125,12 +125,12 @@ impl TlsFrontBuilder {
 pub struct TlsFront {
     lease: PortLease,
     builder: TlsFrontBuilder,
-    shared: Arc<Shared>,
+    shared: Arc<TlsFrontShared>,
     _acceptor: Acceptor,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct TlsFrontShared {
     config: Mutex<Arc<ServerConfig>>,
     handshakes: Mutex<Vec<Handshake>>,
     failures: Mutex<Vec<String>>,
@@ -174,7 +174,7 @@ impl TlsFront {
     }
 }
 
-impl Shared {
+impl TlsFrontShared {
     async fn carry(&self, client: TcpStream, upstream: u16) -> io::Result<()> {
         let config = Arc::clone(&lock(&self.config));
         let mut client = match TlsAcceptor::from(config).accept(client).await {

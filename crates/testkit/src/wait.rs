@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
 /// The pause between two checks of a condition.
-const PACE: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Waits until `condition` is true. The test fails if this does not happen within `deadline`.
 ///
@@ -33,6 +33,6 @@ pub async fn wait_for<T>(
             Instant::now() < end,
             "this did not happen within {deadline:?}: {what}"
         );
-        sleep(PACE).await;
+        sleep(POLL_INTERVAL).await;
     }
 }

@@ -88,8 +88,8 @@ impl WebSocketFrontBuilder {
     pub async fn start(self, upstream: u16) -> WebSocketFront {
         let lease = PortLease::take();
         let listener = port::listen(&lease).await;
-        let shared = Arc::new(Shared {
-            how: self,
+        let shared = Arc::new(WebSocketFrontShared {
+            settings: self,
             seen: Mutex::default(),
         });
         let of_task = Arc::clone(&shared);
@@ -110,18 +110,18 @@ impl WebSocketFrontBuilder {
 #[derive(Debug)]
 pub struct WebSocketFront {
     lease: PortLease,
-    shared: Arc<Shared>,
+    shared: Arc<WebSocketFrontShared>,
     _acceptor: Acceptor,
 }
 
 #[derive(Debug)]
-struct Shared {
-    how: WebSocketFrontBuilder,
-    seen: Mutex<Seen>,
+struct WebSocketFrontShared {
+    settings: WebSocketFrontBuilder,
+    seen: Mutex<WebSocketTraffic>,
 }
 
 #[derive(Debug, Default)]
-struct Seen {
+struct WebSocketTraffic {
     requests: Vec<RequestHead>,
     pongs: usize,
     closes: Vec<Option<u16>>,
@@ -160,8 +160,8 @@ impl WebSocketFront {
     }
 }
 
-impl Shared {
-    fn seen(&self) -> MutexGuard<'_, Seen> {
+impl WebSocketFrontShared {
+    fn seen(&self) -> MutexGuard<'_, WebSocketTraffic> {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -173,7 +173,7 @@ impl Shared {
         let upgraded = answer.starts_with(b"HTTP/1.1 101");
         self.seen().requests.push(request);
         client.write_all(&answer).await?;
-        if !upgraded || self.how.answer.is_some() {
+        if !upgraded || self.settings.answer.is_some() {
             return client.shutdown().await;
         }
         let mut server = TcpStream::connect(("127.0.0.1", upstream)).await?;
@@ -189,7 +189,7 @@ impl Shared {
     }
 
     fn answer(&self, request: &RequestHead) -> Vec<u8> {
-        if let Some(answer) = &self.how.answer {
+        if let Some(answer) = &self.settings.answer {
             return answer.clone();
         }
         let Some(key) = request.header("sec-websocket-key") else {
@@ -197,8 +197,8 @@ impl Shared {
         };
         let asked = request.header("sec-websocket-protocol").unwrap_or_default();
         let first = asked.split(',').next().map(str::trim);
-        let agreed = self.how.subprotocol.as_deref().or(first);
-        let agreed = agreed.filter(|name| !self.how.no_subprotocol && !name.is_empty());
+        let agreed = self.settings.subprotocol.as_deref().or(first);
+        let agreed = agreed.filter(|name| !self.settings.no_subprotocol && !name.is_empty());
         let agreed = agreed.map_or(String::new(), |name| {
             format!("Sec-WebSocket-Protocol: {name}\r\n")
         });
@@ -286,14 +286,14 @@ impl Shared {
                 sleep(LINGER).await;
                 return Ok(());
             }
-            let fragment = self.how.fragment.unwrap_or(read);
+            let fragment = self.settings.fragment.unwrap_or(read);
             let fragments = buffer[..read].chunks(fragment);
             let last = fragments.len() - 1;
             for (number, fragment) in fragments.enumerate() {
-                if self.how.pings {
+                if self.settings.pings {
                     write_frame(to_client, FINAL | PING, b"?").await?;
                 }
-                let opcode = match (number, self.how.text) {
+                let opcode = match (number, self.settings.text) {
                     (0, true) => TEXT,
                     (0, false) => BINARY,
                     _ => CONTINUATION,

@@ -6,12 +6,13 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 
 use super::{
-    Bytes, FrameReader, HashSet, Packet, Property, RawClient, Sent, Socket, VecDeque, in_time,
+    Bytes, FrameReader, HashSet, Packet, Property, PublishTracker, RawClient, SharedSocket,
+    VecDeque, with_timeout,
 };
 use crate::codec::{Connect, Protocol, Will};
 
 /// How long to wait for CONNACK.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The options for a connection: by default a clean start and no keep-alive.
 #[derive(Debug, Clone)]
@@ -89,7 +90,7 @@ impl ClientOptions {
         let protocol = self.connect.protocol;
         let work = async {
             let stream = TcpStream::connect(("127.0.0.1", port)).await?;
-            let socket = Socket::new(stream)?;
+            let socket = SharedSocket::new(stream)?;
             let mut reader = FrameReader::new(socket.clone());
             socket
                 .write_all(&Packet::Connect(self.connect).encode())
@@ -123,10 +124,10 @@ impl ClientOptions {
                 inbox: VecDeque::new(),
                 control: VecDeque::new(),
                 unreleased: HashSet::new(),
-                sent: Sent::new(),
+                sent: PublishTracker::new(),
                 disconnected: None,
             })
         };
-        in_time("CONNACK", PATIENCE, work).await
+        with_timeout("CONNACK", TIMEOUT, work).await
     }
 }

@@ -2,8 +2,8 @@
 
 use bytes::{Buf, Bytes};
 
-use super::property::{Properties, Property, get_properties, put_properties};
-use super::wire::{Malformed, Wire, put_binary, put_var_int};
+use super::property::{Property, RawProperties, get_properties, put_properties};
+use super::wire::{MalformedPacket, Wire, put_binary, put_var_int};
 use super::{Frame, Protocol, Publish};
 
 /// One control packet.
@@ -38,7 +38,7 @@ pub struct Connect {
     /// Keep alive in seconds; 0 means none.
     pub keep_alive: u16,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
     /// The will.
     pub will: Option<Will>,
     /// User name.
@@ -55,7 +55,7 @@ pub struct Will {
     pub payload: Bytes,
     pub qos: u8,
     pub retain: bool,
-    pub properties: Properties,
+    pub properties: RawProperties,
 }
 
 /// CONNACK.
@@ -66,7 +66,7 @@ pub struct ConnAck {
     /// Reason code; in MQTT 3.1.1, return code.
     pub code: u8,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
 }
 
 impl ConnAck {
@@ -100,7 +100,7 @@ pub struct Ack {
     /// Reason code.
     pub code: u8,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
 }
 
 /// SUBSCRIBE.
@@ -109,7 +109,7 @@ pub struct Subscribe {
     /// Packet identifier.
     pub id: u16,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
     /// Topic filters with their options byte.
     pub filters: Vec<(String, u8)>,
 }
@@ -120,7 +120,7 @@ pub struct SubAck {
     /// Packet identifier.
     pub id: u16,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
     /// A reason code for each filter.
     pub codes: Vec<u8>,
 }
@@ -131,7 +131,7 @@ pub struct Unsubscribe {
     /// Packet identifier.
     pub id: u16,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
     /// Topic filters.
     pub filters: Vec<String>,
 }
@@ -142,7 +142,7 @@ pub struct Disconnect {
     /// Reason code.
     pub code: u8,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
 }
 
 impl Ack {
@@ -262,7 +262,7 @@ impl Packet {
     /// # Errors
     ///
     /// The errors of [`Self::decode_as`].
-    pub fn decode(frame: Frame) -> Result<Self, Malformed> {
+    pub fn decode(frame: Frame) -> Result<Self, MalformedPacket> {
         Self::decode_as(frame, Protocol::V5)
     }
 
@@ -272,7 +272,7 @@ impl Packet {
     ///
     /// Fails if the packet type is unknown, a field or property is invalid or incomplete, or bytes
     /// are left after the last field.
-    pub fn decode_as(frame: Frame, protocol: Protocol) -> Result<Self, Malformed> {
+    pub fn decode_as(frame: Frame, protocol: Protocol) -> Result<Self, MalformedPacket> {
         let Frame { first, mut body } = frame;
         let from = &mut body;
         let packet = match first {
@@ -298,11 +298,11 @@ impl Packet {
                 properties: properties_or_none(from, protocol)?,
             }),
             0xF0 => Self::Auth(from.split_off(0)),
-            other => return Err(Malformed::PacketType(other)),
+            other => return Err(MalformedPacket::PacketType(other)),
         };
         match body.len() {
             0 => Ok(packet),
-            left => Err(Malformed::Trailing(left)),
+            left => Err(MalformedPacket::Trailing(left)),
         }
     }
 }
@@ -338,13 +338,13 @@ impl Connect {
         }
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         let name = String::get(from)?;
         let level = u8::get(from)?;
         let protocol = match (name.as_str(), level) {
             ("MQTT", 4) => Protocol::V311,
             ("MQTT", 5) => Protocol::V5,
-            _ => return Err(Malformed::Protocol { name, level }),
+            _ => return Err(MalformedPacket::Protocol { name, level }),
         };
         let flags = u8::get(from)?;
         let has = |bit: u8| flags & bit != 0;
@@ -356,7 +356,7 @@ impl Connect {
             client_id: String::get(from)?,
             will: has(0x04)
                 .then(|| {
-                    Ok::<_, Malformed>(Will {
+                    Ok::<_, MalformedPacket>(Will {
                         properties: get_properties(from, protocol)?,
                         topic: String::get(from)?,
                         payload: Bytes::get(from)?,
@@ -381,7 +381,7 @@ impl Ack {
         kind: AckKind,
         from: &mut Bytes,
         protocol: Protocol,
-    ) -> Result<Self, Malformed> {
+    ) -> Result<Self, MalformedPacket> {
         Ok(Self {
             kind,
             id: u16::get(from)?,
@@ -392,7 +392,7 @@ impl Ack {
 }
 
 impl Subscribe {
-    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, MalformedPacket> {
         let mut subscribe = Self {
             id: u16::get(from)?,
             properties: get_properties(from, protocol)?,
@@ -407,7 +407,7 @@ impl Subscribe {
 }
 
 impl Unsubscribe {
-    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, MalformedPacket> {
         let mut unsubscribe = Self {
             id: u16::get(from)?,
             properties: get_properties(from, protocol)?,
@@ -427,7 +427,7 @@ impl SubAck {
         out.extend_from_slice(&self.codes);
     }
 
-    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, MalformedPacket> {
         Ok(Self {
             id: u16::get(from)?,
             properties: get_properties(from, protocol)?,
@@ -446,7 +446,10 @@ fn code_or_success(from: &mut Bytes, protocol: Protocol) -> u8 {
 }
 
 /// Reads properties. If there are none, their length may be missing too (§3.4.2.2.1).
-fn properties_or_none(from: &mut Bytes, protocol: Protocol) -> Result<Properties, Malformed> {
+fn properties_or_none(
+    from: &mut Bytes,
+    protocol: Protocol,
+) -> Result<RawProperties, MalformedPacket> {
     if from.is_empty() {
         return Ok(Vec::new());
     }

@@ -3,10 +3,10 @@
 use bytes::{Buf, Bytes};
 
 use super::Protocol;
-use super::wire::{Malformed, VarInt, Wire, put_var_int};
+use super::wire::{MalformedPacket, VarInt, Wire, put_var_int};
 
 /// The properties of one packet, in the order in which they are on the wire.
-pub type Properties = Vec<Property>;
+pub type RawProperties = Vec<Property>;
 
 /// The table of the standard: identifier, name, type in Rust, type on the wire, and the conversions
 /// between them.
@@ -29,10 +29,10 @@ macro_rules! properties {
                 }
             }
 
-            fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+            fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
                 match from.try_get_u8()? {
                     $($id => Ok(Self::$name($from(<$wire>::get(from)?))),)*
-                    other => Err(Malformed::Property(other)),
+                    other => Err(MalformedPacket::Property(other)),
                 }
             }
         }
@@ -117,7 +117,7 @@ pub(crate) fn put_properties(out: &mut Vec<u8>, properties: &[Property], protoco
 pub(crate) fn get_properties(
     from: &mut Bytes,
     protocol: Protocol,
-) -> Result<Properties, Malformed> {
+) -> Result<RawProperties, MalformedPacket> {
     if protocol == Protocol::V311 {
         return Ok(Vec::new());
     }
@@ -126,7 +126,7 @@ pub(crate) fn get_properties(
         return Ok(Vec::new());
     }
     if from.len() < length {
-        return Err(Malformed::Short);
+        return Err(MalformedPacket::Short);
     }
     let mut from = from.split_to(length);
     let mut properties = Vec::new();

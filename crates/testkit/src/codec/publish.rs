@@ -3,8 +3,8 @@
 use bytes::Bytes;
 
 use super::Protocol;
-use super::property::{Properties, Property, get_properties, put_properties};
-use super::wire::{Malformed, Wire, put_binary, put_var_int};
+use super::property::{Property, RawProperties, get_properties, put_properties};
+use super::wire::{MalformedPacket, Wire, put_binary, put_var_int};
 
 /// PUBLISH.
 #[derive(Clone, PartialEq, Eq, Default)]
@@ -22,7 +22,7 @@ pub struct Publish {
     /// Packet identifier; 0 with QoS 0.
     pub id: u16,
     /// The properties.
-    pub properties: Properties,
+    pub properties: RawProperties,
 }
 
 impl Publish {
@@ -104,10 +104,14 @@ impl Publish {
     }
 
     /// Reads a PUBLISH whose first byte is `first`.
-    pub(crate) fn get(first: u8, mut body: Bytes, protocol: Protocol) -> Result<Self, Malformed> {
+    pub(crate) fn get(
+        first: u8,
+        mut body: Bytes,
+        protocol: Protocol,
+    ) -> Result<Self, MalformedPacket> {
         let qos = first >> 1 & 0x03;
         if qos == 3 {
-            return Err(Malformed::PacketType(first));
+            return Err(MalformedPacket::PacketType(first));
         }
         Ok(Self {
             dup: first & 0x08 != 0,

@@ -132,12 +132,16 @@ fn bytes_are_those_of_the_standard() {
 #[test]
 fn bytes_that_are_no_packet_are_an_error() {
     for (first, body, error) in [
-        (0x40, &[0][..], Malformed::Short),
-        (0x40, &[0, 1, 0, 0, 9], Malformed::Trailing(1)),
-        (0x40, &[0, 1, 0, 1, 0x7F], Malformed::Property(0x7F)),
-        (0x41, &[0, 1], Malformed::PacketType(0x41)),
-        (0x36, &[0, 1, b't', 0, 1, 0], Malformed::PacketType(0x36)),
-        (0x30, &[0, 1, 0xFF, 0], Malformed::Text(vec![0xFF])),
+        (0x40, &[0][..], MalformedPacket::Short),
+        (0x40, &[0, 1, 0, 0, 9], MalformedPacket::Trailing(1)),
+        (0x40, &[0, 1, 0, 1, 0x7F], MalformedPacket::Property(0x7F)),
+        (0x41, &[0, 1], MalformedPacket::PacketType(0x41)),
+        (
+            0x36,
+            &[0, 1, b't', 0, 1, 0],
+            MalformedPacket::PacketType(0x36),
+        ),
+        (0x30, &[0, 1, 0xFF, 0], MalformedPacket::Text(vec![0xFF])),
     ] {
         let body = Bytes::copy_from_slice(body);
         assert_eq!(Packet::decode(Frame { first, body }), Err(error));

@@ -4,7 +4,7 @@ use bytes::{Buf, Bytes};
 
 /// Why bytes are not a valid MQTT packet.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Malformed {
+pub enum MalformedPacket {
     /// The packet ends within a field.
     #[error("the packet ends within a field")]
     Short,
@@ -33,14 +33,14 @@ pub enum Malformed {
     },
 }
 
-impl From<bytes::TryGetError> for Malformed {
+impl From<bytes::TryGetError> for MalformedPacket {
     fn from(_: bytes::TryGetError) -> Self {
         Self::Short
     }
 }
 
-impl From<Malformed> for std::io::Error {
-    fn from(error: Malformed) -> Self {
+impl From<MalformedPacket> for std::io::Error {
+    fn from(error: MalformedPacket) -> Self {
         Self::new(std::io::ErrorKind::InvalidData, error)
     }
 }
@@ -48,7 +48,7 @@ impl From<Malformed> for std::io::Error {
 /// A type that can be encoded and decoded.
 pub(crate) trait Wire: Sized {
     fn put(&self, out: &mut Vec<u8>);
-    fn get(from: &mut Bytes) -> Result<Self, Malformed>;
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket>;
 }
 
 /// A variable byte integer in a property.
@@ -60,7 +60,7 @@ impl Wire for u8 {
         out.push(*self);
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         Ok(from.try_get_u8()?)
     }
 }
@@ -70,7 +70,7 @@ impl Wire for u16 {
         out.extend_from_slice(&self.to_be_bytes());
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         Ok(from.try_get_u16()?)
     }
 }
@@ -80,7 +80,7 @@ impl Wire for u32 {
         out.extend_from_slice(&self.to_be_bytes());
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         Ok(from.try_get_u32()?)
     }
 }
@@ -90,7 +90,7 @@ impl Wire for VarInt {
         put_var_int(out, self.0 as usize);
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         let mut value = 0;
         for shift in [0, 7, 14, 21] {
             let byte = from.try_get_u8()?;
@@ -99,7 +99,7 @@ impl Wire for VarInt {
                 return Ok(Self(value));
             }
         }
-        Err(Malformed::VarInt)
+        Err(MalformedPacket::VarInt)
     }
 }
 
@@ -108,10 +108,10 @@ impl Wire for Bytes {
         put_binary(out, self);
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         let length = usize::from(from.try_get_u16()?);
         if from.len() < length {
-            return Err(Malformed::Short);
+            return Err(MalformedPacket::Short);
         }
         Ok(from.split_to(length))
     }
@@ -122,9 +122,9 @@ impl Wire for String {
         put_binary(out, self.as_bytes());
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         let bytes = Bytes::get(from)?;
-        Self::from_utf8(bytes.to_vec()).map_err(|error| Malformed::Text(error.into_bytes()))
+        Self::from_utf8(bytes.to_vec()).map_err(|error| MalformedPacket::Text(error.into_bytes()))
     }
 }
 
@@ -134,7 +134,7 @@ impl Wire for (String, String) {
         self.1.put(out);
     }
 
-    fn get(from: &mut Bytes) -> Result<Self, Malformed> {
+    fn get(from: &mut Bytes) -> Result<Self, MalformedPacket> {
         Ok((String::get(from)?, String::get(from)?))
     }
 }
@@ -161,7 +161,7 @@ pub(crate) fn put_binary(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 /// The length of the fixed header and of the rest; `None` if the header is incomplete.
-pub(crate) fn header(bytes: &[u8]) -> Result<Option<(usize, usize)>, Malformed> {
+pub(crate) fn header(bytes: &[u8]) -> Result<Option<(usize, usize)>, MalformedPacket> {
     let mut length = 0;
     for (position, shift) in [(1, 0), (2, 7), (3, 14), (4, 21)] {
         let Some(byte) = bytes.get(position) else {
@@ -172,5 +172,5 @@ pub(crate) fn header(bytes: &[u8]) -> Result<Option<(usize, usize)>, Malformed> 
             return Ok(Some((position + 1, length)));
         }
     }
-    Err(Malformed::VarInt)
+    Err(MalformedPacket::VarInt)
 }

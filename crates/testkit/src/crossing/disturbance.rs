@@ -5,9 +5,9 @@ use std::time::Duration;
 use bridge_core::{Clock as _, SystemClock};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Disturbance, Loss, PATIENCE, Stage};
-use crate::chance::Chance;
+use super::{CrossingSetup, Disturbance, DuplicateCauses, TIMEOUT};
 use crate::proxy::Cut;
+use crate::rng::Chance;
 use crate::wait::wait_for;
 
 /// How many unacknowledged messages Mosquitto sends to one client by default.
@@ -25,10 +25,10 @@ impl Disturbance {
     }
 }
 
-impl Stage {
+impl CrossingSetup {
     /// Carries out the disturbance. Returns what may have caused duplicates so far.
-    pub(super) async fn disturb(&mut self, disturbance: Disturbance) -> Loss {
-        let mut loss = Loss::default();
+    pub(super) async fn disturb(&mut self, disturbance: Disturbance) -> DuplicateCauses {
+        let mut loss = DuplicateCauses::default();
         match disturbance {
             Disturbance::None => {}
             Disturbance::DestinationStopped(away) => self.stop_destination(away).await,
@@ -57,7 +57,7 @@ impl Stage {
         self.destination.pause();
         self.feeder.go_on();
         let end = Instant::now() + away;
-        wait_for("the connection is given up", PATIENCE, async || {
+        wait_for("the connection is given up", TIMEOUT, async || {
             let cloud = [("session", "cloud")];
             let metrics = self.bridge.metrics().await;
             let connected = metrics.whole("bridge_session_connected", &cloud)?;
@@ -77,7 +77,7 @@ impl Stage {
     }
 
     /// Checks that each process ends with status 0. Reads its counters before the stop.
-    async fn restart_bridge(&mut self, rounds: u32, loss: &mut Loss) {
+    async fn restart_bridge(&mut self, rounds: u32, loss: &mut DuplicateCauses) {
         for round in 1..=rounds {
             self.arrived(self.messages / u64::from(rounds + 1) * u64::from(round))
                 .await;
@@ -93,7 +93,7 @@ impl Stage {
     /// Each round waits for a random number of arrived messages, and kills the bridge a random
     /// moment later. Every second round also cuts the connection. In every third round, the newly
     /// started bridge is killed as well.
-    async fn kill_bridge(&mut self, rounds: u32, seed: u64, loss: &mut Loss) {
+    async fn kill_bridge(&mut self, rounds: u32, seed: u64, loss: &mut DuplicateCauses) {
         let mut chance = Chance::new(seed);
         let step = self.messages / u64::from(rounds + 1);
         for round in 0..rounds {
@@ -124,12 +124,12 @@ impl Stage {
     }
 
     async fn arrived(&self, messages: u64) {
-        self.collector.until(messages, PATIENCE).await;
+        self.collector.until(messages, TIMEOUT).await;
     }
 
     async fn queued(&self, messages: u64) {
         let what = format!("{messages} messages wait in the queue");
-        wait_for(&what, PATIENCE, async || {
+        wait_for(&what, TIMEOUT, async || {
             let metrics = self.bridge.metrics().await;
             let depth = metrics.whole("bridge_queue_depth", &[])?;
             (depth >= messages).then_some(())

@@ -3,14 +3,14 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::feeder::{Fed, Load};
+use crate::feeder::{FeedReport, Load};
 use crate::ledger::Ledger;
 use crate::numbered::Tally;
 use crate::process::Metrics;
 
 /// Possible causes of duplicates.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Loss {
+pub struct DuplicateCauses {
     /// Messages that the bridge sent, but got no answer for.
     pub unanswered: u64,
     /// Messages that the source sent again.
@@ -31,9 +31,9 @@ pub struct CrossingReport {
     /// The messages that arrived.
     pub tally: Tally,
     /// The result of the publisher.
-    pub fed: Fed,
+    pub fed: FeedReport,
     /// Possible causes of duplicates.
-    pub loss: Loss,
+    pub loss: DuplicateCauses,
     /// The final ledger of the bridge, from its last process.
     pub ledger: Ledger,
     /// What is missing in the trail of the bridge.
@@ -42,7 +42,7 @@ pub struct CrossingReport {
     pub elapsed: Duration,
 }
 
-impl Loss {
+impl DuplicateCauses {
     /// Adds the counters of one process.
     pub(super) fn add_counters(&mut self, metrics: &Metrics) {
         let count = |name| metrics.whole(name, &[]).unwrap_or(0);

@@ -8,7 +8,7 @@ use crate::port::PortLease;
 
 /// The kind of a listener.
 #[derive(Debug, Clone)]
-pub(super) enum Kind {
+pub(super) enum ListenerKind {
     Tls(Identity),
     /// With the authority that issues the certificates of clients.
     MutualTls(Identity, PathBuf),
@@ -20,15 +20,15 @@ pub(super) enum Kind {
 
 /// One additional listener.
 #[derive(Debug)]
-pub(super) struct Listener {
-    kind: Kind,
+pub(super) struct MosquittoListener {
+    kind: ListenerKind,
     /// A Unix socket also has a port here, but does not use it.
     lease: PortLease,
     path: PathBuf,
 }
 
-impl Listener {
-    pub(super) fn new(kind: Kind, folder: &Path) -> Self {
+impl MosquittoListener {
+    pub(super) fn new(kind: ListenerKind, folder: &Path) -> Self {
         Self {
             kind,
             lease: PortLease::take(),
@@ -36,7 +36,7 @@ impl Listener {
         }
     }
 
-    pub(super) const fn kind(&self) -> &Kind {
+    pub(super) const fn kind(&self) -> &ListenerKind {
         &self.kind
     }
 
@@ -52,21 +52,22 @@ impl Listener {
     pub(super) fn config(&self) -> String {
         let port = self.port();
         let mut config = match &self.kind {
-            Kind::Unix => format!("listener 0 {}\n", self.path.display()),
-            Kind::Ipv6 => format!("listener {port} ::1\n"),
+            ListenerKind::Unix => format!("listener 0 {}\n", self.path.display()),
+            ListenerKind::Ipv6 => format!("listener {port} ::1\n"),
             _ => format!("listener {port} 127.0.0.1\n"),
         };
-        if let Kind::WebSocket | Kind::SecureWebSocket(_) = self.kind {
+        if let ListenerKind::WebSocket | ListenerKind::SecureWebSocket(_) = self.kind {
             config.push_str("protocol websockets\n");
         }
-        if let Kind::Tls(server) | Kind::MutualTls(server, _) | Kind::SecureWebSocket(server) =
-            &self.kind
+        if let ListenerKind::Tls(server)
+        | ListenerKind::MutualTls(server, _)
+        | ListenerKind::SecureWebSocket(server) = &self.kind
         {
             let certificate = server.certificate.display();
             let _ = writeln!(config, "certfile {certificate}");
             let _ = writeln!(config, "keyfile {}", server.key.display());
         }
-        if let Kind::MutualTls(_, authority) = &self.kind {
+        if let ListenerKind::MutualTls(_, authority) = &self.kind {
             let _ = writeln!(config, "cafile {}", authority.display());
             config.push_str("require_certificate true\n");
         }

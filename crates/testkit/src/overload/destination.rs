@@ -42,14 +42,14 @@ pub enum Fault {
     Bandwidth,
 }
 
-pub(super) enum Destination {
+pub(super) enum DestinationServer {
     Mqtt(Collector, Box<Mosquitto>, Proxy),
     Http(HttpApp, Proxy),
     Kafka(Box<Tansu>),
     Redis(Box<RedisServer>),
 }
 
-impl Destination {
+impl DestinationServer {
     pub(super) async fn start(transport: Transport) -> Self {
         match transport {
             Transport::Mqtt => {

@@ -2,11 +2,11 @@
 
 /// The samples of one scrape.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Metrics(Vec<Sample>);
+pub struct Metrics(Vec<MetricSample>);
 
 /// One sample.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Sample {
+pub struct MetricSample {
     /// The metric's name.
     pub name: String,
     /// Its labels.
@@ -30,7 +30,7 @@ impl Metrics {
     }
 
     /// All samples.
-    pub fn samples(&self) -> &[Sample] {
+    pub fn samples(&self) -> &[MetricSample] {
         &self.0
     }
 
@@ -63,7 +63,7 @@ impl Metrics {
     }
 }
 
-impl Sample {
+impl MetricSample {
     fn has(&self, labels: &[(&str, &str)]) -> bool {
         labels.iter().all(|(name, value)| {
             let mut own = self.labels.iter();
@@ -72,7 +72,7 @@ impl Sample {
     }
 }
 
-fn parse_sample(line: &str) -> Option<Sample> {
+fn parse_sample(line: &str) -> Option<MetricSample> {
     let end = line.find(['{', ' '])?;
     let (name, rest) = line.split_at(end);
     let (labels, rest) = match rest.strip_prefix('{') {
@@ -85,7 +85,7 @@ fn parse_sample(line: &str) -> Option<Sample> {
         "-Inf" => f64::NEG_INFINITY,
         number => number.parse().ok()?,
     };
-    Some(Sample {
+    Some(MetricSample {
         name: name.to_owned(),
         labels,
         value,

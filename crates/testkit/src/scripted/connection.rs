@@ -8,30 +8,34 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::behaviour::ReceivedPublish;
-use super::{Open, Shared, lock};
+use super::{OpenConnection, ScriptedBrokerShared, lock};
 use crate::codec::{
     Ack, AckKind, ConnAck, Connect, Disconnect, Packet, Property, Protocol, Publish, SubAck,
     Subscribe,
 };
 use crate::frames::FrameReader;
-use crate::socket::Socket;
+use crate::socket::SharedSocket;
 
 /// How long a script waits for a packet that it expects.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// One connection of a [`ScriptedBroker`](super::ScriptedBroker). Dropping it closes the socket.
 #[derive(Debug)]
 pub struct BrokerConnection {
     number: usize,
     protocol: Protocol,
-    reader: FrameReader<Socket>,
-    socket: Socket,
-    shared: Arc<Shared>,
+    reader: FrameReader<SharedSocket>,
+    socket: SharedSocket,
+    shared: Arc<ScriptedBrokerShared>,
 }
 
 impl BrokerConnection {
-    pub(super) fn new(socket: Socket, number: usize, shared: Arc<Shared>) -> Self {
-        lock(&shared.sockets).push(Open {
+    pub(super) fn new(
+        socket: SharedSocket,
+        number: usize,
+        shared: Arc<ScriptedBrokerShared>,
+    ) -> Self {
+        lock(&shared.sockets).push(OpenConnection {
             number,
             socket: socket.clone(),
             protocol: Protocol::default(),
@@ -88,9 +92,9 @@ impl BrokerConnection {
     /// If the client closes the connection, or sends nothing for 20 s.
     pub async fn expect_packet(&mut self) -> Packet {
         let number = self.number;
-        timeout(PATIENCE, self.read_packet())
+        timeout(TIMEOUT, self.read_packet())
             .await
-            .unwrap_or_else(|_| panic!("connection {number}: no packet within {PATIENCE:?}"))
+            .unwrap_or_else(|_| panic!("connection {number}: no packet within {TIMEOUT:?}"))
             .unwrap_or_else(|| panic!("connection {number}: closed instead of a packet"))
     }
 
@@ -267,7 +271,7 @@ impl BrokerConnection {
 
     /// Ends the other connections with this client id, as the standard requires (§3.1.4).
     pub(super) async fn take_over(&self, client_id: &str) {
-        let others: Vec<Open> = lock(&self.shared.sockets)
+        let others: Vec<OpenConnection> = lock(&self.shared.sockets)
             .iter()
             .filter(|open| open.number != self.number)
             .filter(|open| open.client_id.as_deref() == Some(client_id))
@@ -276,7 +280,9 @@ impl BrokerConnection {
         for other in others {
             let properties = Vec::new();
             let code = 0x8E;
-            other.dismiss(Disconnect { code, properties }).await;
+            other
+                .disconnect_taken_over(Disconnect { code, properties })
+                .await;
         }
     }
 

@@ -22,7 +22,9 @@ pub fn dead_letters_are_read_backwards_as_well(test: &mut dyn StoreUnderTest) {
     let page = |before, entries, bytes| {
         let limit = ReadLimit { entries, bytes };
         let page = dead_letters(store, GivenUp::ALL, ReadFrom::Before(before), limit);
-        page.iter().map(|seated| seated.seq).collect::<Vec<_>>()
+        page.iter()
+            .map(|stored_entry| stored_entry.seq)
+            .collect::<Vec<_>>()
     };
     assert_eq!(page(None, 100, u64::MAX), [all[7], all[5], all[2]]);
     assert_eq!(page(None, 2, u64::MAX), [all[7], all[5]]);
@@ -98,7 +100,9 @@ pub fn dead_letters_are_found_and_counted_by_reason_and_time(test: &mut dyn Stor
             assert_eq!(count, Ok(taken.len() as u64), "{which:?}");
             let found = |from| {
                 let page = dead_letters(store, *which, from, ALL);
-                page.iter().map(|seated| seated.seq).collect::<Vec<_>>()
+                page.iter()
+                    .map(|stored_entry| stored_entry.seq)
+                    .collect::<Vec<_>>()
             };
             assert_eq!(found(ReadFrom::After(None)), taken, "{which:?}");
             taken.retain(|seq| *seq < numbers[5]);

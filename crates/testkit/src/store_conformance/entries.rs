@@ -61,13 +61,13 @@ pub(super) fn dead_letters(
 
 pub(super) fn ids(store: &dyn Store, name: &str, view: View) -> Vec<MessageId> {
     let page = read(store, name, view);
-    let id = |seated: &Seated| seated.message.as_ref().unwrap().id;
+    let id = |stored_entry: &Seated| stored_entry.message.as_ref().unwrap().id;
     page.iter().map(id).collect()
 }
 
 pub(super) fn seqs(store: &dyn Store, view: View) -> Vec<Seq> {
     let page = read(store, "a", view);
-    page.iter().map(|seated| seated.seq).collect()
+    page.iter().map(|stored_entry| stored_entry.seq).collect()
 }
 
 pub(super) fn refused(attempts: u32) -> DeferInfo {

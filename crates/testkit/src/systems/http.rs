@@ -21,11 +21,11 @@ type Handler = Box<dyn FnMut(&RequestHead, &str) -> String + Send>;
 /// An HTTP server that answers as the test says, and remembers the requests that it has accepted.
 pub struct HttpApp {
     port: PortLease,
-    state: Arc<Mutex<AppState>>,
+    state: Arc<Mutex<HttpAppState>>,
     _acceptor: Acceptor,
 }
 
-struct AppState {
+struct HttpAppState {
     handler: Handler,
     accepted: Vec<(RequestHead, String)>,
 }
@@ -40,7 +40,7 @@ impl HttpApp {
     /// Starts a server that accepts every request.
     pub async fn start() -> Self {
         let port = PortLease::take();
-        let state = Arc::new(Mutex::new(AppState {
+        let state = Arc::new(Mutex::new(HttpAppState {
             handler: Box::new(|_, _| "200 OK".to_owned()),
             accepted: Vec::new(),
         }));
@@ -73,7 +73,7 @@ impl HttpApp {
     }
 }
 
-async fn serve(stream: TcpStream, state: &Mutex<AppState>) -> std::io::Result<()> {
+async fn serve(stream: TcpStream, state: &Mutex<HttpAppState>) -> std::io::Result<()> {
     let mut stream = BufReader::new(stream);
     while let Some(head) = RequestHead::read(&mut stream).await? {
         let mut body = vec![

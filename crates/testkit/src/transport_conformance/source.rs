@@ -11,7 +11,7 @@ const ROUND: u64 = 100;
 /// The bridge stores nothing, so only the source can save a message.
 const ROUTE: &str = "from: { session: other, topics: [numbers] }, delivery: direct_hold, bindings: { out: { session: mqtt } }";
 
-struct Run<S> {
+struct SourceRun<S> {
     site: Site,
     system: S,
     subscriber: RawClient,
@@ -19,7 +19,7 @@ struct Run<S> {
     arrivals: Vec<Arrival>,
 }
 
-impl<S: System> Run<S> {
+impl<S: System> SourceRun<S> {
     async fn start(program: &str) -> Self {
         let system = S::start().await;
         let site = Site::start(
@@ -113,7 +113,7 @@ impl From<crate::Publish> for Arrival {
 }
 
 pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System>(program: &str) {
-    let mut run = Run::<S>::start(program).await;
+    let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.site.bridge.sigterm();
     assert!(run.site.bridge.wait().await.success());
@@ -122,7 +122,7 @@ pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System
 }
 
 pub async fn i07_a_source_that_is_killed_loses_nothing<S: System>(program: &str) {
-    let mut run = Run::<S>::start(program).await;
+    let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.let_it_flow().await;
     run.system.kill().await;
@@ -131,7 +131,7 @@ pub async fn i07_a_source_that_is_killed_loses_nothing<S: System>(program: &str)
 }
 
 pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: System>(program: &str) {
-    let mut run = Run::<S>::start(program).await;
+    let mut run = SourceRun::<S>::start(program).await;
     for bytes in CUTS {
         run.feed(25).await;
         run.system.source().1.cut_after(bytes);
@@ -142,7 +142,7 @@ pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: System>(prog
 }
 
 pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: System>(program: &str) {
-    let mut run = Run::<S>::start(program).await;
+    let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.site.kill_and_start().await;
     run.receive_all().await;
