@@ -258,6 +258,18 @@ impl Draw {
 }
 
 impl Plan {
+    /// Whether a change moves this binding to another session, which another binding has to the same
+    /// host.
+    pub fn has_another_session(&self, name: &str) -> bool {
+        let mut named = self.bindings.iter().filter(|binding| binding.name == name);
+        named.any(|binding| {
+            let mut others = self.bindings.iter().filter(|other| other.name != name);
+            others.any(|other| {
+                other.host == binding.host && (other.own_session || binding.own_session)
+            })
+        })
+    }
+
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
         if let Some(bottleneck) = Bottleneck::of(seed) {

@@ -27,8 +27,10 @@ impl Judge<'_> {
             | Trouble::DiskFull
             | Trouble::SyncsFail(_)
             | Trouble::DatabaseAway(_)
-            | Trouble::AnswersLost
-            | Trouble::BindingChanges(_) => true,
+            | Trouble::AnswersLost => true,
+            // A session without bindings closes, and the source sends its retained messages again
+            // for the new one.
+            Trouble::BindingChanges(name) => !self.plan.has_another_session(name),
             _ => false,
         })
     }
