@@ -13,12 +13,12 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     cargo build --release --locked --package bridge --no-default-features --features http,otlp,redis \
         --config 'profile.release.strip = "debuginfo"' \
     && mkdir -p /out/data \
-    && cp target/release/bridge /out/bridge
+    && cp target/release/mqtt-bridge /out/mqtt-bridge
 
 # No shell, no package manager. What the binary needs beside libc is in it: libgcc, the certificates
 # of public authorities.
 FROM gcr.io/distroless/cc-debian12:nonroot
-COPY --from=build /out/bridge /usr/local/bin/bridge
+COPY --from=build /out/mqtt-bridge /usr/local/bin/mqtt-bridge
 # A new volume takes owner and mode from the folder that it is put over.
 COPY --from=build --chown=65532:65532 --chmod=0750 /out/data /var/lib/bridge
 # In digits, so that Kubernetes can tell that it is not root (runAsNonRoot).
@@ -29,7 +29,7 @@ EXPOSE 9090
 # Whether the process serves, and not whether the brokers are there: a container that is replaced for
 # being unhealthy does not bring a broker back. Needs `monitor` in the configuration.
 HEALTHCHECK --interval=10s --timeout=6s --start-period=30s --retries=3 \
-    CMD ["/usr/local/bin/bridge", "health", "--level", "live"]
-ENTRYPOINT ["/usr/local/bin/bridge"]
+    CMD ["/usr/local/bin/mqtt-bridge", "health", "--level", "live"]
+ENTRYPOINT ["/usr/local/bin/mqtt-bridge"]
 # Reads /etc/bridge/bridge.yaml. SIGTERM, which Docker stops with, is an orderly stop.
 CMD ["run"]

@@ -9,8 +9,8 @@
 # The access rules of the cloud broker (config/compose/cloud.acl) refuse plants/7/sensors/denied. Publish to
 # sensors/denied, and list the dead letter with
 #
-#   docker compose exec bridge-a bridge dead-letters list
-#   docker compose exec bridge-b bridge dead-letters list
+#   docker compose exec bridge-a mqtt-bridge dead-letters list
+#   docker compose exec bridge-b mqtt-bridge dead-letters list
 #
 # Only one of the two replicas has it, because both read from one shared subscription. Only the replica that holds the
 # lease in PostgreSQL reads for the route `alarms`. Stop it, and the other one takes over.
@@ -99,7 +99,7 @@ services:
     ports: ["127.0.0.1:9091:9090"]
     # Unlike the check in the image, this one also waits until the sources are subscribed, for `up --wait`.
     healthcheck: &bridge-check
-      test: ["CMD", "bridge", "health"]
+      test: ["CMD", "mqtt-bridge", "health"]
       interval: 5s
       timeout: 6s
       start_period: 30s

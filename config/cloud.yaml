@@ -1,11 +1,11 @@
 # Two brokers in the cloud, with TLS. If the bridge cannot reach the first one, it uses the second one, and tries to
 # return after ten minutes. The status topic shows whether the bridge is connected.
-# Two secrets come from the environment: CLOUD_PASSWORD=… ADMIN_TOKEN=… bridge run cloud.yaml
+# Two secrets come from the environment: CLOUD_PASSWORD=… ADMIN_TOKEN=… mqtt-bridge run cloud.yaml
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
 # For /readyz and /metrics.
 monitor: { listen: "127.0.0.1:9090" }
-# For the operator's page and for commands such as `bridge status`. The token has at least 16 characters.
+# For the operator's page and for commands such as `mqtt-bridge status`. The token has at least 16 characters.
 admin: { listen: "127.0.0.1:8080", token: "${ADMIN_TOKEN}" }
 
 sessions:

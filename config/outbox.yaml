@@ -2,8 +2,8 @@
 # retried for a while.
 bridge: { id: line-3 }
 data_dir: /var/lib/bridge
-# For the operator's page and for commands such as `bridge dead-letters`. The token has at least 16 characters, and comes
-# from the environment: ADMIN_TOKEN=… bridge run outbox.yaml
+# For the operator's page and for commands such as `mqtt-bridge dead-letters`. The token has at least 16 characters, and comes
+# from the environment: ADMIN_TOKEN=… mqtt-bridge run outbox.yaml
 admin: { listen: "127.0.0.1:8080", token: "${ADMIN_TOKEN}" }
 
 sessions:

@@ -6,7 +6,7 @@
 # ${NAME} and ${NAME:-default} in any value are replaced with the environment variable. $${ is the text ${.
 # Relative paths begin at the folder of this file.
 # Fields that begin with `x-` are ignored. Put values there that you use elsewhere with `<<: *name`.
-# `bridge check FILE` shows all errors of a file. `bridge schema` prints its JSON Schema.
+# `mqtt-bridge check FILE` shows all errors of a file. `mqtt-bridge schema` prints its JSON Schema.
 
 bridge:
   # Required. The name of this bridge in logs and metrics.
@@ -51,7 +51,7 @@ journal:
   # The size of one file. The bridge frees disk space one file at a time.
   segment_size: 8 MiB
 
-# The trail: a record of what happened to each message. `bridge find` searches it. It contains no payloads.
+# The trail: a record of what happened to each message. `mqtt-bridge find` searches it. It contains no payloads.
 # `trail: off` turns it off.
 trail:
   # How long the bridge keeps the record of a message.

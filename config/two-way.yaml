@@ -1,5 +1,5 @@
 # Telemetry goes up, and commands come down. The two directions use different topics, so no message can come back.
-# `bridge check` refuses a file in which a message could come back.
+# `mqtt-bridge check` refuses a file in which a message could come back.
 bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
 

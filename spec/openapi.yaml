@@ -2316,7 +2316,7 @@ components:
             - string
             - "null"
         entry:
-          description: "The id of this entry, for `bridge queue` and `bridge dead-letters`."
+          description: "The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`."
           example: "telemetry~cloud~4711"
           type:
             - string

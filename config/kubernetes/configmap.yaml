@@ -1,6 +1,6 @@
 # One ConfigMap for all workloads, with one file for each. All replicas of a workload use the same file. Only the
 # name of the pod differs, and `client_id_suffix: hostname` adds it. There are three files instead of one with
-# variables, so that each file can be read on its own and `bridge check` can check all of it.
+# variables, so that each file can be read on its own and `mqtt-bridge check` can check all of it.
 #
 # The pods mount the ConfigMap as a folder. A file that is mounted with `subPath` is never updated.
 apiVersion: v1
@@ -16,7 +16,7 @@ data:
     data_dir: /var/lib/bridge
     drain_timeout: 30s
     monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- bridge status`.
+    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
     admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
     sessions:
       plant:
@@ -52,7 +52,7 @@ data:
     data_dir: /var/lib/bridge
     drain_timeout: 30s
     monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- bridge status`.
+    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
     admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
     sessions:
       plant:
@@ -84,11 +84,11 @@ data:
   # For shared-queue.yaml: any number of pods without volumes. Messages wait in PostgreSQL, which all pods share.
   shared-queue.yaml: |
     bridge: { id: plant-7 }
-    # An emptyDir, which is deleted with its pod. It has the trail, in which `bridge find` searches, but no messages.
+    # An emptyDir, which is deleted with its pod. It has the trail, in which `mqtt-bridge find` searches, but no messages.
     data_dir: /var/lib/bridge
     drain_timeout: 30s
     monitor: { listen: "0.0.0.0:9090" }
-    # For commands inside the pod, such as `kubectl exec … -- bridge status`.
+    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
     admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
     store:
       postgres:

@@ -1,4 +1,4 @@
-//! `bridge check` reads whatever a file holds: no panic, and an answer in time.
+//! `mqtt-bridge check` reads whatever a file holds: no panic, and an answer in time.
 
 #![no_main]
 

@@ -31,7 +31,7 @@ pub(crate) struct DistArgs {
     /// Can be given more than once
     #[arg(long, value_name = "TRIPLE", conflicts_with = "debug")]
     target: Vec<String>,
-    /// Package `target/debug/bridge` as it is, without a build. The tests have built it
+    /// Package `target/debug/mqtt-bridge` as it is, without a build. The tests have built it
     #[arg(long)]
     debug: bool,
     /// Then install, start, upgrade and remove the package in a container, and run the image
@@ -83,7 +83,7 @@ pub(crate) fn run(args: &DistArgs) -> Result<()> {
             strip
                 .arg("-o")
                 .arg(&program)
-                .arg(program.with_file_name("bridge")),
+                .arg(program.with_file_name("mqtt-bridge")),
         )?;
         vec![Build::new(&host()?, program)?]
     } else {
@@ -183,7 +183,10 @@ fn build(target: &str, report: &mut Report) -> Result<Build> {
         step = step.env(&cc, "cc");
     }
     report.run(step)?;
-    Build::new(target, root().join(format!("target/{target}/dist/bridge")))
+    Build::new(
+        target,
+        root().join(format!("target/{target}/dist/mqtt-bridge")),
+    )
 }
 
 /// What the dynamic linker loads for a program.
@@ -216,15 +219,15 @@ fn documents(builds: &[Build]) -> Result<Documents> {
     }
     manual.sort();
     let completions = [
-        ("bash", "usr/share/bash-completion/completions/bridge"),
-        ("zsh", "usr/share/zsh/vendor-completions/_bridge"),
-        ("fish", "usr/share/fish/vendor_completions.d/bridge.fish"),
+        ("bash", "usr/share/bash-completion/completions/mqtt-bridge"),
+        ("zsh", "usr/share/zsh/vendor-completions/_mqtt-bridge"),
+        (
+            "fish",
+            "usr/share/fish/vendor_completions.d/mqtt-bridge.fish",
+        ),
     ];
     let completions = completions.map(|(shell, path)| {
-        let mut script = output(Command::new(&build.path).args(["completions", shell]))?.stdout;
-        if shell == "fish" {
-            script.extend(b"complete --command mqtt-bridge --wraps bridge\n");
-        }
+        let script = output(Command::new(&build.path).args(["completions", shell]))?.stdout;
         Ok((path, script))
     });
     Ok(Documents {
@@ -236,7 +239,7 @@ fn documents(builds: &[Build]) -> Result<Documents> {
 /// An archive for machines without Debian packages.
 fn archive(build: &Build, documents: &Documents, licences: &str, name: &str) -> Result<Vec<u8>> {
     let mut files = Tree::default();
-    files.program("bridge", build.program.clone());
+    files.program("mqtt-bridge", build.program.clone());
     for document in ["README.md", "CHANGELOG.md"] {
         files.file(document, read(&root().join(document))?);
     }

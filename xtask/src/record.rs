@@ -42,7 +42,7 @@ struct Frame {
 
 fn record() -> Result<Vec<Frame>> {
     let (mut terminal, end) = open_terminal(ROWS, COLUMNS)?;
-    let mut command = Command::new(root().join("target/debug/bridge"));
+    let mut command = Command::new(root().join("target/debug/mqtt-bridge"));
     command
         .arg("demo")
         .env("TERM", "xterm")
@@ -140,7 +140,7 @@ fn svg(frames: &[Frame]) -> String {
     }
     // Where nothing moves, the last frame is shown.
     format!(
-        r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width:.0} {height:.0}" role="img" aria-label="bridge demo in a terminal">
+        r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width:.0} {height:.0}" role="img" aria-label="mqtt-bridge demo in a terminal">
 <style>
 text{{font:14px ui-monospace,SFMono-Regular,Menlo,Consolas,"DejaVu Sans Mono",monospace;fill:#d5dde3;white-space:pre}}
 .strong{{font-weight:700;fill:#fff}}.quiet{{fill:#8a99a5}}.good{{fill:#6fcf8f}}.waiting{{fill:#e8b849}}.bad{{fill:#ff7b72;font-weight:700}}.accent{{fill:#63c5d9}}

@@ -60,7 +60,7 @@ pub(crate) fn built() -> Result<PathBuf> {
     setup::succeed(&mut build)?;
     let target = std::env::var_os("CARGO_TARGET_DIR");
     let target = target.map_or_else(|| root().join("target"), PathBuf::from);
-    Ok(root().join(target).join("debug/bridge"))
+    Ok(root().join(target).join("debug/mqtt-bridge"))
 }
 
 async fn try_out(program_of_bridge: &Path) -> Result<()> {

@@ -40,10 +40,12 @@ pub(crate) fn run(args: &TransportsArgs) -> Result<()> {
             "build --release --package bridge --features kafka",
         ))?;
     }
-    let program = args
-        .program
-        .clone()
-        .unwrap_or_else(|| root().join("target/release/bridge").display().to_string());
+    let program = args.program.clone().unwrap_or_else(|| {
+        root()
+            .join("target/release/mqtt-bridge")
+            .display()
+            .to_string()
+    });
     let runtime = tokio::runtime::Runtime::new()?;
     let mut rounds = Vec::new();
     for round in 1..=args.rounds {

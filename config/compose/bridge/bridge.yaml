@@ -4,7 +4,7 @@ bridge: { id: plant-7 }
 data_dir: ${BRIDGE_DATA_DIR:-/var/lib/bridge}
 drain_timeout: 20s
 monitor: { listen: "${BRIDGE_MONITOR:-0.0.0.0:9090}" }
-# For commands inside the container, such as `docker compose exec bridge-a bridge status`.
+# For commands inside the container, such as `docker compose exec bridge-a mqtt-bridge status`.
 admin: { listen: "${BRIDGE_ADMIN:-127.0.0.1:8080}", token: "${ADMIN_TOKEN:-only-for-this-sample}" }
 
 sessions:

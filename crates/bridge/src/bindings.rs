@@ -1,4 +1,4 @@
-//! `bridge bindings`: lists, pauses and resumes the bindings of a running bridge.
+//! `mqtt-bridge bindings`: lists, pauses and resumes the bindings of a running bridge.
 
 use std::fmt::Write as _;
 use std::process::ExitCode;
@@ -13,7 +13,7 @@ use crate::cli;
 use crate::running::{self, Client, EXIT_HELP, Running};
 use crate::show::{self, Column};
 
-/// The commands of `bridge bindings`.
+/// The commands of `mqtt-bridge bindings`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum BindingsCommand {
     /// List the bindings of a running bridge: what waits at each, and why some do not send
@@ -150,7 +150,7 @@ fn set(which: &Which, verb: &str) -> anyhow::Result<ExitCode> {
         let answer = match client.post(&path, &json!({}), Duration::ZERO).await {
             Err(failure) if failure.status() == Some(404) => {
                 return running::not_done(&format!(
-                    "{} has no binding {}: see `bridge bindings list`",
+                    "{} has no binding {}: see `mqtt-bridge bindings list`",
                     client.target(),
                     which.binding
                 ));

@@ -32,12 +32,12 @@ use crate::running::EXIT_HELP;
 use crate::status::{self, ReloadArgs, StatusArgs};
 use crate::tap::{self, TapArgs};
 
-/// The exit status of `bridge explain` if no route takes the topic.
+/// The exit status of `mqtt-bridge explain` if no route takes the topic.
 const EXIT_NOTHING: u8 = 1;
 
 /// A durable MQTT bridge that can answer, for every message, where it is and why.
 #[derive(Debug, Parser)]
-#[command(version, about, arg_required_else_help = true)]
+#[command(name = "mqtt-bridge", version, about, arg_required_else_help = true)]
 struct Cli {
     #[command(subcommand)]
     command: Command,
@@ -209,7 +209,7 @@ pub(crate) fn main() -> ExitCode {
         Command::Schema => print(&pretty(&registry().json_schema())),
         Command::Completions { shell } => {
             let mut script = Vec::new();
-            clap_complete::generate(shell, &mut Cli::command(), "bridge", &mut script);
+            clap_complete::generate(shell, &mut Cli::command(), "mqtt-bridge", &mut script);
             print(&String::from_utf8_lossy(&script))
         }
         Command::Manual { folder } => clap_mangen::generate_to(Cli::command(), &folder)

@@ -1,4 +1,4 @@
-//! `bridge check --connect`: whether every session of a configuration can connect, subscribe and
+//! `mqtt-bridge check --connect`: whether every session of a configuration can connect, subscribe and
 //! publish.
 
 use std::fmt::Write as _;
@@ -22,7 +22,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Replaces each wildcard in the topic of a test message.
 const LEVEL: &str = "bridge-check";
 
-/// The options of `bridge check` that connect to the brokers.
+/// The options of `mqtt-bridge check` that connect to the brokers.
 #[derive(Debug, Args)]
 pub(crate) struct ConnectArgs {
     /// Also connect to every broker, with separate client ids: show how long each step takes, which

@@ -1,4 +1,4 @@
-//! `bridge dead-letters`: shows, redrives, deletes, exports and imports dead letters.
+//! `mqtt-bridge dead-letters`: shows, redrives, deletes, exports and imports dead letters.
 //!
 //! The commands ask a running bridge over its admin API. With `--data-dir` they read a data folder
 //! and change nothing, also while a bridge uses it. With `--offline` they redrive and delete in the
@@ -25,7 +25,7 @@ pub(crate) use entry::{COLUMNS, Entry, render_whole};
 pub(crate) use export::{Counted, Lines, Output};
 pub(crate) use filter::{AnyId, BindingChoice, Filter, When, path_with, route_and_binding};
 
-/// The commands of `bridge dead-letters`.
+/// The commands of `mqtt-bridge dead-letters`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum DeadLettersCommand {
     /// List dead letters, the newest first
@@ -57,7 +57,7 @@ pub(crate) struct Folder {
     pub(crate) folder: Option<PathBuf>,
 }
 
-/// The arguments of `bridge dead-letters list`.
+/// The arguments of `mqtt-bridge dead-letters list`.
 #[derive(Debug, Args)]
 pub(crate) struct ListArgs {
     #[command(flatten)]
@@ -84,7 +84,7 @@ impl ListArgs {
     }
 }
 
-/// The arguments of `bridge dead-letters show`.
+/// The arguments of `mqtt-bridge dead-letters show`.
 #[derive(Debug, Args)]
 pub(crate) struct ShowArgs {
     /// The id of the dead letter, as `list` shows it, or the id of its message
@@ -111,7 +111,7 @@ pub(crate) struct How {
     pub(crate) json: bool,
 }
 
-/// The arguments of `bridge dead-letters export`.
+/// The arguments of `mqtt-bridge dead-letters export`.
 #[derive(Debug, Args)]
 pub(crate) struct ExportArgs {
     #[command(flatten)]
@@ -126,7 +126,7 @@ pub(crate) struct ExportArgs {
     pub(crate) output: Option<PathBuf>,
 }
 
-/// The arguments of `bridge dead-letters import`.
+/// The arguments of `mqtt-bridge dead-letters import`.
 #[derive(Debug, Args)]
 pub(crate) struct ImportArgs {
     /// The file that `export` has written; `-` reads standard input

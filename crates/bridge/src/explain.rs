@@ -1,4 +1,4 @@
-//! `bridge explain`: shows which routes take a topic, and where they send it.
+//! `mqtt-bridge explain`: shows which routes take a topic, and where they send it.
 
 use std::fmt::Write as _;
 

@@ -1,4 +1,4 @@
-//! `bridge find`: shows where messages are, and what became of them.
+//! `mqtt-bridge find`: shows where messages are, and what became of them.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -30,7 +30,7 @@ const COLUMNS: [Column; 5] = [
     Column::Left("where it is"),
 ];
 
-/// The arguments of `bridge find`.
+/// The arguments of `mqtt-bridge find`.
 #[derive(Debug, Args)]
 pub(crate) struct FindArgs {
     /// The topic of the messages, at the source or at the destination. It may have wildcards

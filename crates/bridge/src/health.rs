@@ -1,4 +1,4 @@
-//! `bridge health`: asks the monitor listener of a running bridge. This is the health check for
+//! `mqtt-bridge health`: asks the monitor listener of a running bridge. This is the health check for
 //! containers whose image has no HTTP client.
 
 mod exchange;
@@ -16,7 +16,7 @@ use self::exchange::Answer;
 use crate::cli;
 use crate::place::Place;
 
-/// The arguments of `bridge health`.
+/// The arguments of `mqtt-bridge health`.
 #[derive(Debug, Args)]
 pub(crate) struct HealthArgs {
     /// The address of the monitor listener, such as `http://127.0.0.1:9090`. The default is the

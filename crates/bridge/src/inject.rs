@@ -1,4 +1,4 @@
-//! `bridge inject`: sends a test message to a route of a running bridge, and shows what became of
+//! `mqtt-bridge inject`: sends a test message to a route of a running bridge, and shows what became of
 //! it.
 
 use std::fmt::Write as _;
@@ -24,7 +24,7 @@ const LARGEST: u64 = 700 << 10;
 /// How much longer than usual an answer may take, because the store has to write the message.
 const LONGER: Duration = Duration::from_secs(15);
 
-/// The arguments of `bridge inject`.
+/// The arguments of `mqtt-bridge inject`.
 #[derive(Debug, Args)]
 pub(crate) struct InjectArgs {
     /// The route that gets the message

@@ -1,4 +1,4 @@
-//! `bridge jobs`: shows and cancels jobs. A job redrives or deletes many dead letters, and
+//! `mqtt-bridge jobs`: shows and cancels jobs. A job redrives or deletes many dead letters, and
 //! continues when no command waits for it.
 
 mod progress;
@@ -23,7 +23,7 @@ const JOBS: &str = "/api/v1/jobs";
 /// How often a command asks for the progress of a job.
 const PACE: Duration = Duration::from_millis(500);
 
-/// The commands of `bridge jobs`.
+/// The commands of `mqtt-bridge jobs`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum JobsCommand {
     /// List the latest jobs of a running bridge, the newest first
@@ -64,7 +64,7 @@ pub(crate) struct JobArgs {
 
 fn job_id(text: &str) -> Result<bridge_core::MessageId, String> {
     text.parse()
-        .map_err(|_| "this is not the id of a job: see `bridge jobs list`".to_owned())
+        .map_err(|_| "this is not the id of a job: see `mqtt-bridge jobs list`".to_owned())
 }
 
 /// A job, with the fields that are used here.
@@ -290,7 +290,7 @@ pub(crate) async fn after_begin(
         }
         let id = show::text(&job.id);
         return cli::print(&format!(
-            "job {id} has begun: `bridge jobs show {id}` shows its progress\n"
+            "job {id} has begun: `mqtt-bridge jobs show {id}` shows its progress\n"
         ));
     }
     follow_to_end(client, value, json).await
@@ -317,8 +317,8 @@ async fn follow_to_end(client: &Client, value: Value, json: bool) -> anyhow::Res
                 progress.end()?;
                 // Ctrl-C ends only this display, not the job.
                 cli::eprint(&format!(
-                    "the job continues in the bridge: `bridge jobs show {id}` shows its progress, \
-                     `bridge jobs cancel {id}` stops it\n"
+                    "the job continues in the bridge: `mqtt-bridge jobs show {id}` shows its progress, \
+                     `mqtt-bridge jobs cancel {id}` stops it\n"
                 ))?;
                 return Ok(ExitCode::from(EXIT_SOME_NOT));
             }

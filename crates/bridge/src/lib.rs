@@ -1,4 +1,4 @@
-//! The `bridge` command as a library, for programs that add their own transports.
+//! The `mqtt-bridge` command as a library, for programs that add their own transports.
 //!
 //! ```no_run
 //! fn main() -> std::process::ExitCode {

@@ -1,4 +1,4 @@
-//! The `bridge` command: see `bridge --help`.
+//! The `mqtt-bridge` command: see `mqtt-bridge --help`.
 
 fn main() -> std::process::ExitCode {
     bridge::main(bridge::Registry::default())

@@ -139,7 +139,7 @@ fn damage_line(snapshot: &Snapshot) -> &'static str {
     if snapshot.report().is_clean() {
         ""
     } else {
-        "the journal is damaged, so something may be missing here: see `bridge journal verify`\n"
+        "the journal is damaged, so something may be missing here: see `mqtt-bridge journal verify`\n"
     }
 }
 

@@ -1,4 +1,4 @@
-//! `bridge plan`: shows what a reload would change.
+//! `mqtt-bridge plan`: shows what a reload would change.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -19,7 +19,7 @@ use crate::registry::registry;
 use crate::running::{self, EXIT_SOME_NOT, Failure, Running};
 use crate::show;
 
-/// The arguments of `bridge plan`.
+/// The arguments of `mqtt-bridge plan`.
 #[derive(Debug, Args)]
 pub(crate) struct PlanArgs {
     /// The new configuration file. The default is the file that the bridge uses, with its latest

@@ -1,4 +1,4 @@
-//! `bridge queue`: shows how many messages wait, and shows, tries or gives up one of them. It also
+//! `mqtt-bridge queue`: shows how many messages wait, and shows, tries or gives up one of them. It also
 //! moves all of them to another store.
 
 use std::fmt::Write as _;
@@ -15,7 +15,7 @@ use crate::offline::{self, MoveArgs, Where};
 use crate::running::{self, Client, EXIT_HELP, Running, whole_seconds};
 use crate::show;
 
-/// The commands of `bridge queue`.
+/// The commands of `mqtt-bridge queue`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum QueueCommand {
     /// Show how many messages wait at each binding and for how long, and how many dead letters it
@@ -55,7 +55,7 @@ pub(crate) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
 /// The arguments that choose a message.
 #[derive(Debug, Args)]
 pub(crate) struct Which {
-    /// The message: the `entry` that `bridge find` shows, such as telemetry~cloud~4711
+    /// The message: the `entry` that `mqtt-bridge find` shows, such as telemetry~cloud~4711
     #[arg(value_name = "ENTRY")]
     entry: EntryId,
     /// Answer in JSON
@@ -65,7 +65,7 @@ pub(crate) struct Which {
     running: Running,
 }
 
-/// The arguments of `bridge queue try`.
+/// The arguments of `mqtt-bridge queue try`.
 #[derive(Debug, Args)]
 pub(crate) struct TryArgs {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `bridge run`: runs the service until a signal stops it.
+//! `mqtt-bridge run`: runs the service until a signal stops it.
 
 use std::pin::pin;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! `bridge status` shows the state of a running bridge. `bridge reload` applies its changed
+//! `mqtt-bridge status` shows the state of a running bridge. `mqtt-bridge reload` applies its changed
 //! configuration file.
 
 use std::fmt::Write as _;
@@ -18,7 +18,7 @@ use crate::show::{self, Column};
 /// How often `--watch` shows the state.
 const WATCH: Duration = Duration::from_secs(2);
 
-/// The arguments of `bridge status`.
+/// The arguments of `mqtt-bridge status`.
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
     #[command(flatten)]
@@ -31,7 +31,7 @@ pub(crate) struct StatusArgs {
     watch: bool,
 }
 
-/// The arguments of `bridge reload`.
+/// The arguments of `mqtt-bridge reload`.
 #[derive(Debug, Args)]
 pub(crate) struct ReloadArgs {
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! `bridge tap`: shows messages as they pass through the bridge.
+//! `mqtt-bridge tap`: shows messages as they pass through the bridge.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use crate::dead_letters::{Lines, path_with};
 use crate::running::{self, Client, Running};
 use crate::show;
 
-/// The arguments of `bridge tap`.
+/// The arguments of `mqtt-bridge tap`.
 #[derive(Debug, Args)]
 pub(crate) struct TapArgs {
     /// The name of a route, or a topic, which may have wildcards. The default is all messages

@@ -1,4 +1,4 @@
-//! Tests of `bridge demo`, on a terminal and without one.
+//! Tests of `mqtt-bridge demo`, on a terminal and without one.
 
 #![allow(
     clippy::unwrap_used,
@@ -16,7 +16,7 @@ use rustix::process::{Pid, Signal, kill_process};
 
 /// The demo, with its folder inside `tmp`.
 fn demo(tmp: &Path, args: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_bridge"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
     command
         .arg("demo")
         .args(args)
@@ -103,7 +103,7 @@ fn a_demo_that_is_kept_can_be_looked_at() {
         "the refusal is in the log: {log}"
     );
     assert!(folder.join("data/journal").is_dir());
-    let check = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let check = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .arg("check")
         .arg(folder.join("bridge.yaml"))
         .output()

@@ -49,7 +49,7 @@ fn blocks(text: &str, language: &str) -> Vec<String> {
 }
 
 fn bridge(arguments: &[&str], folder: &Path) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_bridge"))
+    Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(arguments)
         .current_dir(folder)
         .output()
@@ -87,7 +87,7 @@ fn every_command_that_is_shown_exists() {
             let command = &line[..end.unwrap_or(line.len())];
             let words = command.split_whitespace().filter(|word| *word != "&");
             let words: Vec<&str> = words.map(|word| word.trim_matches('\'')).collect();
-            if words.first() != Some(&"bridge") {
+            if words.first() != Some(&"mqtt-bridge") {
                 continue;
             }
             let mut arguments = words[1..].to_vec();
@@ -312,7 +312,9 @@ fn the_first_steps_work_as_they_are_written() {
     std::fs::write(folder.path().join("bridge.yaml"), config).unwrap();
     // Each command shows its name, and one that fails ends the script.
     let script = format!("set -ex\nip link set lo up\n{}", commands("first-steps.md"));
-    let programs = Path::new(env!("CARGO_BIN_EXE_bridge")).parent().unwrap();
+    let programs = Path::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
+        .parent()
+        .unwrap();
     let path = format!(
         "{}:/usr/sbin:{}",
         programs.display(),

@@ -23,7 +23,7 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
-const BRIDGE: &str = env!("CARGO_BIN_EXE_bridge");
+const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 const PATIENCE: Duration = Duration::from_secs(30);
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const PARENT: &str = "00f067aa0ba902b7";

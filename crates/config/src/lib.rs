@@ -4,7 +4,7 @@
 //! A file goes through four steps, and each step keeps the positions in the file: `source` reads
 //! the file, `yaml` makes a tree of it, `reader` takes the fields out of the tree as `fields`
 //! describes them, and `check` makes sessions and routes of them. Problems are collected, so that
-//! `bridge check` shows all of them at once.
+//! `mqtt-bridge check` shows all of them at once.
 
 mod check;
 mod env;
@@ -153,7 +153,7 @@ pub enum AdminSecret {
 }
 
 /// Reads only the section `name` of the file at `path`. This also works if the YAML around the
-/// section is broken: `bridge status` has to find the running bridge while somebody edits the file.
+/// section is broken: `mqtt-bridge status` has to find the running bridge while somebody edits the file.
 fn read_section<T>(
     path: &Path,
     name: &str,

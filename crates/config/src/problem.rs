@@ -295,7 +295,7 @@ impl Problem {
             }
             Self::Directory => "name the file in it, for example `bridge.yaml`",
             Self::NotUtf8 => "save it as UTF-8",
-            Self::Empty => "begin with config/minimal.yaml, or see `bridge schema`",
+            Self::Empty => "begin with config/minimal.yaml, or see `mqtt-bridge schema`",
             Self::TabIndent => "indent with spaces: YAML allows no tabs there",
             Self::Syntax(info) if info.contains("mapping values") => {
                 "a value that contains `: ` needs quotes; or this line is indented wrongly"

@@ -183,7 +183,7 @@ impl Report {
             let Place { line, column } = place;
             format!(
                 "{}:{line}:{column}: {}: an error, not shown because the file uses environment variables; \
-                 `bridge check` shows it",
+                 `mqtt-bridge check` shows it",
                 self.file(),
                 printable(path)
             )

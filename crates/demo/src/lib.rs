@@ -1,6 +1,6 @@
-//! `bridge demo`: shows how the bridge works. It needs no installation and no configuration.
+//! `mqtt-bridge demo`: shows how the bridge works. It needs no installation and no configuration.
 //!
-//! Two brokers run inside this process, and between them the same bridge as with `bridge run`, with
+//! Two brokers run inside this process, and between them the same bridge as with `mqtt-bridge run`, with
 //! the same YAML. The demo cuts the connection to the destination and restores it, restarts the
 //! bridge, and sends messages that the destination refuses. At the end, every message must be
 //! accounted for. Both the metrics of the bridge and an independent subscriber are checked.
@@ -51,13 +51,13 @@ const AT_MOST: Duration = Duration::from_secs(58);
 const FRAME: Duration = Duration::from_millis(100);
 /// Without a panel: how many frames pass between two lines.
 const FRAMES_PER_LINE: u32 = 10;
-/// The log level, as for `bridge run`.
+/// The log level, as for `mqtt-bridge run`.
 const LOG: &str = "info";
 /// The exit status after SIGINT and after SIGTERM: 128 + the number of the signal, as in shells.
 const INTERRUPTED: u8 = 130;
 const TERMINATED: u8 = 143;
 
-/// The arguments of `bridge demo`.
+/// The arguments of `mqtt-bridge demo`.
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub struct DemoArgs {
     /// Keep the folder of the demo, with its configuration, log and journal

@@ -16,7 +16,7 @@ const LABELS: usize = 33;
 pub(crate) fn opening(total: std::time::Duration, config: &str) -> Vec<Line> {
     let mut lines = vec![
         Line::new(),
-        Line::new().with(Style::Strong, "  bridge demo").with(
+        Line::new().with(Style::Strong, "  mqtt-bridge demo").with(
             Style::Plain,
             "  the real bridge, between two brokers in this process",
         ),
@@ -353,7 +353,7 @@ fn balance(sums: &Reckoning) -> Line {
 pub(crate) fn next_steps() -> Vec<Line> {
     let step = |what: &str, why: &str| {
         Line::new()
-            .with(Style::Accent, format!("    {what:<30}"))
+            .with(Style::Accent, format!("    {what:<35}"))
             .with(Style::Quiet, why)
     };
     vec![
@@ -361,14 +361,14 @@ pub(crate) fn next_steps() -> Vec<Line> {
         step("README.md", "your own bridge, in ten lines of YAML"),
         step("config/reference.yaml", "every field, explained"),
         step(
-            "bridge check bridge.yaml",
+            "mqtt-bridge check bridge.yaml",
             "all mistakes of a configuration at once",
         ),
         step(
-            "bridge explain sensors/x",
+            "mqtt-bridge explain sensors/x",
             "where a message on that topic goes",
         ),
-        step("bridge run bridge.yaml", "the real thing"),
+        step("mqtt-bridge run bridge.yaml", "the real thing"),
         Line::new(),
     ]
 }

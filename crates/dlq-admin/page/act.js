@@ -84,7 +84,7 @@ function question(what, meant, close) {
   const form = h('form', { method: 'dialog' }, title,
     h('p', {}, redrives
       ? 'Each dead letter goes back to the end of the queue of its binding. Other bindings do not get it again.'
-      : 'Deleted dead letters cannot be restored. To keep a copy, export them first: bridge dead-letters export.'),
+      : 'Deleted dead letters cannot be restored. To keep a copy, export them first: mqtt-bridge dead-letters export.'),
     which(meant),
     wait && field('Wait for the results', wait),
     sure && h('p', { class: 'check' }, sure, h('label', { for: 'ask-sure' }, `Yes, delete ${text} for good`)),

@@ -1,4 +1,4 @@
-// Finds messages and shows where they are, like `bridge find`.
+// Finds messages and shows where they are, like `mqtt-bridge find`.
 
 import { get, post, query } from './api.js';
 import { announce, cell, field, h, pill, say, select, table } from './dom.js';

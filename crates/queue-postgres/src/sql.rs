@@ -103,7 +103,7 @@ impl Sql {
         Ok(connection)
     }
 
-    /// For `bridge queue move`, whose copy belongs to a bridge that does not exist, so that no replica
+    /// For `mqtt-bridge queue move`, whose copy belongs to a bridge that does not exist, so that no replica
     /// sees it before it is complete. Gives the queues of `owner`, and the dead letters of the bridge
     /// `from`, to the bridge `to`, in one transaction. Without `to`, deletes them; the blocks have to
     /// be dropped before. This can be repeated.

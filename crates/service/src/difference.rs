@@ -1,4 +1,4 @@
-//! The difference between two configurations. `bridge plan` shows it, and a reload applies it.
+//! The difference between two configurations. `mqtt-bridge plan` shows it, and a reload applies it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

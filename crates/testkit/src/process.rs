@@ -106,7 +106,7 @@ pub struct BridgeProcess {
 }
 
 impl BridgeProcess {
-    /// Runs `program`. Pass `env!("CARGO_BIN_EXE_bridge")`, which is available only in the crate of
+    /// Runs `program`. Pass `env!("CARGO_BIN_EXE_mqtt-bridge")`, which is available only in the crate of
     /// the binary.
     pub fn builder(program: impl AsRef<Path>) -> BridgeProcessBuilder {
         BridgeProcessBuilder {

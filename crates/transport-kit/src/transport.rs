@@ -35,7 +35,7 @@ pub trait Transport: Send + Sync + fmt::Debug {
         Ok(())
     }
 
-    /// What `bridge check --connect` should say about things that it cannot check.
+    /// What `mqtt-bridge check --connect` should say about things that it cannot check.
     fn advice(&self, roles: Roles) -> Option<&'static str> {
         let _ = roles;
         None

@@ -48,7 +48,7 @@ pub(crate) fn bridge() -> Result<PathBuf> {
 /// Like [`bridge`], with these features, which are separated by commas.
 pub(crate) fn bridge_with(features: &str) -> Result<PathBuf> {
     let output = cargo()
-        .args(["build", "--release", "-p", "bridge", "--bin", "bridge"])
+        .args(["build", "--release", "-p", "bridge", "--bin", "mqtt-bridge"])
         .args(["--no-default-features", "--features", features, "--locked"])
         .args(["--message-format", "json-render-diagnostics"])
         .current_dir(root())
@@ -61,7 +61,7 @@ pub(crate) fn bridge_with(features: &str) -> Result<PathBuf> {
     String::from_utf8_lossy(&output.stdout)
         .lines()
         .find_map(executable)
-        .context("cargo built no program `bridge`")
+        .context("cargo built no program `mqtt-bridge`")
 }
 
 /// The cargo that has started this program.
@@ -69,10 +69,10 @@ fn cargo() -> Command {
     Command::new(std::env::var("CARGO").unwrap_or_else(|_| "cargo".to_owned()))
 }
 
-/// The path of the program `bridge`, if this line of cargo's output contains it.
+/// The path of the program `mqtt-bridge`, if this line of cargo's output contains it.
 fn executable(line: &str) -> Option<PathBuf> {
     let message: serde_json::Value = serde_json::from_str(line).ok()?;
-    if message.pointer("/target/name")? != "bridge" {
+    if message.pointer("/target/name")? != "mqtt-bridge" {
         return None;
     }
     Some(message.get("executable")?.as_str()?.into())
@@ -113,11 +113,11 @@ mod tests {
     fn the_program_is_found_in_the_output_of_cargo() {
         for (line, path) in [
             (
-                r#"{"reason":"compiler-artifact","target":{"name":"bridge"},"executable":"/t/bridge"}"#,
+                r#"{"reason":"compiler-artifact","target":{"name":"mqtt-bridge"},"executable":"/t/bridge"}"#,
                 Some("/t/bridge"),
             ),
             (
-                r#"{"reason":"compiler-artifact","target":{"name":"bridge"},"executable":null}"#,
+                r#"{"reason":"compiler-artifact","target":{"name":"mqtt-bridge"},"executable":null}"#,
                 None,
             ),
             (

@@ -8,10 +8,7 @@ use super::{Build, VERSION};
 /// The package with the program of `build`, and `shared`: what is the same on all machines.
 pub(super) fn package(build: &Build, shared: &Documents, licences: &str) -> Result<Vec<u8>> {
     let mut data = Tree::default();
-    data.program("usr/bin/bridge", build.program.clone());
-    // The package iproute2 has another program `bridge` in /usr/sbin, which often comes first.
-    data.link("usr/bin/mqtt-bridge", "bridge");
-    data.link("usr/share/man/man1/mqtt-bridge.1.gz", "bridge.1.gz");
+    data.program("usr/bin/mqtt-bridge", build.program.clone());
     data.file(
         "usr/lib/systemd/system/bridge.service",
         include_str!("../../../config/systemd/bridge.service"),
@@ -25,18 +22,7 @@ pub(super) fn package(build: &Build, shared: &Documents, licences: &str) -> Resu
         data.file(&format!("usr/share/man/man1/{name}.gz"), gzip(page)?);
     }
     for (path, script) in &shared.completions {
-        let script = String::from_utf8_lossy(script);
-        let script = script
-            .replace("#compdef bridge", "#compdef bridge mqtt-bridge")
-            .replace("-o default bridge\n", "-o default bridge mqtt-bridge\n");
-        data.file(path, script);
-        // bash and fish look for a file with the name of the command; zsh reads its first line.
-        if let Some((folder, name)) = path.split_once("/bridge") {
-            data.link(
-                &format!("{folder}/mqtt-bridge{name}"),
-                &format!("bridge{name}"),
-            );
-        }
+        data.file(path, script.clone());
     }
     data.file("usr/share/doc/bridge/copyright", licences);
     let root = crate::step::root();

@@ -28,7 +28,7 @@ pub(super) fn image(build: &Build, licences: &str) -> Result<Vec<u8>> {
         "config": {
             "User": format!("{USER}:{USER}"),
             "Env": ["PATH=/usr/bin"],
-            "Entrypoint": ["/usr/bin/bridge"],
+            "Entrypoint": ["/usr/bin/mqtt-bridge"],
             "Cmd": ["run"],
             "ExposedPorts": { "9090/tcp": {} },
             "Volumes": { "/var/lib/bridge": {} },
@@ -80,7 +80,7 @@ fn part(archive: &mut Tree, media_type: &str, bytes: Vec<u8>) -> (Value, String)
 /// The whole file system of the image.
 fn files(build: &Build, licences: &str) -> Result<Tree> {
     let mut files = Tree::default();
-    files.program("usr/bin/bridge", build.program.clone());
+    files.program("usr/bin/mqtt-bridge", build.program.clone());
     for library in &build.libraries {
         files.program(library.trim_start_matches('/'), read(Path::new(library))?);
     }

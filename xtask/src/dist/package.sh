@@ -5,9 +5,10 @@ cd /trial
 dpkg --install bridge.deb
 # Not configured yet, so it does not run.
 ! systemctl is-active bridge
-man --where bridge
 man --where mqtt-bridge
-for script in bash-completion/completions/mqtt-bridge zsh/vendor-completions/_bridge \
+# This name belongs to iproute2.
+[ ! -e /usr/bin/bridge ]
+for script in bash-completion/completions/mqtt-bridge zsh/vendor-completions/_mqtt-bridge \
     fish/vendor_completions.d/mqtt-bridge.fish; do
     grep --quiet mqtt-bridge "/usr/share/$script"
 done
@@ -57,7 +58,7 @@ until [ "$(mqtt-bridge find sensors/boiler | grep --count delivered)" = 2 ]; do 
 
 # Nothing that the operator or the bridge wrote is deleted.
 dpkg --remove bridge
-[ ! -e /usr/bin/bridge ]
+[ ! -e /usr/bin/mqtt-bridge ]
 ! systemctl is-active bridge
 dpkg --purge bridge
 [ -e /etc/bridge/bridge.yaml ]

@@ -25,8 +25,6 @@ struct Entry {
 enum Content {
     Folder,
     File(Vec<u8>),
-    /// A symbolic link to this target.
-    Link(String),
 }
 
 impl Tree {
@@ -38,11 +36,6 @@ impl Tree {
     /// Adds a file that everyone can run.
     pub(super) fn program(&mut self, path: &str, bytes: impl Into<Vec<u8>>) {
         self.add(path, 0o755, 0, Content::File(bytes.into()));
-    }
-
-    /// Adds a symbolic link.
-    pub(super) fn link(&mut self, path: &str, target: &str) {
-        self.add(path, 0o777, 0, Content::Link(target.to_owned()));
     }
 
     /// Adds a folder that only `owner` can write to and others cannot read.
@@ -91,7 +84,7 @@ impl Tree {
     pub(super) fn size(&self) -> usize {
         let sizes = self.entries.iter().map(|entry| match &entry.content {
             Content::File(bytes) => bytes.len(),
-            Content::Folder | Content::Link(_) => 0,
+            Content::Folder => 0,
         });
         sizes.sum()
     }
@@ -115,11 +108,6 @@ impl Tree {
                 Content::File(bytes) => {
                     header.set_size(bytes.len() as u64);
                     tar.append_data(&mut header, path, bytes.as_slice())?;
-                }
-                Content::Link(target) => {
-                    header.set_entry_type(EntryType::Symlink);
-                    header.set_size(0);
-                    tar.append_link(&mut header, path, target)?;
                 }
             }
         }

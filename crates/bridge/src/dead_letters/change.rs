@@ -56,7 +56,7 @@ struct Which {
     json: bool,
 }
 
-/// The arguments of `bridge dead-letters redrive`.
+/// The arguments of `mqtt-bridge dead-letters redrive`.
 #[derive(Debug, Args)]
 pub(crate) struct RedriveArgs {
     #[command(flatten)]
@@ -74,7 +74,7 @@ pub(crate) struct RedriveArgs {
     offline: OfflineArg,
 }
 
-/// The arguments of `bridge dead-letters delete`.
+/// The arguments of `mqtt-bridge dead-letters delete`.
 #[derive(Debug, Args)]
 pub(crate) struct DeleteArgs {
     #[command(flatten)]

@@ -1,6 +1,6 @@
 //! Changes a data folder while no bridge uses it.
 //!
-//! This opens the journal and makes the bindings of the configuration as `bridge run` does, but
+//! This opens the journal and makes the bindings of the configuration as `mqtt-bridge run` does, but
 //! without sessions. The admin API runs inside this process. So the commands have the same effects,
 //! limits and answers as with a running bridge.
 

@@ -218,7 +218,7 @@ fn unreadable_line(unreadable: usize) -> String {
     if unreadable == 0 {
         return String::new();
     }
-    format!("{unreadable} cannot be read: see `bridge journal verify`\n")
+    format!("{unreadable} cannot be read: see `mqtt-bridge journal verify`\n")
 }
 
 fn render_list(snapshot: &Snapshot, listed: &Listed<Vec<String>>) -> String {

@@ -1,4 +1,4 @@
-//! `bridge journal`: shows the files of the journal and the waiting messages, and finds damage.
+//! `mqtt-bridge journal`: shows the files of the journal and the waiting messages, and finds damage.
 
 use std::fmt::Write as _;
 use std::process::ExitCode;
@@ -19,7 +19,7 @@ line is wrong, 3 if the folder could not be read.";
 const VERIFY_HELP: &str = "Exit status: 0 if nothing is damaged, 1 if something is damaged, 2 if \
 the command line is wrong, 3 if the folder could not be read.";
 
-/// The commands of `bridge journal`.
+/// The commands of `mqtt-bridge journal`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum JournalCommand {
     /// Show the files of the journal, the waiting messages and any damage. Changes nothing

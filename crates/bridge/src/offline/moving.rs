@@ -1,4 +1,4 @@
-//! `bridge queue move`: moves everything that waits from the journal to the database that replicas
+//! `mqtt-bridge queue move`: moves everything that waits from the journal to the database that replicas
 //! share, or back.
 //!
 //! At every moment, either the journal counts or the database, and a bridge sees only what counts:
@@ -53,7 +53,7 @@ const LOG: &str = "warn";
 pub(crate) const MOVE_HELP: &str = "Exit status: 0 if everything was moved, 2 if the command line \
 is wrong, 3 if not. If the command was interrupted, run it again: no message is lost or doubled.";
 
-/// The arguments of `bridge queue move`.
+/// The arguments of `mqtt-bridge queue move`.
 #[derive(Debug, Args)]
 pub(crate) struct MoveArgs {
     /// Where the messages wait from now on

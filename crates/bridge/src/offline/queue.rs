@@ -1,4 +1,4 @@
-//! `bridge queue status`: shows how many messages wait at each binding of a data folder.
+//! `mqtt-bridge queue status`: shows how many messages wait at each binding of a data folder.
 
 use std::process::ExitCode;
 

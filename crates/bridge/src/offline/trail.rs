@@ -1,4 +1,4 @@
-//! `bridge trail`: checks that nobody has changed the trail, and exports it.
+//! `mqtt-bridge trail`: checks that nobody has changed the trail, and exports it.
 
 use std::fmt::Write as _;
 use std::io::{BufWriter, Write as _};
@@ -21,7 +21,7 @@ if the command line is wrong, 3 if the folder could not be read.";
 const EXPORT_HELP: &str = "Exit status: 0 if all records were written, 1 if a part of the trail is \
 damaged and was left out, 2 if the command line is wrong, 3 if the folder could not be read.";
 
-/// The commands of `bridge trail`.
+/// The commands of `mqtt-bridge trail`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum TrailCommand {
     /// Check that no record was changed or removed since it was written
@@ -209,7 +209,7 @@ fn export(trail: &Path, format: Format) -> anyhow::Result<ExitCode> {
     }
     let blocks = show::count(damaged, "block");
     running::not_done(&format!(
-        "{blocks} of the trail could not be read, and the records in them are left out; `bridge trail verify` names them"
+        "{blocks} of the trail could not be read, and the records in them are left out; `mqtt-bridge trail verify` names them"
     ))
 }
 

@@ -217,7 +217,7 @@ impl Failure {
                     .to_owned(),
             ),
             Self::InDatabase { .. } => Some(
-                "ask a running bridge with `bridge status`, `bridge find` or `bridge dead-letters`, \
+                "ask a running bridge with `mqtt-bridge status`, `mqtt-bridge find` or `mqtt-bridge dead-letters`, \
                  or ask the database with psql: SELECT * FROM bridge_waiting"
                     .to_owned(),
             ),
@@ -229,7 +229,7 @@ impl Failure {
                 }),
                 404 if !problem.detail.starts_with("nothing is at this path") => None,
                 404 | 405 => Some(
-                    "does the bridge have another version than this command? See `bridge --version`"
+                    "does the bridge have another version than this command? See `mqtt-bridge --version`"
                         .to_owned(),
                 ),
                 _ => None,

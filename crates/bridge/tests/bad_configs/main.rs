@@ -50,7 +50,7 @@ fn after(line: &str, more: &str) -> String {
     with(line, &format!("{line}\n{more}"))
 }
 
-/// Runs `bridge check` on `text`. Returns its output, and whether the configuration is accepted.
+/// Runs `mqtt-bridge check` on `text`. Returns its output, and whether the configuration is accepted.
 fn check(text: &[u8]) -> (String, bool) {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("bridge.yaml"), text).unwrap();
@@ -58,7 +58,7 @@ fn check(text: &[u8]) -> (String, bool) {
 }
 
 fn check_in(folder: &Path, file: &str) -> (String, bool) {
-    let output = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(["check", file])
         .current_dir(folder)
         .env_clear()

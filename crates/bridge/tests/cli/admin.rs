@@ -27,7 +27,7 @@ fn every_command_says_what_it_takes_and_what_its_exit_status_means() {
     ] {
         let args: Vec<&str> = command.split(' ').chain(["--help"]).collect();
         let answer = said(&bridge(Path::new("/"), &args));
-        writeln!(all, "### bridge {command} --help\n{answer}").unwrap();
+        writeln!(all, "### mqtt-bridge {command} --help\n{answer}").unwrap();
     }
     insta::assert_snapshot!("admin_help", all);
 }
@@ -77,7 +77,7 @@ fn errors_say_what_to_do() {
         let args: Vec<&str> = command.split(' ').collect();
         let output = bridge(folder.path(), &args);
         assert!(matches!(output.status.code(), Some(2 | 3)), "{command}");
-        writeln!(all, "### bridge {command}\n{}", said(&output)).unwrap();
+        writeln!(all, "### mqtt-bridge {command}\n{}", said(&output)).unwrap();
     }
     insta::assert_snapshot!("admin_wrong", all);
 }

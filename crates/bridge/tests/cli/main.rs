@@ -36,7 +36,7 @@ routes:
 "#;
 
 fn bridge(folder: &Path, args: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_bridge"))
+    Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(args)
         .current_dir(folder)
         .env_clear()
@@ -107,7 +107,7 @@ fn a_warning_fails_the_check_with_deny_warnings() {
         vec!["check", "bridge.yaml", "--deny-warnings", "--json"],
     ] {
         let answer = said(&bridge(folder.path(), &args));
-        writeln!(all, "### bridge {}\n{answer}", args.join(" ")).unwrap();
+        writeln!(all, "### mqtt-bridge {}\n{answer}", args.join(" ")).unwrap();
     }
     insta::assert_snapshot!("check_deny_warnings", all);
     let folder = folder_with(TWO_ROUTES);
@@ -134,7 +134,7 @@ fn explain_says_what_becomes_of_a_topic() {
         let asked = args.join(" ");
         let args = [args, vec!["--config", "bridge.yaml"]].concat();
         let answer = said(&bridge(folder.path(), &args));
-        writeln!(all, "### bridge {asked}\n{answer}").unwrap();
+        writeln!(all, "### mqtt-bridge {asked}\n{answer}").unwrap();
     }
     insta::assert_snapshot!("explain", all);
 }
@@ -229,7 +229,7 @@ fn the_file_comes_from_argument_option_or_environment() {
         let output = bridge(folder.path(), &args);
         assert!(output.status.success(), "{}", said(&output));
     }
-    let output = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .arg("check")
         .current_dir(folder.path())
         .env_clear()
@@ -238,7 +238,7 @@ fn the_file_comes_from_argument_option_or_environment() {
         .unwrap();
     assert!(output.status.success(), "{}", said(&output));
     // An argument comes before the environment.
-    let output = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(["check", "missing.yaml"])
         .current_dir(folder.path())
         .env_clear()
@@ -288,7 +288,10 @@ fn completions_are_printed_for_every_shell() {
 fn the_version_is_the_crates() {
     let output = bridge(Path::new("/"), &["--version"]);
     let version = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(version, format!("bridge {}\n", env!("CARGO_PKG_VERSION")));
+    assert_eq!(
+        version,
+        format!("mqtt-bridge {}\n", env!("CARGO_PKG_VERSION"))
+    );
 }
 
 #[test]
@@ -307,7 +310,7 @@ fn only_commands_that_log_have_log_options() {
     }
     let folder = folder_with(TWO_ROUTES);
     let ran = |args: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_bridge"));
+        let mut command = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
         command.args(args).env("BRIDGE_LOG", "bridge=loud");
         command.current_dir(folder.path()).output().unwrap()
     };

@@ -142,7 +142,7 @@ fn asked(folder: &Path, commands: &[&str]) -> String {
                 .map(|line| line.split_whitespace().collect::<Vec<_>>());
             answer = words.map(|words| words.join(" ") + "\n").collect();
         }
-        writeln!(all, "### bridge {command}\n{answer}").unwrap();
+        writeln!(all, "### mqtt-bridge {command}\n{answer}").unwrap();
     }
     assert!(
         all.chars().all(|c| c == '\n' || !c.is_control()),
@@ -399,7 +399,7 @@ async fn an_answer_that_cannot_be_written_is_not_taken_for_damage() {
             .write(true)
             .open("/dev/full")
             .unwrap();
-        let output = std::process::Command::new(env!("CARGO_BIN_EXE_bridge"))
+        let output = std::process::Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
             .args(command)
             .arg("--data-dir")
             .arg(folder.path().join("data"))

@@ -41,7 +41,7 @@ fn the_image_has_a_user_in_digits_and_commands_that_exist() {
     let installed = words(&entry);
     for line in [[installed.clone(), words(&command)].concat(), words(check)] {
         assert_eq!(line[0], installed[0]);
-        let help = Command::new(env!("CARGO_BIN_EXE_bridge"))
+        let help = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
             .args(&line[1..])
             .arg("--help")
             .output()

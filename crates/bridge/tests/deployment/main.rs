@@ -1,5 +1,5 @@
 //! What runs the bridge in containers is right: by the schemas that others publish, by what its
-//! parts say of one another, and by `bridge check`.
+//! parts say of one another, and by `mqtt-bridge check`.
 
 #![allow(
     clippy::unwrap_used,
@@ -38,9 +38,9 @@ fn image() -> String {
     format!("bridge:{}", env!("CARGO_PKG_VERSION"))
 }
 
-/// Runs `bridge check`. Returns its output as an error if the check fails.
+/// Runs `mqtt-bridge check`. Returns its output as an error if the check fails.
 fn check(file: &Path, more: &[&str], environment: &[(String, String)]) -> Result<(), String> {
-    let output = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .arg("check")
         .arg(file)
         .args(more)

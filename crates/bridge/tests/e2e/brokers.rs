@@ -1,4 +1,4 @@
-//! `bridge check --connect`, and a loop across several bridges.
+//! `mqtt-bridge check --connect`, and a loop across several bridges.
 
 use std::time::Duration;
 

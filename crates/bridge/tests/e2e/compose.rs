@@ -136,7 +136,7 @@ impl Replica {
         }
     }
 
-    /// The output of `bridge dead-letters list` for this replica.
+    /// The output of `mqtt-bridge dead-letters list` for this replica.
     fn dead_letters(&self) -> String {
         let output = Command::new(BRIDGE)
             .args(["dead-letters", "list", "--data-dir"])

@@ -1,4 +1,4 @@
-//! `bridge health`, the health check for containers.
+//! `mqtt-bridge health`, the health check for containers.
 
 use std::process::Output;
 
@@ -6,7 +6,7 @@ use bridge_testkit::{BridgeConfig, Installation, Mosquitto, wait_for};
 
 use crate::setup::{BRIDGE, PATIENCE};
 
-/// Runs `bridge health` with these arguments and an empty environment.
+/// Runs `mqtt-bridge health` with these arguments and an empty environment.
 async fn health(args: &[&str]) -> Output {
     let mut program = std::process::Command::new(BRIDGE);
     program.arg("health").args(args).env_clear();

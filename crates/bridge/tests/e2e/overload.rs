@@ -19,7 +19,7 @@ async fn check(source: SourceProtocol, fault: Fault, destination: Transport, rou
         rate: RATE,
         ..Overload::new(source, fault)
     };
-    let report = Box::pin(run.run(Path::new(env!("CARGO_BIN_EXE_bridge")))).await;
+    let report = Box::pin(run.run(Path::new(env!("CARGO_BIN_EXE_mqtt-bridge")))).await;
     let failures = report.failures(MAX_P99);
     assert!(failures.is_empty(), "{run:?}: {failures:?}\n{}", report.log);
     assert!(report.backlog > 0, "{run:?}: the surplus was not on disk");

@@ -14,7 +14,7 @@ fn deferring(config: BridgeConfig, window: &str) -> BridgeConfig {
     ))
 }
 
-/// The answer of `bridge queue status` for the only binding.
+/// The answer of `mqtt-bridge queue status` for the only binding.
 async fn binding(judged: &Judged) -> Value {
     asked(&judged.installation, "queue status DATA").await["bindings"][0].clone()
 }

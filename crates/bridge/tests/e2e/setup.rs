@@ -9,7 +9,7 @@ use bridge_testkit::{
 };
 
 /// The binary under test.
-pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_bridge");
+pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 /// How long a test waits for something that has to happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
 /// The subscription option "retain as published": the broker does not clear the retain flag.
@@ -133,13 +133,13 @@ pub(crate) async fn ledger(bridge: &BridgeProcess) -> Ledger {
     Ledger::of(&bridge.metrics().await, "all", "out")
 }
 
-/// Runs a `bridge` command on the data folder with `--json`, and returns its answer.
+/// Runs a `mqtt-bridge` command on the data folder with `--json`, and returns its answer.
 pub(crate) async fn asked(installation: &Installation, command: &str) -> serde_json::Value {
     let output = said(installation, &format!("{command} --json")).await;
     serde_json::from_str(&output).unwrap_or_else(|error| panic!("{error}: {output}"))
 }
 
-/// Runs a `bridge` command on the data folder, and returns its output. `DATA` in the command stands
+/// Runs a `mqtt-bridge` command on the data folder, and returns its output. `DATA` in the command stands
 /// for the folder.
 pub(crate) async fn said(installation: &Installation, command: &str) -> String {
     let folder = installation.data_dir();

@@ -25,7 +25,7 @@ pub(crate) async fn messages_pass_through(place: Place) {
         .topics(&["chain/#"])
         .plant(protocol);
     let (inward, outward) = (Installation::new(&inward), Installation::new(&outward));
-    let program = env!("CARGO_BIN_EXE_bridge");
+    let program = env!("CARGO_BIN_EXE_mqtt-bridge");
     // Start the reading bridge first, so that it misses no message.
     let outward_process = outward.bridge(program).start().await;
     let inward_process = inward.bridge(program).start().await;

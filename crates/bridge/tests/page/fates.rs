@@ -100,7 +100,7 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
     ] {
         let topic = format!("sensors/{topic}");
         let began = Instant::now();
-        let mut find = Command::new(env!("CARGO_BIN_EXE_bridge"));
+        let mut find = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
         find.args(["find", &topic, "--binding", &format!("telemetry/{binding}")]);
         let find = find
             .args(["--url", &stage.url()])

@@ -76,7 +76,7 @@ routes:
         let config = installation.config_path();
         std::fs::write(config.with_file_name("read-only"), READ_ONLY).unwrap();
         let bridge = installation
-            .bridge(env!("CARGO_BIN_EXE_bridge"))
+            .bridge(env!("CARGO_BIN_EXE_mqtt-bridge"))
             .env("ADMIN_TOKEN", TOKEN)
             .start()
             .await;

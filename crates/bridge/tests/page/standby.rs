@@ -34,7 +34,7 @@ routes:
             )
         })
     });
-    let program = env!("CARGO_BIN_EXE_bridge");
+    let program = env!("CARGO_BIN_EXE_mqtt-bridge");
     let _active = active.bridge(program).start().await;
     let _standby = standby.bridge(program).ready_path("/livez").start().await;
 
@@ -82,7 +82,7 @@ routes:
             )
         })
     });
-    let program = env!("CARGO_BIN_EXE_bridge");
+    let program = env!("CARGO_BIN_EXE_mqtt-bridge");
     let _north = north.bridge(program).start().await;
     let _south = south.bridge(program).start().await;
     let desk = Desk::at_url(&format!("http://127.0.0.1:{}/", ports[0].port())).await;

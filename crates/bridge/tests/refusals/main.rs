@@ -24,7 +24,7 @@ use bridge_testkit::Protocol;
 use broker::Kind;
 
 /// The binary under test.
-const BRIDGE: &str = env!("CARGO_BIN_EXE_bridge");
+const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 
 /// With `max_queued_messages 0`, Mosquitto 2.0.11 closes the connection after each denied publish.
 const fn mosquitto(protocol: Protocol, max_queued_messages: u32) -> Kind {

@@ -10,7 +10,7 @@ use bridge_testkit::{
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
-pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_bridge");
+pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 /// How long a test waits for something that has to happen.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
 /// The lease of every replica.

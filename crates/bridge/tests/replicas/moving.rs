@@ -1,4 +1,4 @@
-//! `bridge queue move`: from the journal of one bridge to the queue that replicas share, and back.
+//! `mqtt-bridge queue move`: from the journal of one bridge to the queue that replicas share, and back.
 
 use std::path::Path;
 use std::sync::Arc;

@@ -79,7 +79,7 @@ pub(crate) struct Outcome {
     pub(crate) tally: Tally,
     /// The numbers of the queued messages, the deferred messages and the dead letters of `out`.
     pub(crate) waiting: [Vec<u64>; 3],
-    /// How many these are according to `bridge queue status`.
+    /// How many these are according to `mqtt-bridge queue status`.
     pub(crate) told: [u64; 3],
 }
 

@@ -13,7 +13,7 @@ use tokio::time::sleep;
 use crate::books::{Books, Outcome, waiting};
 use crate::feeding::Feeding;
 
-const BRIDGE: &str = env!("CARGO_BIN_EXE_bridge");
+const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 const PATIENCE: Duration = Duration::from_secs(120);
 const TOPICS: u64 = 8;
 /// `out` may only lose expired messages. `copy` has all policies that drop messages.
@@ -227,7 +227,7 @@ impl Stage {
         }
     }
 
-    /// The numbers of queued messages, deferred messages and dead letters from `bridge queue
+    /// The numbers of queued messages, deferred messages and dead letters from `mqtt-bridge queue
     /// status`.
     fn told_offline(&self, binding: &str) -> [u64; 3] {
         let status = self.asked(&["queue", "status"], &[]);

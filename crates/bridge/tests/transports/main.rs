@@ -17,7 +17,7 @@ mod redis;
 
 use bridge_testkit::transport_conformance::Site;
 
-const PROGRAM: &str = env!("CARGO_BIN_EXE_bridge");
+const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 
 /// Runs a command with the configuration of `site`. Returns whether it succeeded, and its output.
 async fn command(site: &Site, arguments: &str) -> (bool, String) {

@@ -284,7 +284,7 @@ fn entry(text: &str) -> Result<EntryId, Problem> {
 
 async fn not_there(app: &App, id: &EntryId) -> Problem {
     Problem::not_found(match app.control.get(id).await {
-        Ok(Some(_)) => "it is a dead letter, which `bridge dead-letters` can show and redrive",
+        Ok(Some(_)) => "it is a dead letter, which `mqtt-bridge dead-letters` can show and redrive",
         _ => "the message no longer waits there; search again to see what became of it",
     })
 }

@@ -94,7 +94,7 @@ fn warn_of_journal(data_dir: PathBuf) {
                 messages = left,
                 data_dir = %data_dir.display(),
                 "messages were left in the journal and are not sent: stop the bridge, and move them \
-                 with `bridge queue move --to postgres`"
+                 with `mqtt-bridge queue move --to postgres`"
             );
         }
     });

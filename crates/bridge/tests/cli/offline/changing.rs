@@ -126,7 +126,7 @@ async fn many(count: u64) -> tempfile::TempDir {
 }
 
 fn redriving(folder: &Path) -> Child {
-    Command::new(env!("CARGO_BIN_EXE_bridge"))
+    Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(["dead-letters", "redrive", "--binding", "cloud", "--yes"])
         .args(["--offline", "--config", "bridge.yaml"])
         .current_dir(folder)

@@ -1,4 +1,4 @@
-//! Commands for single waiting messages, and `bridge tap`.
+//! Commands for single waiting messages, and `mqtt-bridge tap`.
 
 use bridge_testkit::{Publish, wait_for};
 
@@ -65,7 +65,7 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
         letter.all()
     );
 
-    // When the bridge does not run, `bridge find` reads the data folder.
+    // When the bridge does not run, `mqtt-bridge find` reads the data folder.
     site.bridge.sigterm();
     assert!(site.bridge.wait().await.success());
     let config = site.installation.config_path();

@@ -134,7 +134,7 @@ pub(super) fn ids(listed: &Value) -> Vec<String> {
     ids.map(str::to_owned).collect()
 }
 
-/// Runs `bridge` without a terminal, and with only these environment variables.
+/// Runs `mqtt-bridge` without a terminal, and with only these environment variables.
 pub(super) async fn run(args: &[&str], environment: &[(&str, &str)], input: &[u8]) -> Said {
     let mut child = tokio::process::Command::new(BRIDGE)
         .args(args)

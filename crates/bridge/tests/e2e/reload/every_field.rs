@@ -186,7 +186,7 @@ fn no_field_of_the_reference_is_left_out() {
     }
 }
 
-/// Runs a `bridge` command. Returns whether it succeeded, and its output.
+/// Runs a `mqtt-bridge` command. Returns whether it succeeded, and its output.
 async fn said(command: &str, files: &[&Path]) -> (bool, String) {
     let mut bridge = Command::new(BRIDGE);
     bridge.args(command.split(' ')).args(files).env_clear();

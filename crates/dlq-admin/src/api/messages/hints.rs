@@ -16,7 +16,7 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
     }
     if page.trail_is_incomplete {
         gaps.push(
-            "messages may be missing, because some records of the trail could not be written: `bridge trail verify` says how many"
+            "messages may be missing, because some records of the trail could not be written: `mqtt-bridge trail verify` says how many"
                 .to_owned(),
         );
     }
@@ -28,7 +28,7 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
     }
     if page.damaged > 0 {
         gaps.push(
-            "a message may be missing, because something on the disk is damaged: `bridge trail verify` and `bridge journal verify` say what"
+            "a message may be missing, because something on the disk is damaged: `mqtt-bridge trail verify` and `mqtt-bridge journal verify` say what"
                 .to_owned(),
         );
     }

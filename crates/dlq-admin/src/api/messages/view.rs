@@ -40,7 +40,7 @@ pub(crate) struct MessageView {
     /// Where it is, since when, why, and what happens next.
     #[schema(example = "delivered 2026-11-30T14:03:07.120Z after 0.4 ms")]
     whereabouts: String,
-    /// The id of this entry, for `bridge queue` and `bridge dead-letters`.
+    /// The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
     #[schema(example = "telemetry~cloud~4711")]
     #[serde(skip_serializing_if = "Option::is_none")]
     entry: Option<String>,
