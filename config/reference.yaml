@@ -3,6 +3,7 @@
 # example. The fields of other systems than MQTT are in http.yaml, kafka.yaml and redis.yaml.
 #
 # Durations need a unit: 250ms, 30s, 15m, 12h, 7d, 1h30m. Sizes too: 500 B, 64 KiB, 8 MiB, 1 GiB.
+# Fractions and longer names also work: 1.5h, 2 weeks, 1.5 GB. 1 MB is 1,000,000 bytes.
 # ${NAME} and ${NAME:-default} in any value are replaced with the environment variable. $${ is the text ${.
 # Relative paths begin at the folder of this file.
 # Fields that begin with `x-` are ignored. Put values there that you use elsewhere with `<<: *name`.

@@ -23,7 +23,7 @@ use crate::running::{self, EXIT_HELP, HEADING, Running};
 pub(crate) use change::{DeleteArgs, RedriveArgs, wait};
 pub(crate) use entry::{COLUMNS, Entry, render_whole};
 pub(crate) use export::{Counted, Lines, Output};
-pub(crate) use filter::{AnyId, BindingChoice, Filter, When, path_with, route_and_binding};
+pub(crate) use filter::{AnyId, BindingChoice, Filter, path_with, route_and_binding};
 
 /// The commands of `mqtt-bridge dead-letters`.
 #[derive(Debug, Subcommand)]

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::process::ExitCode;
 
+use bridge_core::quantity::TimeSpec;
 use bridge_core::{Clock as _, MessageId, Name, SystemClock, Timestamp, TopicFilter};
 use bridge_runtime::MessageState;
 use clap::Args;
@@ -11,7 +12,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::cli;
-use crate::dead_letters::{BindingChoice, When, path_with, route_and_binding};
+use crate::dead_letters::{BindingChoice, path_with, route_and_binding};
 use crate::offline;
 use crate::registry::registry;
 use crate::running::{self, Client, EXIT_SOME_NOT, Failure, HEADING, NoAdmin, Running, WrongUsage};
@@ -51,10 +52,10 @@ pub(crate) struct FindArgs {
     /// Only messages received at this time or later: a time such as 2026-11-30T08:00:00Z, or how
     /// long ago, such as 90s, 15m, 2h or 7d
     #[arg(long, value_name = "WHEN")]
-    since: Option<When>,
+    since: Option<TimeSpec>,
     /// Only messages received before this time, in the same format
     #[arg(long, value_name = "WHEN")]
-    until: Option<When>,
+    until: Option<TimeSpec>,
     /// Only messages in this state: `queued`, `deferred`, `dead_letter`, `delivered`, `dropped` or
     /// `in_progress`
     #[arg(long, value_name = "STATE", value_parser = MessageState::parse)]
@@ -111,7 +112,7 @@ impl Message {
 impl FindArgs {
     fn fields(&self, now: Timestamp) -> Result<Vec<(&'static str, String)>, WrongUsage> {
         let (route, binding) = route_and_binding(self.route.as_ref(), self.binding.as_ref())?;
-        let instant = |when: &When| when.at(now).to_string();
+        let instant = |when: &TimeSpec| when.resolve(now).to_string();
         let fields = [
             ("topic", self.topic.as_ref().map(ToString::to_string)),
             ("contains", self.contains.clone()),

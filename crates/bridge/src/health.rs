@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
 use bridge_config as config;
+use bridge_core::quantity::parse_duration;
 use clap::{Args, ValueEnum};
 
 use self::exchange::Answer;
@@ -108,8 +109,8 @@ fn of_url(url: &str) -> anyhow::Result<Place> {
 
 /// Parses the value of `--timeout`.
 pub(crate) fn patience(text: &str) -> Result<Duration, String> {
-    match config::duration(text) {
-        Some(duration) if duration >= Duration::from_millis(1) => Ok(duration),
+    match parse_duration(text) {
+        Ok(duration) if duration >= Duration::from_millis(1) => Ok(duration),
         _ => Err("write it with a unit, such as 500ms or 5s".to_owned()),
     }
 }

@@ -17,7 +17,6 @@ mod machine;
 mod nearest;
 mod nonce;
 mod problem;
-mod quantity;
 mod reader;
 mod report;
 mod scalar;
@@ -39,11 +38,11 @@ use bridge_runtime::RouteSpec;
 use bridge_transport::Secret;
 use bridge_transport_kit::{Session, Transport};
 
+pub use bridge_core::quantity::{show_duration, show_size};
 use env::Host;
 pub use identity::{Identity, Mode, Suffix};
 pub use lease::{Lease, LeaseStore, SharedQueue};
 use machine::{Machine, WatchedMachine};
-pub use quantity::{show_duration, show_size};
 use report::Diagnostic;
 pub use report::{ConfigErrors, Paint, Report, Warning};
 pub use secrets::is_credential_header;
@@ -180,11 +179,6 @@ fn tree(mut source: source::Source) -> Result<(yaml::Node, source::Source), Repo
         }
         Err((span, problem)) => Err(Report::single(source.masking_words(), &span, problem)),
     }
-}
-
-/// Parses a duration with its unit, such as `30s`.
-pub fn duration(text: &str) -> Option<Duration> {
-    quantity::duration(text).ok()
 }
 
 impl Config {

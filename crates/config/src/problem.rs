@@ -5,6 +5,7 @@ mod reach;
 
 use bridge_core::{InvalidBackoff, InvalidFilter, InvalidName, InvalidTopic, TemplateProblem};
 
+use bridge_core::quantity::show_size;
 use bridge_dlq_admin::InvalidToken;
 pub(crate) use doubt::Doubt;
 pub(crate) use reach::{Exposed, HeaderProblem, UrlProblem};
@@ -12,7 +13,6 @@ pub(crate) use reach::{Exposed, HeaderProblem, UrlProblem};
 use bridge_lease::{InvalidOwner, InvalidSettings};
 use bridge_postgres::InvalidPostgresUrl;
 
-use super::quantity::show_size;
 use super::source::MAX_BYTES;
 
 /// One problem of a configuration: an error, or a warning (see [`Problem::is_warning`]).

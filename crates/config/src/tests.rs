@@ -5,6 +5,7 @@ mod strange;
 
 use std::path::Path;
 
+use bridge_core::quantity;
 use bridge_core::{QoS, Topic};
 use bridge_dlq_admin::{Token, TokenOrigin};
 use bridge_lease::LeaseSettings;
@@ -320,11 +321,11 @@ fn every_default_and_every_bound_can_be_read() {
         };
         match field.kind {
             Kind::Duration { min, max } => {
-                let read = |text| quantity::duration(text).unwrap();
+                let read = |text| quantity::parse_duration(text).unwrap();
                 assert!((read(min)..=read(max)).contains(&read(text)), "{path}");
             }
             Kind::Size { min, max } => {
-                let read = |text| quantity::size(text).unwrap();
+                let read = |text| quantity::parse_size(text).unwrap();
                 assert!((read(min)..=read(max)).contains(&read(text)), "{path}");
             }
             Kind::Count { min, max } => {

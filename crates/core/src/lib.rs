@@ -23,6 +23,7 @@ mod id;
 mod message;
 mod outage;
 mod permit;
+pub mod quantity;
 mod reason;
 mod replicas;
 mod seq_map;

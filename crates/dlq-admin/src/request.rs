@@ -7,6 +7,7 @@ use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
 use axum::response::{IntoResponse, Response};
+use bridge_core::quantity::TimeSpec;
 use bridge_core::{Name, Timestamp};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde::Serialize;
@@ -243,33 +244,10 @@ pub(crate) fn count(min: u64, max: u64) -> impl Fn(&str) -> Result<u64, String> 
 
 /// Reads a time as in RFC 3339, or an age: `15m`, `2h` or `7d` ago.
 pub(crate) fn instant(text: &str, now: Timestamp) -> Result<Timestamp, String> {
-    let explain = || {
-        "it must be a time such as 2026-11-30T08:00:00Z, or an age such as 90s, 15m, 2h or 7d"
-            .to_owned()
-    };
-    if let Some(ago) = ago(text) {
-        let millis = u64::try_from(ago.as_millis()).unwrap_or(u64::MAX);
-        return Ok(Timestamp::from_millis(
-            now.as_millis().saturating_sub(millis),
-        ));
-    }
-    let instant: jiff::Timestamp = text.parse().map_err(|_| explain())?;
-    // No message is older than 1970.
-    let millis = u64::try_from(instant.as_millisecond()).unwrap_or(0);
-    Ok(Timestamp::from_millis(millis))
-}
-
-fn ago(text: &str) -> Option<Duration> {
-    let unit = text.chars().next_back()?;
-    let seconds = match unit {
-        's' => 1,
-        'm' => 60,
-        'h' => 3_600,
-        'd' => 86_400,
-        _ => return None,
-    };
-    let number: u32 = text.strip_suffix(unit)?.parse().ok()?;
-    Some(Duration::from_secs(u64::from(number) * seconds))
+    let time = text
+        .parse::<TimeSpec>()
+        .map_err(|error| error.to_string())?;
+    Ok(time.resolve(now))
 }
 
 /// A value as JSON.
@@ -293,26 +271,6 @@ impl<T: Serialize> IntoResponse for Json<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_instant_is_said_absolutely_or_by_its_age() {
-        let now = Timestamp::from_millis(1_764_486_000_000);
-        for (text, millis) in [
-            ("2025-11-30T07:00:00Z", 1_764_486_000_000),
-            ("2025-11-30T08:00:00.5+01:00", 1_764_486_000_500),
-            ("90s", 1_764_485_910_000),
-            ("15m", 1_764_485_100_000),
-            ("1d", 1_764_399_600_000),
-            ("4000000000d", 0),
-            ("1900-01-01T00:00:00Z", 0),
-        ] {
-            let read = instant(text, now);
-            assert_eq!(read, Ok(Timestamp::from_millis(millis)), "{text}");
-        }
-        for text in ["", "s", "yesterday", "-5m", "1.5h", "5ä", "99999999999s"] {
-            assert!(instant(text, now).is_err(), "{text}");
-        }
-    }
 
     #[test]
     fn a_query_is_taken_whole_or_refused() {

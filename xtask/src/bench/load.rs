@@ -47,16 +47,9 @@ impl Load {
 
 /// Reads a round trip from the command line: `100ms`, or `1s`.
 pub(super) fn round_trip(text: &str) -> Result<Duration> {
-    let digits = text.trim_end_matches(char::is_alphabetic);
-    let unit = match text.strip_prefix(digits) {
-        Some("ms") => 1,
-        Some("s") => 1_000,
-        _ => bail!("write the time with its unit, such as 100ms or 1s"),
-    };
-    let millis = digits.parse::<u64>().ok().and_then(|n| n.checked_mul(unit));
-    match millis {
-        Some(millis @ 2..=2_000) => Ok(Duration::from_millis(millis)),
-        _ => bail!("the time must be a whole number from 2ms to 2s"),
+    match bridge_core::quantity::parse_duration(text) {
+        Ok(time) if (2..=2_000).contains(&time.as_millis()) => Ok(time),
+        _ => bail!("write a time from 2ms to 2s with its unit, such as 100ms"),
     }
 }
 
@@ -74,7 +67,7 @@ mod tests {
             ("3s", None),
             ("100", None),
             ("ms", None),
-            ("1.5s", None),
+            ("1.5s", Some(1_500)),
             ("-5ms", None),
             ("99999999999999999999s", None),
             ("", None),

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::bail;
-use bridge_config as config;
+use bridge_core::quantity::parse_duration;
 use bridge_core::{Clock as _, SystemClock};
 use bridge_runtime::{EntryId, MOST_AT_ONCE};
 use clap::Args;
@@ -204,8 +204,8 @@ fn id(text: &str) -> Result<EntryId, String> {
 
 /// Parses the value of `--wait`.
 pub(crate) fn wait(text: &str) -> Result<Duration, String> {
-    match config::duration(text) {
-        Some(wait) if wait > Duration::ZERO && wait <= LONGEST_WAIT => Ok(wait),
+    match parse_duration(text) {
+        Ok(wait) if wait > Duration::ZERO && wait <= LONGEST_WAIT => Ok(wait),
         _ => Err("write it with a unit, such as 10s; the limit is 60s".to_owned()),
     }
 }

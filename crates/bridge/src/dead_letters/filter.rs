@@ -1,8 +1,6 @@
 //! The options that choose dead letters.
 
-use std::time::Duration;
-
-use bridge_config as config;
+use bridge_core::quantity::TimeSpec;
 use bridge_core::{InvalidName, MessageId, Name, Reason, Timestamp, TopicFilter, TopicSearch};
 use bridge_runtime::{DeadLetterFilter, EntryId};
 use clap::Args;
@@ -36,10 +34,10 @@ pub(crate) struct Filter {
     /// Only dead letters that were given up at this time or later: a time such as
     /// 2026-11-30T08:00:00Z, or how long ago, such as 90s, 15m, 2h or 7d
     #[arg(long, value_name = "WHEN", help_heading = HEADING)]
-    since: Option<When>,
+    since: Option<TimeSpec>,
     /// Only dead letters that were given up before this time, in the same format
     #[arg(long, value_name = "WHEN", help_heading = HEADING)]
-    until: Option<When>,
+    until: Option<TimeSpec>,
     /// Only dead letters of the message with this id, at all bindings
     #[arg(long, value_name = "ID", visible_alias = "id", help_heading = HEADING)]
     message_id: Option<MessageId>,
@@ -79,40 +77,6 @@ pub(crate) fn route_and_binding(
     Ok((route.or(of_binding).cloned(), name))
 }
 
-/// A point in time, or how long ago it was.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum When {
-    At(Timestamp),
-    Ago(Duration),
-}
-
-impl std::str::FromStr for When {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        if let Some(ago) = config::duration(text) {
-            return Ok(Self::Ago(ago));
-        }
-        let instant: Option<jiff::Timestamp> = text.parse().ok();
-        let millis = instant.and_then(|instant| u64::try_from(instant.as_millisecond()).ok());
-        let at = millis.map(|millis| Self::At(Timestamp::from_millis(millis)));
-        at.ok_or("write a time such as 2026-11-30T08:00:00Z, or how long ago: 90s, 15m, 2h, 7d")
-    }
-}
-
-impl When {
-    /// The point in time. An age such as `2h` is counted back from `now`.
-    pub(crate) fn at(self, now: Timestamp) -> Timestamp {
-        match self {
-            Self::At(instant) => instant,
-            Self::Ago(ago) => {
-                let millis = u64::try_from(ago.as_millis()).unwrap_or(u64::MAX);
-                Timestamp::from_millis(now.as_millis().saturating_sub(millis))
-            }
-        }
-    }
-}
-
 impl Filter {
     /// A filter for the dead letters of one message.
     pub(crate) fn of_message(id: MessageId) -> Self {
@@ -133,8 +97,8 @@ impl Filter {
                 filter: self.topic,
                 contains: self.contains,
             },
-            since: self.since.map(|when| when.at(now)),
-            until: self.until.map(|when| when.at(now)),
+            since: self.since.map(|when| when.resolve(now)),
+            until: self.until.map(|when| when.resolve(now)),
             message_id: self.message_id,
         })
     }
@@ -143,7 +107,7 @@ impl Filter {
     /// requests with the same `now` have exactly the same filter.
     pub(crate) fn fields(&self, now: Timestamp) -> Result<Vec<(&'static str, String)>, WrongUsage> {
         let (route, binding) = route_and_binding(self.route.as_ref(), self.binding.as_ref())?;
-        let instant = |when: &When| when.at(now).to_string();
+        let instant = |when: &TimeSpec| when.resolve(now).to_string();
         let fields = [
             ("route", route.map(|name| name.to_string())),
             ("binding", binding.map(|name| name.to_string())),
@@ -277,16 +241,6 @@ mod tests {
         assert_eq!(message.to_string(), text);
         for wrong in ["", "1", "a~b", "a~b~0", "/var/lib/bridge"] {
             assert!(wrong.parse::<AnyId>().is_err(), "{wrong}");
-        }
-    }
-
-    #[test]
-    fn a_time_is_a_date_or_how_long_ago() {
-        let ago = |text: &str| text.parse::<When>();
-        assert_eq!(ago("90s"), Ok(When::Ago(Duration::from_secs(90))));
-        assert_eq!(ago("7d"), Ok(When::Ago(Duration::from_secs(7 * 86_400))));
-        for wrong in ["", "yesterday", "5", "2026-11-30", "1969-12-31T23:59:59Z"] {
-            assert!(ago(wrong).is_err(), "{wrong}");
         }
     }
 }

@@ -203,13 +203,13 @@ fn quantities() {
             after(session, "    keep_alive: \"30\""),
         ),
         (
-            "a duration with a space",
-            after(session, "    keep_alive: 30 s"),
+            "a negative duration",
+            after(session, "    keep_alive: -30s"),
         ),
-        ("an unknown unit", after(session, "    keep_alive: 30sec")),
+        ("an unknown unit", after(session, "    keep_alive: 30sek")),
         (
-            "a fraction of a unit",
-            after(session, "    keep_alive: 1.5m"),
+            "a unit without a fixed length",
+            after(session, "    keep_alive: 1mo"),
         ),
         (
             "units in the wrong order",
@@ -239,7 +239,7 @@ fn quantities() {
         ),
         (
             "a size with a wrong unit",
-            after(session, "    max_packet_size: 1 mb"),
+            after(session, "    max_packet_size: 1 Mbit"),
         ),
         (
             "a packet size beyond MQTT",

@@ -9,8 +9,8 @@ use bridge_transport::{Password, Secret};
 use super::identity::mqtt_text;
 use crate::fields::{self, Field};
 use crate::problem::Problem;
-use crate::quantity::show_size;
 use crate::reader::{Found, Map, Reader, Text};
+use crate::show_size;
 
 /// The largest secret file that is read.
 const MAX_SECRET_BYTES: u64 = 64 * 1024;

@@ -3,12 +3,13 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
+use bridge_core::quantity::{self, QuantityError};
+
 use super::{At, Found, Map, Reader, Text};
 use crate::env::substitute;
 use crate::fields::{Choice, Field, Kind, Presence};
 use crate::nearest::nearest;
 use crate::problem::Problem;
-use crate::quantity::{self, NotAQuantity};
 use crate::scalar::{Plain, describe};
 use crate::yaml::{Node, Value};
 
@@ -234,8 +235,9 @@ impl Reader<'_> {
             return None;
         };
         self.quantity(map, field, "a duration", "30s, 250ms or 1h30m", |text| {
-            let value = quantity::duration(text)?;
-            let within = quantity::duration(min)? <= value && value <= quantity::duration(max)?;
+            let value = quantity::parse_duration(text)?;
+            let within =
+                quantity::parse_duration(min)? <= value && value <= quantity::parse_duration(max)?;
             Ok(within.then_some(value))
         })
     }
@@ -246,8 +248,8 @@ impl Reader<'_> {
             return None;
         };
         self.quantity(map, field, "a size", "64 KiB or 8 MiB", |text| {
-            let value = quantity::size(text)?;
-            let within = quantity::size(min)? <= value && value <= quantity::size(max)?;
+            let value = quantity::parse_size(text)?;
+            let within = quantity::parse_size(min)? <= value && value <= quantity::parse_size(max)?;
             Ok(within.then_some(value))
         })
     }
@@ -258,8 +260,8 @@ impl Reader<'_> {
             return None;
         };
         self.quantity(map, field, "a rate", "500/s", |text| {
-            let value = quantity::rate(text)?;
-            let within = quantity::rate(min)? <= value && value <= quantity::rate(max)?;
+            let value = quantity::parse_rate(text)?;
+            let within = quantity::parse_rate(min)? <= value && value <= quantity::parse_rate(max)?;
             Ok(within.then_some(value))
         })
     }
@@ -270,7 +272,7 @@ impl Reader<'_> {
         field: &Field,
         what: &'static str,
         example: &'static str,
-        parse: impl Fn(&str) -> Result<Option<T>, NotAQuantity>,
+        parse: impl Fn(&str) -> Result<Option<T>, QuantityError>,
     ) -> Option<Found<T>> {
         let (Kind::Duration { min, max } | Kind::Size { min, max } | Kind::Rate { min, max }) =
             field.kind
@@ -291,8 +293,8 @@ impl Reader<'_> {
                     at: found.at,
                 });
             }
-            Ok(None) | Err(NotAQuantity::TooMuch) => out_of_range(),
-            Err(NotAQuantity::Bare) => {
+            Ok(None) | Err(QuantityError::OutOfRange) => out_of_range(),
+            Err(QuantityError::MissingUnit) => {
                 let shown = found.value.shown.clone();
                 let example = match (field.kind, shown.parse()) {
                     (Kind::Size { .. }, Ok(bytes)) => quantity::show_size(bytes),
@@ -305,12 +307,14 @@ impl Reader<'_> {
                     example,
                 }
             }
-            Err(NotAQuantity::Form) if found.value.class() == Plain::Null => Problem::WrongType {
-                expected: what,
-                found: "nothing".to_owned(),
-                remedy: Some(format!("write it like {example}")),
-            },
-            Err(NotAQuantity::Form) => Problem::BadQuantity {
+            Err(QuantityError::Malformed) if found.value.class() == Plain::Null => {
+                Problem::WrongType {
+                    expected: what,
+                    found: "nothing".to_owned(),
+                    remedy: Some(format!("write it like {example}")),
+                }
+            }
+            Err(QuantityError::Malformed) => Problem::BadQuantity {
                 what,
                 found: quoted,
                 example,
