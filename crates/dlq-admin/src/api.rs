@@ -17,13 +17,13 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use self::dead_letters::{change, export, import};
-use crate::admin::App;
+use crate::app::AppState;
 
 /// The path of the login.
 pub(crate) const SESSION: &str = "/api/v1/session";
 
 /// Every path with its methods. A test checks that the description of the API has the same paths.
-pub(crate) fn routes() -> Router<Arc<App>> {
+pub(crate) fn routes() -> Router<Arc<AppState>> {
     Router::new()
         .route(
             SESSION,
@@ -55,7 +55,7 @@ pub(crate) fn routes() -> Router<Arc<App>> {
 }
 
 /// The calls that also work without a running bridge.
-pub(crate) fn offline() -> Router<Arc<App>> {
+pub(crate) fn offline() -> Router<Arc<AppState>> {
     Router::new()
         .route("/api/v1/messages", get(messages::list))
         .route("/api/v1/dead-letters", get(dead_letters::list))

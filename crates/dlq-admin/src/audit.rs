@@ -9,21 +9,21 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tracing::info;
 
-use crate::auth::Who;
+use crate::auth::Principal;
 
 /// The number of ids in the first line of a call. This line also says how many there are in total.
 const FIRST: usize = 20;
 /// The largest number of ids in each further line.
-const IN_A_LINE: usize = 100;
+const IDS_PER_LINE: usize = 100;
 
 /// The number of the next call. It shows which lines belong to the same call.
 static CALLS: AtomicU64 = AtomicU64::new(1);
 
 /// A change that is requested, or data that is read.
 #[derive(Debug)]
-pub(crate) struct Act {
+pub(crate) struct AuditRecord {
     call: u64,
-    who: Who,
+    who: Principal,
     what: &'static str,
     target: String,
     /// The ids that are not in `target`, one text for each line.
@@ -33,14 +33,14 @@ pub(crate) struct Act {
 /// A change that has begun. If it is dropped without a result, the log says that the result is
 /// unknown.
 #[derive(Debug)]
-pub(crate) struct Begun {
-    act: Act,
+pub(crate) struct AuditGuard {
+    act: AuditRecord,
     told: bool,
 }
 
-impl Act {
+impl AuditRecord {
     /// `who` requests this. `what` is a verb, and `target` is for example a filter or a binding.
-    pub(crate) fn new(who: &Who, what: &'static str, target: impl Display) -> Self {
+    pub(crate) fn new(who: &Principal, what: &'static str, target: impl Display) -> Self {
         Self {
             call: CALLS.fetch_add(1, Ordering::Relaxed),
             who: who.clone(),
@@ -51,21 +51,21 @@ impl Act {
     }
 
     /// Like `new`, for a list of ids.
-    pub(crate) fn of<T: Display>(who: &Who, what: &'static str, ids: &[T]) -> Self {
+    pub(crate) fn of<T: Display>(who: &Principal, what: &'static str, ids: &[T]) -> Self {
         let more = ids.get(FIRST..).unwrap_or_default();
         Self {
-            more: more.chunks(IN_A_LINE).map(line).collect(),
+            more: more.chunks(IDS_PER_LINE).map(line).collect(),
             ..Self::new(who, what, Ids(ids))
         }
     }
 
     /// Logs that the change is about to begin.
-    pub(crate) fn begins(self) -> Begun {
+    pub(crate) fn begin(self) -> AuditGuard {
         self.write("begins", &self.target, None);
         for ids in &self.more {
             self.write("begins", ids, None);
         }
-        Begun {
+        AuditGuard {
             act: self,
             told: false,
         }
@@ -91,15 +91,18 @@ impl Act {
     }
 }
 
-impl Begun {
+impl AuditGuard {
     /// Logs the outcome of each id, with several ids on a line.
-    pub(crate) fn came<T: Display>(&self, results: impl IntoIterator<Item = (T, String)>) {
+    pub(crate) fn record_outcomes<T: Display>(
+        &self,
+        results: impl IntoIterator<Item = (T, String)>,
+    ) {
         let mut by_outcome: BTreeMap<String, Vec<T>> = BTreeMap::new();
         for (id, outcome) in results {
             by_outcome.entry(outcome).or_default().push(id);
         }
         for (outcome, ids) in by_outcome {
-            for ids in ids.chunks(IN_A_LINE) {
+            for ids in ids.chunks(IDS_PER_LINE) {
                 self.act.write("came", &line(ids), Some(&outcome));
             }
         }
@@ -112,7 +115,7 @@ impl Begun {
     }
 }
 
-impl Drop for Begun {
+impl Drop for AuditGuard {
     fn drop(&mut self) {
         if !self.told {
             self.ended("unknown: it was cut off");

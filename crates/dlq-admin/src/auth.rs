@@ -1,7 +1,7 @@
 //! Decides who may use the API: a client needs a bearer token, or a page session that was opened
 //! with one.
 
-mod logins;
+mod sessions;
 mod throttle;
 mod token;
 
@@ -14,12 +14,13 @@ use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use bridge_core::Clock;
 use tracing::{error, info, warn};
 
-use self::logins::{LoginId, Logins};
+use self::sessions::{PageSessionId, PageSessions};
 use self::throttle::Throttle;
-use crate::files::{FileError, Look, Renewed};
+use crate::error::FileError;
+use crate::files::{Look, Renewed};
 use crate::listener::Peer;
 
-pub use self::token::{InvalidToken, Token, TokenOrigin};
+pub use self::token::{Token, TokenOrigin};
 
 /// The header that the page sends with each change. Neither a form nor a script of another site can
 /// send it.
@@ -27,7 +28,7 @@ pub(crate) const PAGE_HEADER: HeaderName = HeaderName::from_static("x-bridge-pag
 
 /// The client of a request. Its name has the fingerprint of the token, never the token.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Who {
+pub(crate) struct Principal {
     /// The fingerprint of the token, and the number of the page session if there is one.
     name: String,
     /// Where the request came from.
@@ -36,9 +37,9 @@ pub(crate) struct Who {
     may_change: bool,
 }
 
-impl Who {
+impl Principal {
     /// The user who runs this process.
-    pub(crate) const fn here(name: String) -> Self {
+    pub(crate) const fn local(name: String) -> Self {
         let peer = Peer {
             address: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
             encrypted: true,
@@ -61,7 +62,7 @@ impl Who {
     }
 }
 
-impl fmt::Display for Who {
+impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.name)
     }
@@ -69,7 +70,7 @@ impl fmt::Display for Who {
 
 /// Why a request is refused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Refusal {
+pub(crate) enum AuthError {
     /// The request has neither a token nor a cookie.
     Anonymous,
     /// Its token is wrong.
@@ -77,7 +78,7 @@ pub(crate) enum Refusal {
     /// Its page session is unknown, or has ended.
     NoLogin,
     /// There were too many wrong tokens from its address.
-    Slowed {
+    RateLimited {
         /// When the next token is checked.
         retry_after: Duration,
     },
@@ -86,40 +87,40 @@ pub(crate) enum Refusal {
 }
 
 /// A page session that was just opened.
-pub(crate) struct Opened {
+pub(crate) struct NewSession {
     /// The cookie of the session.
     pub(crate) cookie: HeaderValue,
     /// The client that has logged in.
-    pub(crate) who: Who,
+    pub(crate) who: Principal,
 }
 
 /// Decides who may use the API.
 #[derive(Debug)]
 pub(crate) struct Auth {
-    keys: Vec<Key>,
+    keys: Vec<Credential>,
     clock: Arc<dyn Clock>,
     throttle: Mutex<Throttle>,
 }
 
 /// A token, and the page sessions that were opened with it.
 #[derive(Debug)]
-struct Key {
+struct Credential {
     token: Renewed<Token>,
     may_change: bool,
-    logins: Mutex<Logins>,
+    sessions: Mutex<PageSessions>,
 }
 
-impl Key {
+impl Credential {
     fn new(token: Renewed<Token>, may_change: bool) -> Self {
         Self {
             token,
             may_change,
-            logins: Mutex::default(),
+            sessions: Mutex::default(),
         }
     }
 
-    fn who(&self, name: String, peer: Peer) -> Who {
-        Who {
+    fn who(&self, name: String, peer: Peer) -> Principal {
+        Principal {
             name,
             peer,
             may_change: self.may_change,
@@ -135,9 +136,9 @@ impl Auth {
         read_only: Option<&TokenOrigin>,
         clock: Arc<dyn Clock>,
     ) -> Result<Self, FileError> {
-        let mut keys = vec![Key::new(origin.open()?, true)];
+        let mut keys = vec![Credential::new(origin.open()?, true)];
         if let Some(origin) = read_only {
-            keys.push(Key::new(origin.open()?, false));
+            keys.push(Credential::new(origin.open()?, false));
         }
         Ok(Self::with(keys, clock))
     }
@@ -147,7 +148,7 @@ impl Auth {
         Self::with(Vec::new(), clock)
     }
 
-    fn with(keys: Vec<Key>, clock: Arc<dyn Clock>) -> Self {
+    fn with(keys: Vec<Credential>, clock: Arc<dyn Clock>) -> Self {
         Self {
             keys,
             clock,
@@ -161,21 +162,21 @@ impl Auth {
         method: &Method,
         headers: &HeaderMap,
         peer: Peer,
-    ) -> Result<Who, Refusal> {
+    ) -> Result<Principal, AuthError> {
         if let Some(value) = headers.get(header::AUTHORIZATION) {
             let (key, token) = self.check(bearer(value).unwrap_or_default(), peer)?;
             return Ok(key.who(format!("token {}", token.fingerprint()), peer));
         }
         let Some(id) = cookie(headers, peer) else {
-            return Err(Refusal::Anonymous);
+            return Err(AuthError::Anonymous);
         };
         check_origin(method, headers, peer)?;
-        let (now, id) = (self.clock.monotonic(), LoginId::of(id));
+        let (now, id) = (self.clock.monotonic(), PageSessionId::of(id));
         let who = self.keys.iter().find_map(|key| {
-            let name = guard(&key.logins).find(&id, &key.token.current(), now)?;
+            let name = guard(&key.sessions).find(&id, &key.token.current(), now)?;
             Some(key.who(name, peer))
         });
-        who.ok_or(Refusal::NoLogin)
+        who.ok_or(AuthError::NoLogin)
     }
 
     /// Opens a page session for a client that knows a token.
@@ -184,15 +185,15 @@ impl Auth {
         presented: &str,
         headers: &HeaderMap,
         peer: Peer,
-    ) -> Result<Opened, Refusal> {
+    ) -> Result<NewSession, AuthError> {
         same_site(headers, peer)?;
         let (key, token) = self.check(presented, peer)?;
         let secret = random_id();
         let now = self.clock.monotonic();
-        let name = guard(&key.logins).open(LoginId::of(&secret), token, now);
-        let cookie = set_cookie(&secret, peer, logins::LIFETIME);
+        let name = guard(&key.sessions).open(PageSessionId::of(&secret), token, now);
+        let cookie = set_cookie(&secret, peer, sessions::LIFETIME);
         let who = key.who(name, peer);
-        Ok(Opened { cookie, who })
+        Ok(NewSession { cookie, who })
     }
 
     /// Ends the page session of these headers, if there is one. Returns the header that removes its
@@ -200,7 +201,7 @@ impl Auth {
     pub(crate) fn log_out(&self, headers: &HeaderMap, peer: Peer) -> HeaderValue {
         if let Some(id) = cookie(headers, peer) {
             for key in &self.keys {
-                guard(&key.logins).close(&LoginId::of(id));
+                guard(&key.sessions).close(&PageSessionId::of(id));
             }
         }
         set_cookie("", peer, Duration::ZERO)
@@ -208,7 +209,7 @@ impl Auth {
 
     /// Checks whether the files of the tokens have changed. This blocks, because a disk may be
     /// slow.
-    pub(crate) fn look(&self) {
+    pub(crate) fn reload_tokens(&self) {
         for key in &self.keys {
             match key.token.look() {
                 Look::Same => {}
@@ -230,11 +231,11 @@ impl Auth {
     }
 
     /// Returns the key whose token is `presented`.
-    fn check(&self, presented: &str, peer: Peer) -> Result<(&Key, Arc<Token>), Refusal> {
+    fn check(&self, presented: &str, peer: Peer) -> Result<(&Credential, Arc<Token>), AuthError> {
         let now = self.clock.monotonic();
         let address = peer.address.ip();
         let mut found = None;
-        let judged = guard(&self.throttle).judge(address, now, || {
+        let judged = guard(&self.throttle).check(address, now, || {
             let mut keys = self.keys.iter().map(|key| (key, key.token.current()));
             found = keys.find(|(_, token)| token.is(presented));
             found.is_some()
@@ -243,7 +244,7 @@ impl Auth {
             Ok(_) if let Some(found) = found => Ok(found),
             Ok(_) => {
                 warn!(target: "audit", event = "login_failed", peer = %address, "a wrong token");
-                Err(Refusal::WrongToken)
+                Err(AuthError::WrongToken)
             }
             Err(slowed) => {
                 if slowed.first {
@@ -255,7 +256,7 @@ impl Auth {
                     );
                 }
                 let retry_after = slowed.retry_after;
-                Err(Refusal::Slowed { retry_after })
+                Err(AuthError::RateLimited { retry_after })
             }
         }
     }
@@ -312,10 +313,10 @@ fn random_id() -> String {
 
 /// A browser sends the cookie with every request, even if another site has caused the request. So a
 /// change also needs a header that another site cannot send.
-fn check_origin(method: &Method, headers: &HeaderMap, peer: Peer) -> Result<(), Refusal> {
+fn check_origin(method: &Method, headers: &HeaderMap, peer: Peer) -> Result<(), AuthError> {
     same_site(headers, peer)?;
     if !method.is_safe() && !headers.contains_key(PAGE_HEADER) {
-        return Err(Refusal::Foreign(
+        return Err(AuthError::Foreign(
             "a change with a cookie needs the header X-Bridge-Page",
         ));
     }
@@ -323,12 +324,12 @@ fn check_origin(method: &Method, headers: &HeaderMap, peer: Peer) -> Result<(), 
 }
 
 /// Refuses a request if the browser says that another site has caused it.
-fn same_site(headers: &HeaderMap, peer: Peer) -> Result<(), Refusal> {
+fn same_site(headers: &HeaderMap, peer: Peer) -> Result<(), AuthError> {
     let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or("?"));
     if let Some(site) = text("sec-fetch-site")
         && !matches!(site, "same-origin" | "none")
     {
-        return Err(Refusal::Foreign("the request comes from another site"));
+        return Err(AuthError::Foreign("the request comes from another site"));
     }
     if let Some(origin) = text("origin") {
         let scheme = if peer.encrypted { "https" } else { "http" };
@@ -336,22 +337,10 @@ fn same_site(headers: &HeaderMap, peer: Peer) -> Result<(), Refusal> {
         // A proxy in front may add the encryption.
         let proxied = text("host").map(|host| format!("https://{host}"));
         if Some(origin) != own.as_deref() && Some(origin) != proxied.as_deref() {
-            return Err(Refusal::Foreign("the request comes from another origin"));
+            return Err(AuthError::Foreign("the request comes from another origin"));
         }
     }
     Ok(())
-}
-
-/// The part of an address that belongs to one client. An IPv6 client usually has a network of 64
-/// bits.
-fn client(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(v6) => {
-            let network = u128::from(v6) & !u128::from(u64::MAX);
-            IpAddr::V6(network.into())
-        }
-        v4 @ IpAddr::V4(_) => v4,
-    }
 }
 
 #[cfg(test)]

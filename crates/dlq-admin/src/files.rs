@@ -6,36 +6,7 @@ use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::TlsError;
-use crate::auth::InvalidToken;
-
-/// The largest file that is read.
-const LARGEST: u64 = 1 << 20;
-
-/// Why a file cannot be used.
-#[derive(Debug, Clone, PartialEq, thiserror::Error)]
-pub enum FileError {
-    /// The operating system cannot read it.
-    #[error("cannot read {}: {error}", path.display())]
-    Unreadable {
-        /// The file.
-        path: PathBuf,
-        /// The error of the operating system.
-        error: String,
-    },
-    /// The file is too large.
-    #[error("{} contains more than {LARGEST} bytes", path.display())]
-    TooLarge {
-        /// The file.
-        path: PathBuf,
-    },
-    /// The file contains no valid token.
-    #[error("the token file cannot be used: {0}")]
-    Token(InvalidToken),
-    /// The files do not contain a certificate with its key.
-    #[error("the files of the certificate cannot be used: {0}")]
-    Tls(TlsError),
-}
+use crate::error::{FileError, MAX_FILE_BYTES};
 
 type Contents = Vec<Vec<u8>>;
 type Make<T> = dyn Fn(&[Vec<u8>]) -> Result<T, FileError> + Send + Sync;
@@ -173,7 +144,7 @@ fn read(path: &Path) -> Result<Vec<u8>, FileError> {
         path: path.to_owned(),
         error: error.to_string(),
     })?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length <= LARGEST) {
+    if u64::try_from(bytes.len()).is_ok_and(|length| length <= MAX_FILE_BYTES) {
         Ok(bytes)
     } else {
         Err(FileError::TooLarge {
@@ -185,7 +156,7 @@ fn read(path: &Path) -> Result<Vec<u8>, FileError> {
 fn read_bounded(path: &Path) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     File::open(path)?
-        .take(LARGEST + 1)
+        .take(MAX_FILE_BYTES + 1)
         .read_to_end(&mut bytes)?;
     Ok(bytes)
 }
@@ -193,6 +164,7 @@ fn read_bounded(path: &Path) -> io::Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::InvalidToken;
 
     fn number(contents: &[Vec<u8>]) -> Result<u32, FileError> {
         let text = contents.first().map(|bytes| String::from_utf8_lossy(bytes));

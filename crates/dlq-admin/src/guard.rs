@@ -14,15 +14,15 @@ use futures_util::FutureExt as _;
 use tokio::time::timeout;
 use tracing::{error, warn};
 
-use crate::admin::App;
 use crate::api::SESSION;
-use crate::auth::Who;
+use crate::app::AppState;
+use crate::auth::Principal;
 use crate::listener::Peer;
-use crate::problem::{Kind, Problem};
+use crate::problem::{Problem, ProblemKind};
 
 /// If a call has not begun to answer after this time, the client gets an error. A change that the
 /// call has started continues.
-const AT_MOST: Duration = Duration::from_secs(120);
+const CALL_TIMEOUT: Duration = Duration::from_secs(120);
 /// When a client that got no answer may try again.
 const RETRY: Duration = Duration::from_secs(5);
 
@@ -51,22 +51,26 @@ const HEADERS: [(HeaderName, &str); 7] = [
 ];
 
 /// Adds the layers to `routes`.
-pub(crate) fn around(routes: Router<Arc<App>>, app: &Arc<App>) -> Router {
+pub(crate) fn with_login(routes: Router<Arc<AppState>>, app: &Arc<AppState>) -> Router {
     with_fallbacks(routes)
-        .layer(from_fn_with_state(app.clone(), admitted))
-        .layer(from_fn(safe_answer))
+        .layer(from_fn_with_state(app.clone(), authenticate))
+        .layer(from_fn(secure_response))
         .with_state(app.clone())
 }
 
 /// Like `around`, but every request comes from `who`.
-pub(crate) fn around_own(routes: Router<Arc<App>>, app: &Arc<App>, who: Who) -> Router {
+pub(crate) fn without_login(
+    routes: Router<Arc<AppState>>,
+    app: &Arc<AppState>,
+    who: Principal,
+) -> Router {
     with_fallbacks(routes)
         .layer(from_fn_with_state(who, as_client))
-        .layer(from_fn(safe_answer))
+        .layer(from_fn(secure_response))
         .with_state(app.clone())
 }
 
-fn with_fallbacks(routes: Router<Arc<App>>) -> Router<Arc<App>> {
+fn with_fallbacks(routes: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
     routes
         .fallback(unknown_path)
         .method_not_allowed_fallback(wrong_method)
@@ -78,19 +82,23 @@ async fn unknown_path() -> Problem {
 
 async fn wrong_method() -> Problem {
     Problem::new(
-        Kind::MethodNotAllowed,
+        ProblemKind::MethodNotAllowed,
         "the methods of this path are in the header Allow",
     )
 }
 
 /// Sets `who` as the client of every request.
-async fn as_client(State(who): State<Who>, mut request: Request, next: Next) -> Response {
+async fn as_client(State(who): State<Principal>, mut request: Request, next: Next) -> Response {
     request.extensions_mut().insert(who);
     next.run(request).await
 }
 
 /// Checks the login, and that the bridge is not stopping.
-async fn admitted(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
+async fn authenticate(
+    State(app): State<Arc<AppState>>,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let Some(peer) = request.extensions().get::<Peer>().copied() else {
         return Problem::defect().into_response();
     };
@@ -101,7 +109,7 @@ async fn admitted(State(app): State<Arc<App>>, mut request: Request, next: Next)
             // Everyone may log out.
             Ok(who) if path != SESSION && !who.may(request.method()) => {
                 let detail = "this token is read-only: use the admin token";
-                return Problem::new(Kind::ReadOnly, detail).into_response();
+                return Problem::new(ProblemKind::ReadOnly, detail).into_response();
             }
             Ok(who) => drop(request.extensions_mut().insert(who)),
             Err(refusal) => return Problem::from(refusal).into_response(),
@@ -115,10 +123,10 @@ async fn admitted(State(app): State<Arc<App>>, mut request: Request, next: Next)
 
 /// Adds the security headers to every answer, and answers with an error after a panic or a
 /// time-out.
-async fn safe_answer(request: Request, next: Next) -> Response {
+async fn secure_response(request: Request, next: Next) -> Response {
     let path = request.uri().path().to_owned();
     let call = AssertUnwindSafe(next.run(request)).catch_unwind();
-    let mut response = match timeout(AT_MOST, call).await {
+    let mut response = match timeout(CALL_TIMEOUT, call).await {
         Ok(Ok(response)) => response,
         Ok(Err(_)) => {
             // The panic hook has already printed the cause.
@@ -128,10 +136,10 @@ async fn safe_answer(request: Request, next: Next) -> Response {
         Err(_) => {
             warn!(
                 event = "call_too_slow",
-                path, "no answer within {AT_MOST:?}; a change that has begun continues"
+                path, "no answer within {CALL_TIMEOUT:?}; a change that has begun continues"
             );
             Problem::new(
-                Kind::NoAnswer,
+                ProblemKind::NoAnswer,
                 "a change that has begun continues, and the audit log will have its result; check \
                  the state before you send the request again",
             )
@@ -161,7 +169,7 @@ mod tests {
     async fn a_call_that_takes_too_long_is_no_defect() {
         let routes = Router::new()
             .route("/", get(std::future::pending::<()>))
-            .layer(from_fn(safe_answer));
+            .layer(from_fn(secure_response));
         let request = Request::new(Body::empty());
         let answer = TowerToHyperService::new(routes).call(request).await;
         let answer = answer.unwrap();

@@ -36,7 +36,7 @@ pub(crate) struct History {
 impl History {
     /// Adds a point if it is time for one. `totals` are the messages received and delivered since
     /// the start.
-    pub(crate) fn note(
+    pub(crate) fn record(
         &mut self,
         (now, at): (Duration, Timestamp),
         totals: (u64, u64),
@@ -90,7 +90,7 @@ mod tests {
         let mut history = History::default();
         for second in (0..=60).step_by(2) {
             let now = Duration::from_secs(second);
-            history.note(
+            history.record(
                 (now, Timestamp::default()),
                 (1_000 + 3 * second, 2 * second),
                 &status,
@@ -104,7 +104,7 @@ mod tests {
         for hour in 1..10 {
             for step in 0..120 {
                 let now = Duration::from_secs(hour * 3_600 + step * 30);
-                history.note((now, Timestamp::default()), (0, 0), &status);
+                history.record((now, Timestamp::default()), (0, 0), &status);
             }
         }
         assert_eq!(history.points().count(), KEPT);

@@ -17,33 +17,40 @@
 //! If no bridge is running, [`Offline`] answers the calls that do not need one, within its own
 //! process.
 //!
+//! [`types`] has the requests and responses, and [`client`] builds the calls that use them.
 //! `spec/openapi.yaml` describes every call. It is generated from the types and functions here: see
 //! [`openapi()`].
 
 mod admin;
 mod api;
+mod app;
 mod audit;
 mod auth;
+pub mod client;
+mod error;
 mod files;
 mod guard;
 mod history;
 mod listener;
+mod local;
 mod monitor;
-mod offline;
+mod observed;
 mod openapi;
 mod page;
 mod problem;
 mod rates;
 mod request;
+pub mod types;
 
-pub use admin::{
-    Admin, AdminOptions, ConfigurationFacts, Described, LeaseFacts, LeaseHolder, LogEvent,
-    NotReloaded, Observed, SessionFacts, StartError,
-};
-pub use api::configuration::{Planned, PlannedBinding, PlannedSession};
-pub use auth::{InvalidToken, Token, TokenOrigin};
-pub use files::FileError;
-pub use listener::{TlsError, TlsFiles};
+pub use admin::{Admin, AdminOptions};
+pub use auth::{Token, TokenOrigin};
+pub use error::{FileError, InvalidToken, StartError, TlsError};
+pub use listener::TlsFiles;
+pub use local::Offline;
 pub use monitor::Monitor;
-pub use offline::Offline;
-pub use openapi::{openapi, openapi_yaml};
+pub use observed::{
+    ConfigurationFacts, Described, LeaseFacts, LeaseHolder, LogEvent, NotReloaded, Observed,
+    SessionFacts,
+};
+pub use openapi::openapi;
+pub use types::{Planned, PlannedBinding, PlannedSession};

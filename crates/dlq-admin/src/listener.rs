@@ -31,10 +31,10 @@ use tracing::{debug, error, warn};
 
 use self::linger::{BodyOutstanding, Lingering};
 use self::stall::Stalling;
-use crate::admin::StartError;
+use crate::error::StartError;
 
 pub(crate) use self::tls::Certificates;
-pub use self::tls::{TlsError, TlsFiles};
+pub use self::tls::TlsFiles;
 
 /// The largest head of a request. For a longer one, hyper itself answers with 431.
 const HEAD: usize = 32 * 1024;

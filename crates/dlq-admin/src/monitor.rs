@@ -18,8 +18,9 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use crate::admin::{LeaseFacts, Observed, StartError};
+use crate::error::StartError;
 use crate::listener::{Limits, bind, serve};
+use crate::observed::{LeaseFacts, Observed};
 
 /// How long a stop waits for running probes.
 const GRACE: Duration = Duration::from_secs(1);
@@ -43,11 +44,17 @@ pub struct Monitor(TcpListener);
 
 impl Monitor {
     /// Binds `address`.
+    ///
+    /// # Errors
+    /// If the address cannot be bound, for example because the port is in use.
     pub async fn bind(address: SocketAddr) -> Result<Self, StartError> {
         bind(address, "monitor.listen").await.map(Self)
     }
 
     /// The real address of the listener, even if the configured port is 0.
+    ///
+    /// # Errors
+    /// If the operating system cannot report the address of the socket.
     pub fn address(&self) -> std::io::Result<SocketAddr> {
         self.0.local_addr()
     }

@@ -14,7 +14,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use ring::digest::{SHA256, digest};
 
-use crate::admin::App;
+use crate::app::AppState;
 
 /// One file of the page.
 #[derive(Debug, Clone, Copy)]
@@ -64,7 +64,7 @@ const ASSETS: [Asset; 16] = [
 ];
 
 /// Every file at its path. The files need no login, because they contain no data.
-pub(crate) fn routes() -> Router<Arc<App>> {
+pub(crate) fn routes() -> Router<Arc<AppState>> {
     ASSETS.iter().fold(Router::new(), |router, asset| {
         let tag = tag(asset.content);
         router.route(

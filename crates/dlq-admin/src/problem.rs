@@ -4,17 +4,19 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use bridge_runtime::ControlError;
 use serde::Serialize;
+use tracing::error;
 use utoipa::ToSchema;
 
-use crate::auth::Refusal;
+use crate::auth::AuthError;
 
 /// The media type of RFC 9457.
 pub(crate) const MEDIA_TYPE: &str = "application/problem+json";
 
 /// All kinds of problems, each with its status and title.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum ProblemKind {
     MalformedJson,
     NotLoggedIn,
     WrongToken,
@@ -39,7 +41,7 @@ pub(crate) enum Kind {
     NoAnswer,
 }
 
-impl Kind {
+impl ProblemKind {
     /// Status, last part of the type, title.
     const fn facts(self) -> (u16, &'static str, &'static str) {
         match self {
@@ -80,7 +82,7 @@ impl Kind {
 /// A problem that is sent to the client.
 #[derive(Debug)]
 pub(crate) struct Problem {
-    kind: Kind,
+    kind: ProblemKind,
     detail: String,
     field: Option<String>,
     place: Option<(usize, usize)>,
@@ -113,7 +115,7 @@ pub(crate) struct ProblemDetails {
 }
 
 impl Problem {
-    pub(crate) fn new(kind: Kind, detail: impl Into<String>) -> Self {
+    pub(crate) fn new(kind: ProblemKind, detail: impl Into<String>) -> Self {
         Self {
             kind,
             detail: detail.into(),
@@ -124,8 +126,8 @@ impl Problem {
     }
 
     /// Replaces the detail of a problem that is of this kind, or about malformed JSON.
-    pub(crate) fn with_detail_of(mut self, kind: Kind, detail: &str) -> Self {
-        if self.kind == kind || self.kind == Kind::MalformedJson {
+    pub(crate) fn with_detail_of(mut self, kind: ProblemKind, detail: &str) -> Self {
+        if self.kind == kind || self.kind == ProblemKind::MalformedJson {
             detail.clone_into(&mut self.detail);
         }
         self
@@ -157,45 +159,89 @@ impl Problem {
 
     /// Something with this name does not exist.
     pub(crate) fn not_found(detail: impl Into<String>) -> Self {
-        Self::new(Kind::NotFound, detail)
+        Self::new(ProblemKind::NotFound, detail)
     }
 
     /// A defect of the bridge. The details are in the log, not in the answer.
     pub(crate) fn defect() -> Self {
         Self::new(
-            Kind::Defect,
+            ProblemKind::Defect,
             "the log of the bridge has the details; please report it",
         )
     }
 
     pub(crate) fn stopping() -> Self {
-        Self::new(Kind::Stopping, "try again when it has started")
+        Self::new(ProblemKind::Stopping, "try again when it has started")
             .retry_after(Duration::from_secs(5))
     }
 }
 
-impl From<Refusal> for Problem {
-    fn from(refusal: Refusal) -> Self {
+impl From<AuthError> for Problem {
+    fn from(refusal: AuthError) -> Self {
         match refusal {
-            Refusal::Anonymous => Self::new(
-                Kind::NotLoggedIn,
+            AuthError::Anonymous => Self::new(
+                ProblemKind::NotLoggedIn,
                 "send `Authorization: Bearer` with the admin token",
             ),
-            Refusal::NoLogin => Self::new(
-                Kind::NotLoggedIn,
+            AuthError::NoLogin => Self::new(
+                ProblemKind::NotLoggedIn,
                 "the page session has ended, or does not exist: log in",
             ),
-            Refusal::WrongToken => Self::new(
-                Kind::WrongToken,
+            AuthError::WrongToken => Self::new(
+                ProblemKind::WrongToken,
                 "it is not the token of `admin` in the configuration, or the header does not have \
                  the form `Authorization: Bearer <token>`",
             ),
-            Refusal::Slowed { retry_after } => Self::new(
-                Kind::TooManyAttempts,
+            AuthError::RateLimited { retry_after } => Self::new(
+                ProblemKind::TooManyAttempts,
                 "for a moment, no token from this address is accepted, not even the right one",
             )
             .retry_after(retry_after),
-            Refusal::Foreign(why) => Self::new(Kind::ForeignRequest, why),
+            AuthError::Foreign(why) => Self::new(ProblemKind::ForeignRequest, why),
+        }
+    }
+}
+
+impl From<ControlError> for Problem {
+    fn from(error: ControlError) -> Self {
+        match error {
+            ControlError::Stopping => Self::stopping(),
+            ControlError::TooMany { .. } => Self::new(ProblemKind::Invalid, error.to_string()),
+            ControlError::NoSuchRoute | ControlError::NoSuchBinding => {
+                Self::not_found(error.to_string())
+            }
+            ControlError::NotTaken => Self::new(
+                ProblemKind::Invalid,
+                "no topic filter of the route matches it; set `binding`, or use another topic",
+            )
+            .field("topic"),
+            ControlError::TopicInvalid => {
+                Self::new(ProblemKind::Invalid, error.to_string()).field("topic")
+            }
+            ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
+            ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())
+                .retry_after(Duration::from_secs(5)),
+            ControlError::Busy | ControlError::ImportUnderWay | ControlError::TooManyTaps(_) => {
+                Self::new(ProblemKind::TooManyJobs, error.to_string())
+                    .retry_after(Duration::from_secs(2))
+            }
+            ControlError::Store(why) => {
+                // The error may contain paths of this machine, so the answer does not repeat it.
+                error!(event = "call_store_failed", error = %why, "the store failed on a call");
+                Self::new(
+                    ProblemKind::StoreUnavailable,
+                    "the bridge's log says why (call_store_failed)",
+                )
+                .retry_after(Duration::from_secs(5))
+            }
+            ControlError::Failed(why) => {
+                error!(
+                    event = "call_failed",
+                    error = why,
+                    "a defect; please report it"
+                );
+                Self::defect()
+            }
         }
     }
 }

@@ -38,11 +38,11 @@ type Sample = BTreeMap<BindingKey, Counts>;
 
 /// The latest readings of the counters.
 #[derive(Debug, Default)]
-pub(crate) struct Rates(VecDeque<(Duration, Sample)>);
+pub(crate) struct RateWindow(VecDeque<(Duration, Sample)>);
 
-impl Rates {
+impl RateWindow {
     /// Adds a reading. Returns how many messages all bindings together have received and delivered.
-    pub(crate) fn look(&mut self, now: Duration, metrics: &[MetricFamily]) -> (u64, u64) {
+    pub(crate) fn sample(&mut self, now: Duration, metrics: &[MetricFamily]) -> (u64, u64) {
         if self.0.len() >= LOOKS {
             self.0.pop_front();
         }
@@ -142,13 +142,13 @@ mod tests {
         let received = counter("bridge_received_total", &["route", "binding"]);
         let dropped = counter("bridge_dropped_total", &["route", "binding", "policy"]);
         let key: BindingKey = "all/out".parse().unwrap();
-        let mut rates = Rates::default();
+        let mut rates = RateWindow::default();
         assert_eq!(rates.of(&key), None);
         for second in 0..20 {
             received.with_label_values(&["all", "out"]).inc_by(3);
             dropped.with_label_values(&["all", "out", "a"]).inc_by(1);
             dropped.with_label_values(&["all", "out", "b"]).inc_by(1);
-            rates.look(Duration::from_secs(second), &registry.gather());
+            rates.sample(Duration::from_secs(second), &registry.gather());
         }
         let rate = rates.of(&key).unwrap();
         assert_eq!(
@@ -157,7 +157,7 @@ mod tests {
         );
         assert_eq!(rates.totals(&key).unwrap().received, 60);
         for second in 20..30 {
-            rates.look(Duration::from_secs(second), &registry.gather());
+            rates.sample(Duration::from_secs(second), &registry.gather());
         }
         assert_eq!(rates.of(&key), Some(PerSecond::default()));
         assert_eq!(rates.of(&"all/other".parse().unwrap()), None);

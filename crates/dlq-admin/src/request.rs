@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
-use axum::http::{HeaderMap, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bridge_core::quantity::TimeSpec;
 use bridge_core::{Name, Timestamp};
@@ -15,18 +15,23 @@ use serde::de::DeserializeOwned;
 use serde_json::error::Category;
 use tokio::time::timeout;
 
-use crate::auth::Who;
+use crate::auth::Principal;
 use crate::listener::{Peer, Stops};
-use crate::problem::{Kind, Problem};
+use crate::problem::{Problem, ProblemKind};
 
 /// The largest body of most calls. 10,000 ids fit into it.
 pub(crate) const BODY: usize = 1 << 20;
 /// How long the body of a request may take.
-const IN_TIME: Duration = Duration::from_secs(15);
+const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The whole body, of at most `limit` bytes.
 pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes, Problem> {
-    let too_large = || Problem::new(Kind::TooLarge, format!("at most {limit} bytes are allowed"));
+    let too_large = || {
+        Problem::new(
+            ProblemKind::TooLarge,
+            format!("at most {limit} bytes are allowed"),
+        )
+    };
     // If the client announces a body that is too large, it gets its answer before it sends the
     // body.
     let announced = request.headers().get(header::CONTENT_LENGTH);
@@ -44,7 +49,7 @@ pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes,
     let body = Limited::new(request.into_body(), limit).collect();
     let body = tokio::select! {
         biased;
-        body = timeout(IN_TIME, body) => body,
+        body = timeout(BODY_TIMEOUT, body) => body,
         // A stop does not wait for the rest of the body.
         () = stopped => return Err(Problem::stopping()),
     };
@@ -52,12 +57,12 @@ pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes,
         Ok(Ok(collected)) => Ok(collected.to_bytes()),
         Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
         Ok(Err(_)) => Err(Problem::new(
-            Kind::MalformedJson,
+            ProblemKind::MalformedJson,
             "the body is not complete",
         )),
         Err(_) => Err(Problem::new(
-            Kind::TooSlow,
-            format!("the body must arrive within {IN_TIME:?}"),
+            ProblemKind::TooSlow,
+            format!("the body must arrive within {BODY_TIMEOUT:?}"),
         )),
     }
 }
@@ -66,7 +71,7 @@ pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes,
 pub(crate) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Problem> {
     if !is_media(request.headers(), "application/json") {
         return Err(Problem::new(
-            Kind::NotJson,
+            ProblemKind::NotJson,
             "send JSON, with `Content-Type: application/json`",
         ));
     }
@@ -77,8 +82,8 @@ pub(crate) async fn json<T: DeserializeOwned>(request: Request) -> Result<T, Pro
 pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
     serde_json::from_slice(bytes).map_err(|error| {
         let kind = match error.classify() {
-            Category::Data => Kind::Invalid,
-            Category::Syntax | Category::Eof | Category::Io => Kind::MalformedJson,
+            Category::Data => ProblemKind::Invalid,
+            Category::Syntax | Category::Eof | Category::Io => ProblemKind::MalformedJson,
         };
         let (line, column) = (error.line(), error.column());
         let text = error.to_string();
@@ -128,7 +133,7 @@ impl Query {
             return Ok(None);
         };
         let (_, value) = self.left.remove(place);
-        let invalid = |detail| Problem::new(Kind::Invalid, detail).field(name);
+        let invalid = |detail| Problem::new(ProblemKind::Invalid, detail).field(name);
         if self.left.iter().any(|(key, _)| key == name) {
             return Err(invalid("it appears twice".to_owned()));
         }
@@ -138,7 +143,10 @@ impl Query {
     /// Refuses the parameters that were not taken.
     pub(crate) fn end(self) -> Result<(), Problem> {
         if !self.is_text {
-            return Err(Problem::new(Kind::Invalid, "the query is not valid UTF-8"));
+            return Err(Problem::new(
+                ProblemKind::Invalid,
+                "the query is not valid UTF-8",
+            ));
         }
         match self.left.into_iter().next() {
             None => Ok(()),
@@ -149,7 +157,7 @@ impl Query {
                 } else {
                     format!("this call has no such parameter; its parameters are {known}")
                 };
-                Err(Problem::new(Kind::Invalid, detail).field(shortened(&name)))
+                Err(Problem::new(ProblemKind::Invalid, detail).field(truncated(&name)))
             }
         }
     }
@@ -209,7 +217,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Peer {
     }
 }
 
-impl<S: Send + Sync> FromRequestParts<S> for Who {
+impl<S: Send + Sync> FromRequestParts<S> for Principal {
     type Rejection = Problem;
 
     /// The guard sets this for every client that may use the API. Without the guard, this is a
@@ -221,7 +229,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Who {
 }
 
 /// The beginning of a text from a client, short enough to be repeated in an answer.
-pub(crate) fn shortened(text: &str) -> String {
+pub(crate) fn truncated(text: &str) -> String {
     let mut short: String = text.chars().take(60).collect();
     if short.len() < text.len() {
         short.push('…');
@@ -248,6 +256,15 @@ pub(crate) fn instant(text: &str, now: Timestamp) -> Result<Timestamp, String> {
         .parse::<TimeSpec>()
         .map_err(|error| error.to_string())?;
     Ok(time.resolve(now))
+}
+
+/// I23: the status is never 200 if something has failed.
+pub(crate) const fn batch_status(succeeded: bool) -> StatusCode {
+    if succeeded {
+        StatusCode::OK
+    } else {
+        StatusCode::MULTI_STATUS
+    }
 }
 
 /// A value as JSON.

@@ -10,12 +10,10 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use bridge_config::Config;
 use bridge_core::Clock;
-use bridge_dlq_admin::{Described, LeaseFacts, Observed, Offline};
+use bridge_dlq_admin::Offline;
 use bridge_queue::{Journal, OpenError};
-use bridge_runtime::{AtRest, Status, Trail};
-use bridge_service::TRAIL;
-use bridge_service::TrackedClock;
-use prometheus::proto::MetricFamily;
+use bridge_runtime::{AtRest, Trail};
+use bridge_service::{TRAIL, TrackedClock};
 
 use super::needs_journal;
 use crate::logging;
@@ -73,7 +71,7 @@ async fn answered(
     let trail = Trail::reading(&config.data_dir.join(TRAIL), false);
     let at_rest = AtRest::over(&config.routes, journal, clock.clone(), trail)?;
     let user = rustix::process::getuid().as_raw();
-    let stopped = Arc::new(StoppedBridge(Arc::new(bridge_service::describe(config))));
+    let stopped = bridge_service::describe(config);
     let who = format!("user {user}, offline");
     let offline = Arc::new(Offline::new(who, stopped, at_rest.control(), clock));
     let folder = config.data_dir.clone();
@@ -83,25 +81,4 @@ async fn answered(
     let code = answered?;
     ended.context("the journal could not be flushed")?;
     Ok(code)
-}
-
-/// What the admin API shows of a bridge that does not run: only its configuration.
-pub(super) struct StoppedBridge(pub(super) Arc<Described>);
-
-impl Observed for StoppedBridge {
-    fn status(&self) -> Option<Status> {
-        Some(Status::default())
-    }
-
-    fn metrics(&self) -> Vec<MetricFamily> {
-        Vec::new()
-    }
-
-    fn described(&self) -> Arc<Described> {
-        self.0.clone()
-    }
-
-    fn lease(&self) -> Option<LeaseFacts> {
-        None
-    }
 }

@@ -13,7 +13,6 @@ use bridge_queue::{Holder, ReadOnlyStore, Snapshot};
 use bridge_runtime::{AtRest, RouteSpec, Trail};
 use bridge_service::TRAIL;
 
-use super::changing::StoppedBridge;
 use super::damage_line;
 use crate::cli;
 use crate::running::Client;
@@ -73,8 +72,7 @@ async fn asked(
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let routes: Vec<RouteSpec> = described.routes.clone();
     let at_rest = AtRest::over(&routes, store, clock.clone(), trail)?;
-    let stopped = Arc::new(StoppedBridge(Arc::new(described)));
-    let offline = Offline::new("offline".to_owned(), stopped, at_rest.control(), clock);
+    let offline = Offline::new("offline".to_owned(), described, at_rest.control(), clock);
     let offline = Arc::new(offline);
     let client = Client::here(folder.to_owned(), offline.clone(), PATIENCE);
     let answered = ask(client).await;

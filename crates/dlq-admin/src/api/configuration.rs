@@ -3,70 +3,22 @@
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
-use crate::admin::{App, NotReloaded};
-use crate::audit::Act;
-use crate::auth::Who;
-use crate::problem::{Kind, Problem, ProblemDetails};
+use crate::app::AppState;
+use crate::audit::AuditRecord;
+use crate::auth::Principal;
+use crate::observed::NotReloaded;
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query};
+use crate::types::{Planned, ReloadResponse};
 
 /// The largest configuration file.
 const BODY: usize = 1 << 20;
 
-/// What a reload has changed.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Reloaded {
-    /// One line for each change. Empty if the file is the same as before.
-    #[schema(example = json!(["binding telemetry/cloud: is new"]))]
-    changes: Vec<String>,
-}
-
-/// What a reload of a configuration file would change.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Planned {
-    /// Changed fields that need a restart. If there are any, a reload changes nothing.
-    pub restart: Vec<String>,
-    /// Every change in words.
-    pub changes: Vec<String>,
-    /// The sessions that change.
-    pub sessions: Vec<PlannedSession>,
-    /// The bindings that change.
-    pub bindings: Vec<PlannedBinding>,
-}
-
-/// What would happen to a session.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct PlannedSession {
-    /// Its name.
-    pub session: String,
-    /// `connects`, `reconnects`, `closes`, or `subscribes` if it stays connected and changes its
-    /// subscriptions.
-    pub change: String,
-}
-
-/// What would happen to a binding.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct PlannedBinding {
-    /// Its route.
-    pub route: String,
-    /// Its name.
-    pub binding: String,
-    /// `added`, `changed` or `removed`.
-    pub change: String,
-    /// The fields of the binding or of its route that are different.
-    pub fields: Vec<String>,
-    /// What happens to the waiting messages of a removed binding: `keep`, `drain` or `dead_letter`.
-    pub on_removed: Option<String>,
-    /// How many messages wait there to be sent.
-    pub waiting: u64,
-}
-
 fn problem(why: &NotReloaded) -> Problem {
     match why {
-        NotReloaded::Invalid(_) => Problem::new(Kind::ConfigurationInvalid, why.to_string()),
-        NotReloaded::NeedsRestart(_) => Problem::new(Kind::RestartNeeded, why.to_string()),
+        NotReloaded::Invalid(_) => Problem::new(ProblemKind::ConfigurationInvalid, why.to_string()),
+        NotReloaded::NeedsRestart(_) => Problem::new(ProblemKind::RestartNeeded, why.to_string()),
         NotReloaded::Stopping => Problem::stopping(),
     }
 }
@@ -76,18 +28,18 @@ fn problem(why: &NotReloaded) -> Problem {
 #[utoipa::path(
     post, path = "/api/v1/config/reload", tag = "state", operation_id = "reload",
     responses(
-        (status = 200, description = "The file is in use", body = Reloaded),
+        (status = 200, description = "The file is in use", body = ReloadResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn reload(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     query: Query,
-) -> Result<Json<Reloaded>, Problem> {
+) -> Result<Json<ReloadResponse>, Problem> {
     query.end()?;
-    let mut begun = Act::new(&who, "reload", "configuration").begins();
+    let mut begun = AuditRecord::new(&who, "reload", "configuration").begin();
     let observed = app.observed.clone();
     let reloading = async move {
         let reloaded = observed.reload().await;
@@ -97,8 +49,8 @@ pub(crate) async fn reload(
         });
         reloaded.map_err(|why| problem(&why))
     };
-    let changes = app.act(reloading).await?;
-    Ok(Json(Reloaded { changes }))
+    let changes = app.spawn_change(reloading).await?;
+    Ok(Json(ReloadResponse { changes }))
 }
 
 /// Show what a reload would change if this were the configuration file. This call changes nothing.
@@ -115,15 +67,15 @@ pub(crate) async fn reload(
     ),
 )]
 pub(crate) async fn plan(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     query: Query,
     request: Request,
 ) -> Result<Json<Planned>, Problem> {
     query.end()?;
     if !request::is_media(request.headers(), "application/yaml") {
         return Err(Problem::new(
-            Kind::NotJson,
+            ProblemKind::NotJson,
             "send a configuration file, with `Content-Type: application/yaml`",
         ));
     }

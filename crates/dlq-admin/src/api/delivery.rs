@@ -9,97 +9,16 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_core::{BindingKey, Message, PayloadFormat, Properties, QoS, Topic};
 use bridge_runtime::{InjectTarget, RedriveVerdict};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
-use super::dead_letters::change::status;
-use super::dead_letters::failed;
 use super::replicas;
-use crate::admin::App;
-use crate::audit::Act;
-use crate::auth::Who;
-use crate::problem::{Kind, Problem, ProblemDetails};
-use crate::request::{self, Json, Path, Query, count, name};
-
-/// The longest time to wait for verdicts, in seconds.
-const LONGEST_WAIT: u64 = 60;
-
-/// Whether a binding is paused.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct PauseState {
-    route: String,
-    binding: String,
-    paused: bool,
-    /// Whether this call has changed it.
-    changed: bool,
-}
-
-/// A test message for all bindings of a route, or for one of them.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct TestMessage {
-    /// The topic at the source. Without `binding`, the route has to take this topic.
-    #[schema(example = "sensors/boiler/1")]
-    topic: String,
-    /// The payload as text.
-    payload: Option<String>,
-    /// The payload in base64, instead of `payload`.
-    payload_base64: Option<String>,
-    /// 0, 1 or 2; 1 by default.
-    #[schema(maximum = 2)]
-    qos: Option<u8>,
-    #[serde(default)]
-    retain: bool,
-    /// Sends the message only to this binding, whatever its topic is.
-    binding: Option<String>,
-    properties: Option<PropertiesInput>,
-}
-
-/// The MQTT 5 properties of a message.
-#[derive(Debug, Default, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct PropertiesInput {
-    /// 0: bytes, 1: UTF-8.
-    #[schema(maximum = 1)]
-    payload_format: Option<u8>,
-    /// The expiry interval in seconds.
-    #[schema(value_type = Option<u64>, maximum = 4_294_967_295_u64)]
-    message_expiry: Option<u32>,
-    content_type: Option<String>,
-    response_topic: Option<String>,
-    /// In base64.
-    correlation_data: Option<String>,
-    /// Names with values.
-    #[serde(default)]
-    user_properties: Vec<(String, String)>,
-}
-
-/// The result of a test message.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Injection {
-    /// The id of the message.
-    message_id: String,
-    /// Whether the message is stored for every binding. If not, it will be stored as soon as
-    /// possible.
-    stored: bool,
-    bindings: Vec<InjectedAt>,
-}
-
-/// The result of a test message at one binding.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct InjectedAt {
-    route: String,
-    binding: String,
-    /// With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    verdict: Option<&'static str>,
-    /// Why the message was refused, or which policy has dropped it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reason: Option<String>,
-    /// The id of the dead letter, if the message was refused.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    dead_letter: Option<String>,
-}
+use crate::app::AppState;
+use crate::audit::AuditRecord;
+use crate::auth::Principal;
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::request::{self, Json, Path, Query, batch_status, count, name};
+use crate::types::{
+    InjectRequest, InjectResponse, InjectResult, MAX_WAIT_SECONDS, PauseResponse, PropertiesInput,
+};
 
 /// Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the
 /// bridge stops. If replicas share their queue, it holds in all of them, and only a resume ends it.
@@ -108,17 +27,17 @@ pub(crate) struct InjectedAt {
     operation_id = "pause",
     params(("route" = String, Path), ("binding" = String, Path)),
     responses(
-        (status = 200, description = "The binding is paused", body = PauseState),
+        (status = 200, description = "The binding is paused", body = PauseResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn pause(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(path): Path<(String, String)>,
     query: Query,
-) -> Result<Json<PauseState>, Problem> {
+) -> Result<Json<PauseResponse>, Problem> {
     query.end()?;
     set(&app, &who, &path, true)
 }
@@ -129,40 +48,40 @@ pub(crate) async fn pause(
     operation_id = "resume",
     params(("route" = String, Path), ("binding" = String, Path)),
     responses(
-        (status = 200, description = "The binding is not paused", body = PauseState),
+        (status = 200, description = "The binding is not paused", body = PauseResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn resume(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(path): Path<(String, String)>,
     query: Query,
-) -> Result<Json<PauseState>, Problem> {
+) -> Result<Json<PauseResponse>, Problem> {
     query.end()?;
     set(&app, &who, &path, false)
 }
 
 fn set(
-    app: &App,
-    who: &Who,
+    app: &AppState,
+    who: &Principal,
     (route, binding): &(String, String),
     paused: bool,
-) -> Result<Json<PauseState>, Problem> {
+) -> Result<Json<PauseResponse>, Problem> {
     let unknown = || Problem::not_found("there is no such binding");
     let key = match (name(route), name(binding)) {
         (Ok(route), Ok(binding)) => BindingKey::new(route, binding),
         _ => return Err(unknown()),
     };
-    let mut act = Act::new(who, if paused { "pause" } else { "resume" }, &key).begins();
+    let mut act = AuditRecord::new(who, if paused { "pause" } else { "resume" }, &key).begin();
     let done = replicas::pause(app, &key, paused);
     let changed = done.map_err(|error| {
         act.ended(&error);
-        failed(error)
+        Problem::from(error)
     })?;
     act.ended(if changed { "done" } else { "nothing changed" });
-    Ok(Json(PauseState {
+    Ok(Json(PauseResponse {
         route: key.route.to_string(),
         binding: key.binding.to_string(),
         paused,
@@ -176,30 +95,30 @@ fn set(
 /// was refused or dropped during `wait`.
 #[utoipa::path(
     post, path = "/api/v1/routes/{route}/inject", tag = "delivery", operation_id = "inject",
-    request_body = TestMessage,
+    request_body = InjectRequest,
     params(
         ("route" = String, Path),
         ("wait" = Option<u64>, Query, maximum = 60,
          description = "How many seconds to wait for the results"),
     ),
     responses(
-        (status = 200, description = "The message is stored", body = Injection),
+        (status = 200, description = "The message is stored", body = InjectResponse),
         (status = 207, description = "The message is not stored yet, or was refused or dropped",
-         body = Injection),
+         body = InjectResponse),
         (status = "default", description = "An error: nothing was changed", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn inject(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(route): Path<String>,
     mut query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
-    let wait = query.take("wait", count(0, LONGEST_WAIT))?;
+    let wait = query.take("wait", count(0, MAX_WAIT_SECONDS))?;
     query.end()?;
-    let input: TestMessage = request::json(request).await?;
+    let input: InjectRequest = request::json(request).await?;
     let Ok(route) = name(&route) else {
         return Err(Problem::not_found("there is no such route"));
     };
@@ -212,19 +131,19 @@ pub(crate) async fn inject(
     };
     let message = input.message()?;
     let act = match &target {
-        InjectTarget::Pipeline => Act::new(&who, "inject", &route),
+        InjectTarget::Pipeline => AuditRecord::new(&who, "inject", &route),
         InjectTarget::Binding(binding) => {
-            Act::new(&who, "inject", format_args!("{route}/{binding}"))
+            AuditRecord::new(&who, "inject", format_args!("{route}/{binding}"))
         }
     };
-    let mut act = act.begins();
+    let mut act = act.begin();
     let wait = wait.filter(|wait| *wait > 0).map(Duration::from_secs);
     let control = app.control.clone();
-    let injected = app.act(async move {
+    let injected = app.spawn_change(async move {
         let injected = control.inject(&route, message, target, wait).await;
         let injected = injected.map_err(|error| {
             act.ended(&error);
-            failed(error)
+            Problem::from(error)
         })?;
         act.ended(format_args!(
             "message {}, stored: {}",
@@ -234,18 +153,21 @@ pub(crate) async fn inject(
     });
     let injected = injected.await?;
     let verdicts = injected.bindings.iter().map(|(_, verdict)| verdict);
-    let well = injected.stored && verdicts.clone().all(|verdict| !is_bad(verdict.as_ref()));
-    let answer = Injection {
+    let succeeded = injected.stored
+        && verdicts
+            .clone()
+            .all(|verdict| !is_failure(verdict.as_ref()));
+    let answer = InjectResponse {
         message_id: injected.message_id.to_string(),
         stored: injected.stored,
         bindings: injected.bindings.into_iter().map(at).collect(),
     };
-    Ok((status(well), Json(answer)).into_response())
+    Ok((batch_status(succeeded), Json(answer)).into_response())
 }
 
 /// Whether the verdict means that the message was refused or dropped. A deferred message was refused
 /// too.
-pub(crate) const fn is_bad(verdict: Option<&RedriveVerdict>) -> bool {
+pub(crate) const fn is_failure(verdict: Option<&RedriveVerdict>) -> bool {
     matches!(
         verdict,
         Some(
@@ -268,19 +190,19 @@ pub(crate) fn why(verdict: Option<&RedriveVerdict>) -> (Option<String>, Option<S
     }
 }
 
-fn at((key, verdict): (BindingKey, Option<RedriveVerdict>)) -> InjectedAt {
+fn at((key, verdict): (BindingKey, Option<RedriveVerdict>)) -> InjectResult {
     let (reason, dead_letter) = why(verdict.as_ref());
-    InjectedAt {
+    InjectResult {
         route: key.route.to_string(),
         binding: key.binding.to_string(),
-        verdict: verdict.as_ref().map(RedriveVerdict::as_str),
+        verdict: verdict.as_ref().map(|verdict| verdict.as_str().to_owned()),
         reason,
         dead_letter,
     }
 }
 
 fn invalid(field: &str, detail: impl Into<String>) -> Problem {
-    Problem::new(Kind::Invalid, detail).field(field)
+    Problem::new(ProblemKind::Invalid, detail).field(field)
 }
 
 /// Decodes a base64 text of a request.
@@ -299,7 +221,7 @@ pub(crate) fn qos(level: u8) -> Result<QoS, Problem> {
     QoS::from_u8(level).ok_or_else(|| invalid("qos", "it must be 0, 1 or 2"))
 }
 
-impl TestMessage {
+impl InjectRequest {
     fn message(&self) -> Result<Message, Problem> {
         let payload = match (&self.payload, &self.payload_base64) {
             (Some(_), Some(_)) => {
@@ -314,7 +236,7 @@ impl TestMessage {
         message.qos = qos(self.qos.unwrap_or(1))?;
         message.retain = self.retain;
         if let Some(properties) = &self.properties {
-            message.properties = properties.checked()?;
+            message.properties = properties.validate()?;
         }
         Ok(message)
     }
@@ -322,7 +244,7 @@ impl TestMessage {
 
 impl PropertiesInput {
     /// Checks every text.
-    pub(crate) fn checked(&self) -> Result<Properties, Problem> {
+    pub(crate) fn validate(&self) -> Result<Properties, Problem> {
         let text = |field, text: Option<&String>| match text {
             Some(text) if text.len() > usize::from(u16::MAX) || text.contains('\0') => {
                 let detail = "a text in MQTT has at most 65,535 bytes, and no NUL";

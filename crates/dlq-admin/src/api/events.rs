@@ -6,12 +6,13 @@ use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::state::List;
-use crate::admin::{App, LogEvent};
-use crate::auth::Who;
+use crate::app::AppState;
+use crate::auth::Principal;
 use crate::history::{Point, STEP};
+use crate::observed::LogEvent;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Query};
+use crate::types::List;
 
 /// The last hours of the bridge.
 #[derive(Debug, Serialize, ToSchema)]
@@ -63,8 +64,8 @@ pub(crate) struct EventView {
     ),
 )]
 pub(crate) async fn history(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     query: Query,
 ) -> Result<Json<HistoryView>, Problem> {
     query.end()?;
@@ -85,13 +86,15 @@ pub(crate) async fn history(
     ),
 )]
 pub(crate) async fn events(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     query: Query,
 ) -> Result<Json<List<EventView>>, Problem> {
     query.end()?;
     let events = app.observed.events().into_iter().rev();
-    Ok(Json(List::of(events.map(Into::into).collect())))
+    Ok(Json(List {
+        items: events.map(Into::into).collect(),
+    }))
 }
 
 impl From<&Point> for PointView {

@@ -1,6 +1,5 @@
 //! Jobs: redrives and deletions of any number of dead letters, which run in the background.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -8,63 +7,19 @@ use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use bridge_runtime::{DeadLetterFilter, EntryResult, Job, JobId, JobKind, JobObserver, JobState};
-use serde::Serialize;
 use tracing::error;
-use utoipa::ToSchema;
 
-use super::dead_letters::failed;
-use super::dead_letters::filter::Written;
-use super::state::List;
-use crate::admin::App;
-use crate::audit::{Act, Begun};
-use crate::auth::Who;
+use super::dead_letters::filter::FilterDisplay;
+use crate::app::AppState;
+use crate::audit::{AuditGuard, AuditRecord};
+use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Path, Query};
-
-/// A job and its progress.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct JobView {
-    id: String,
-    /// `redrive` or `delete`.
-    kind: &'static str,
-    /// The selected dead letters, in words.
-    about: String,
-    /// `running`, `done`, `cancelled` or `failed`.
-    state: &'static str,
-    /// How many dead letters it has to check.
-    among: u64,
-    /// How many of them it has checked.
-    looked_at: u64,
-    /// How many of the checked ones match its filter.
-    matched: u64,
-    /// How many of the matching ones it has moved or deleted.
-    done: u64,
-    /// How many of the matching ones have failed, by outcome.
-    failed: BTreeMap<String, u64>,
-    /// The bindings at which the job cannot continue for now. It continues at the others.
-    held_up: Vec<HeldUpView>,
-    #[schema(format = DateTime)]
-    started: String,
-    #[schema(format = DateTime)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ended: Option<String>,
-}
-
-/// A binding at which a job cannot continue for now.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct HeldUpView {
-    route: String,
-    binding: String,
-    /// `queue_full` or `store_failed`.
-    by: &'static str,
-    /// Since when nothing has moved there. After ten minutes, the rest counts as failed.
-    #[schema(format = DateTime)]
-    since: String,
-}
+use crate::types::{HeldUpView, JobView, List};
 
 /// Writes what a job does to the audit log.
 #[derive(Debug)]
-struct Audited(Mutex<Begun>);
+struct JobAudit(Mutex<AuditGuard>);
 
 /// List the latest jobs, the newest first. A restart of the bridge clears this list.
 #[utoipa::path(
@@ -76,13 +31,15 @@ struct Audited(Mutex<Begun>);
     ),
 )]
 pub(crate) async fn list(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     query: Query,
 ) -> Result<Json<List<JobView>>, Problem> {
     query.end()?;
-    let jobs = app.control.jobs().map_err(failed)?;
-    Ok(Json(List::of(jobs.into_iter().map(Into::into).collect())))
+    let jobs = app.control.jobs()?;
+    Ok(Json(List {
+        items: jobs.into_iter().map(Into::into).collect(),
+    }))
 }
 
 /// Show one job and its progress.
@@ -96,13 +53,13 @@ pub(crate) async fn list(
     ),
 )]
 pub(crate) async fn show(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     Path(id): Path<String>,
     query: Query,
 ) -> Result<Json<JobView>, Problem> {
     query.end()?;
-    let job = app.control.job(parse(&id)?).map_err(failed)?;
+    let job = app.control.job(parse(&id)?)?;
     Ok(Json(job.ok_or_else(unknown)?.into()))
 }
 
@@ -117,14 +74,14 @@ pub(crate) async fn show(
     ),
 )]
 pub(crate) async fn cancel(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(id): Path<String>,
     query: Query,
 ) -> Result<Json<JobView>, Problem> {
     query.end()?;
     let id = parse(&id)?;
-    let mut act = Act::new(&who, "cancel", format_args!("job {id}")).begins();
+    let mut act = AuditRecord::new(&who, "cancel", format_args!("job {id}")).begin();
     match app.control.cancel_job(id) {
         Ok(Some(job)) => {
             act.ended(job.state.as_str());
@@ -136,26 +93,26 @@ pub(crate) async fn cancel(
         }
         Err(error) => {
             act.ended(&error);
-            Err(failed(error))
+            Err(Problem::from(error))
         }
     }
 }
 
 /// Starts a job.
 pub(crate) fn begin(
-    app: &App,
-    who: &Who,
+    app: &AppState,
+    who: &Principal,
     kind: JobKind,
     filter: DeadLetterFilter,
 ) -> Result<Response, Problem> {
-    let act = Act::new(who, kind.as_str(), Written(&filter)).begins();
-    let audited = Arc::new(Audited(Mutex::new(act)));
+    let act = AuditRecord::new(who, kind.as_str(), FilterDisplay(&filter)).begin();
+    let audited = Arc::new(JobAudit(Mutex::new(act)));
     let job = app
         .control
         .start_observed_job(kind, filter, audited.clone());
     let job = job.map_err(|error| {
         audited.tell(&error);
-        failed(error)
+        Problem::from(error)
     })?;
     let location = HeaderValue::from_str(&format!("/api/v1/jobs/{}", job.id));
     let mut response = (StatusCode::ACCEPTED, Json(JobView::from(job))).into_response();
@@ -165,8 +122,8 @@ pub(crate) fn begin(
     Ok(response)
 }
 
-impl Audited {
-    fn act(&self) -> MutexGuard<'_, Begun> {
+impl JobAudit {
+    fn act(&self) -> MutexGuard<'_, AuditGuard> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -175,13 +132,13 @@ impl Audited {
     }
 }
 
-impl JobObserver for Audited {
+impl JobObserver for JobAudit {
     fn came(&self, job: JobId, results: &[EntryResult]) {
         let results = results.iter().map(|EntryResult { id, outcome }| {
             let outcome = outcome.as_str();
             (id, format!("{outcome} by job {job}"))
         });
-        self.act().came(results);
+        self.act().record_outcomes(results);
     }
 
     fn ended(&self, job: &Job) {
@@ -217,14 +174,14 @@ impl From<Job> for JobView {
         let held_up = job.held_up.into_iter().map(|(key, held)| HeldUpView {
             route: key.route.to_string(),
             binding: key.binding.to_string(),
-            by: held.by.as_str(),
+            by: held.by.as_str().to_owned(),
             since: held.since.to_string(),
         });
         Self {
             id: job.id.to_string(),
-            kind: job.kind.as_str(),
-            about: Written(&job.filter).to_string(),
-            state: job.state.as_str(),
+            kind: job.kind.as_str().to_owned(),
+            about: FilterDisplay(&job.filter).to_string(),
+            state: job.state.as_str().to_owned(),
             among: job.among,
             looked_at: job.looked_at,
             matched: job.matched,

@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 use tracing::info;
 use utoipa::ToSchema;
 
-use crate::admin::App;
-use crate::auth::Who;
+use crate::app::AppState;
+use crate::auth::Principal;
 use crate::listener::Peer;
-use crate::problem::{Kind, Problem, ProblemDetails};
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query};
 
 /// The request to log in.
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Login {
+pub(crate) struct LoginRequest {
     /// The admin token.
     #[schema(format = Password)]
     token: String,
@@ -26,7 +26,7 @@ pub(crate) struct Login {
 
 /// The client that is logged in.
 #[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct LoggedIn {
+pub(crate) struct LoginResponse {
     /// The name of the client in the audit log.
     #[schema(example = "page session 3 of token 9f86d0")]
     who: String,
@@ -34,8 +34,8 @@ pub(crate) struct LoggedIn {
     read_only: bool,
 }
 
-impl From<&Who> for LoggedIn {
-    fn from(who: &Who) -> Self {
+impl From<&Principal> for LoginResponse {
+    fn from(who: &Principal) -> Self {
         Self {
             who: who.to_string(),
             read_only: !who.may(&Method::POST),
@@ -47,41 +47,41 @@ impl From<&Who> for LoggedIn {
 #[utoipa::path(
     get, path = "/api/v1/session", tag = "session", operation_id = "who",
     responses(
-        (status = 200, description = "The client", body = LoggedIn),
+        (status = 200, description = "The client", body = LoginResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
-pub(crate) async fn show(who: Who, query: Query) -> Result<Json<LoggedIn>, Problem> {
+pub(crate) async fn show(who: Principal, query: Query) -> Result<Json<LoginResponse>, Problem> {
     query.end()?;
-    Ok(Json(LoggedIn::from(&who)))
+    Ok(Json(LoginResponse::from(&who)))
 }
 
 /// Open a page session. Until the session ends, its cookie replaces the token.
 #[utoipa::path(
     post, path = "/api/v1/session", tag = "session", operation_id = "log_in",
-    request_body = Login,
+    request_body = LoginRequest,
     responses(
         (status = 200, description = "The session is open; `Set-Cookie` contains its id",
-         body = LoggedIn),
+         body = LoginResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
     security(()),
 )]
 pub(crate) async fn open(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     peer: Peer,
     query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
     query.end()?;
     let headers = request.headers().clone();
-    let login: Result<Login, Problem> = request::json(request).await;
+    let login: Result<LoginRequest, Problem> = request::json(request).await;
     // The message of the parser could contain a part of the token.
     let login = login.map_err(|problem| {
         problem.with_detail_of(
-            Kind::Invalid,
+            ProblemKind::Invalid,
             "the body must be an object with the text `token`",
         )
     })?;
@@ -93,7 +93,7 @@ pub(crate) async fn open(
         peer = %peer.address.ip(),
         "a page session was opened"
     );
-    let who = Json(LoggedIn::from(&opened.who));
+    let who = Json(LoginResponse::from(&opened.who));
     Ok(([(header::SET_COOKIE, opened.cookie)], who).into_response())
 }
 
@@ -107,8 +107,8 @@ pub(crate) async fn open(
     ),
 )]
 pub(crate) async fn close(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     query: Query,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {

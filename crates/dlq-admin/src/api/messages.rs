@@ -14,50 +14,21 @@ use bridge_core::MessageId;
 use bridge_runtime::{
     EntryId, FindCursor, MessageFilter, MessageState, Outcome, RedriveVerdict, TrailQuery,
 };
-use serde::Deserialize;
-use utoipa::IntoParams;
 
-use self::view::{GivenUpView, MessagePage, MessageWhole, TriedView};
-use super::dead_letters::change::status;
-use super::dead_letters::failed;
 use super::dead_letters::filter::{read, topics};
-use crate::admin::App;
-use crate::audit::Act;
-use crate::auth::Who;
-use crate::problem::{Kind, Problem, ProblemDetails};
-use crate::request::{Json, Path, Query, count, instant, name};
+use crate::app::AppState;
+use crate::audit::AuditRecord;
+use crate::auth::Principal;
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::request::{Json, Path, Query, batch_status, count, instant, name};
+use crate::types::{
+    GiveUpResponse, MAX_PAGE_SIZE, MAX_WAIT_SECONDS, MessageDetail, MessagePage, MessageQuery,
+    TryResponse,
+};
 
 /// The default size of a page.
-const PAGE: u64 = 100;
-/// The largest page.
-const LARGEST_PAGE: u64 = 1_000;
-/// The longest time to wait for the result of a try, in seconds.
-const LONGEST_WAIT: u64 = 60;
-
-/// Selects messages. Each field narrows the search.
-#[derive(Debug, Clone, Default, Deserialize, IntoParams)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct Wanted {
-    /// A topic filter that matches the topic at the source or at the destination.
-    #[param(example = "sensors/+/temperature")]
-    topic: Option<String>,
-    /// A text that the topic at the source or at the destination contains.
-    contains: Option<String>,
-    /// The id of the message. This also finds messages that were redriven from it.
-    id: Option<String>,
-    /// The name of the route.
-    route: Option<String>,
-    /// The name of the binding.
-    binding: Option<String>,
-    /// Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`.
-    since: Option<String>,
-    /// Received before this time, or longer ago than this age.
-    until: Option<String>,
-    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
-    state: Option<String>,
-}
-
-impl Wanted {
+const DEFAULT_PAGE_SIZE: u64 = 100;
+impl MessageQuery {
     fn take(query: &mut Query) -> Result<Self, Problem> {
         let mut text = |name| query.take(name, |text| Ok(text.to_owned()));
         Ok(Self {
@@ -72,7 +43,7 @@ impl Wanted {
         })
     }
 
-    fn checked(&self, app: &App) -> Result<MessageFilter, Problem> {
+    fn validate(&self, app: &AppState) -> Result<MessageFilter, Problem> {
         let now = app.clock.wall();
         Ok(MessageFilter {
             which: TrailQuery {
@@ -98,7 +69,7 @@ impl Wanted {
 #[utoipa::path(
     get, path = "/api/v1/messages", tag = "messages", operation_id = "find",
     params(
-        Wanted,
+        MessageQuery,
         ("limit" = Option<u64>, Query, minimum = 1, maximum = 1000,
          description = "The largest number of entries on the page; 100 by default"),
         ("cursor" = Option<String>, Query,
@@ -111,12 +82,14 @@ impl Wanted {
     ),
 )]
 pub(crate) async fn list(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     mut query: Query,
 ) -> Result<Json<MessagePage>, Problem> {
-    let filter = Wanted::take(&mut query)?.checked(&app)?;
-    let limit = query.take("limit", count(1, LARGEST_PAGE))?.unwrap_or(PAGE);
+    let filter = MessageQuery::take(&mut query)?.validate(&app)?;
+    let limit = query
+        .take("limit", count(1, MAX_PAGE_SIZE))?
+        .unwrap_or(DEFAULT_PAGE_SIZE);
     let cursor = query.take("cursor", |text| {
         let cursor = text.parse::<FindCursor>();
         cursor.map_err(|error| error.to_string())
@@ -124,7 +97,7 @@ pub(crate) async fn list(
     query.end()?;
     let limit = usize::try_from(limit).unwrap_or(usize::MAX);
     let page = app.control.find(&filter, limit, cursor.as_ref()).await;
-    let page = page.map_err(failed)?;
+    let page = page?;
     let hints = if page.messages.is_empty() {
         hints::hints(&page, &filter, &*app.observed)
     } else {
@@ -139,23 +112,23 @@ pub(crate) async fn list(
     params(("entry" = String, Path, description = "The `entry` from a search",
             example = "telemetry~cloud~4711")),
     responses(
-        (status = 200, description = "The message", body = MessageWhole),
+        (status = 200, description = "The message", body = MessageDetail),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn show(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(id): Path<String>,
     query: Query,
-) -> Result<Json<MessageWhole>, Problem> {
+) -> Result<Json<MessageDetail>, Problem> {
     query.end()?;
     let id = entry(&id)?;
-    let act = Act::new(&who, "read", &id);
-    let found = app.control.waiting(&id).await.map_err(failed);
+    let act = AuditRecord::new(&who, "read", &id);
+    let found = app.control.waiting(&id).await.map_err(Problem::from);
     let found = match found {
-        Ok(None) => Err(not_there(&app, &id).await),
+        Ok(None) => Err(not_found(&app, &id).await),
         Ok(Some(found)) => Ok(found),
         Err(problem) => Err(problem),
     };
@@ -165,7 +138,7 @@ pub(crate) async fn show(
         "nothing was shown"
     });
     let (found, stored) = found?;
-    Ok(Json(MessageWhole::of(found, &stored)))
+    Ok(Json(MessageDetail::of(found, &stored)))
 }
 
 /// Try to send a waiting message now. If it waits behind other messages, the bridge tries these:
@@ -181,25 +154,25 @@ pub(crate) async fn show(
          description = "How many seconds to wait for the result; 5 by default"),
     ),
     responses(
-        (status = 200, description = "It was delivered", body = TriedView),
-        (status = 207, description = "It was refused or dropped, or still waits", body = TriedView),
+        (status = 200, description = "It was delivered", body = TryResponse),
+        (status = 207, description = "It was refused or dropped, or still waits", body = TryResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn try_now(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(id): Path<String>,
     mut query: Query,
 ) -> Result<Response, Problem> {
-    let wait = query.take("wait", count(0, LONGEST_WAIT))?.unwrap_or(5);
+    let wait = query.take("wait", count(0, MAX_WAIT_SECONDS))?.unwrap_or(5);
     query.end()?;
     let id = entry(&id)?;
-    let act = Act::new(&who, "try", &id);
+    let act = AuditRecord::new(&who, "try", &id);
     let verdict = app.control.try_now(&id, Duration::from_secs(wait)).await;
-    let verdict = match verdict.map_err(failed) {
-        Ok(None) => Err(not_there(&app, &id).await),
+    let verdict = match verdict.map_err(Problem::from) {
+        Ok(None) => Err(not_found(&app, &id).await),
         Ok(Some(verdict)) => Ok(verdict),
         Err(problem) => Err(problem),
     };
@@ -210,15 +183,17 @@ pub(crate) async fn try_now(
     let verdict = verdict?;
     // If the message still waits, the answer also says where.
     let waits = match verdict {
-        RedriveVerdict::Queued | RedriveVerdict::Deferred => {
-            app.control.waiting(&id).await.map_err(failed)?
-        }
+        RedriveVerdict::Queued | RedriveVerdict::Deferred => app.control.waiting(&id).await?,
         _ => None,
     };
-    let code = status(verdict == RedriveVerdict::Delivered);
+    let code = batch_status(verdict == RedriveVerdict::Delivered);
     Ok((
         code,
-        Json(TriedView::of(&id, &verdict, waits.map(|(found, _)| found))),
+        Json(TryResponse::of(
+            &id,
+            &verdict,
+            waits.map(|(found, _)| found),
+        )),
     )
         .into_response())
 }
@@ -228,51 +203,51 @@ pub(crate) async fn try_now(
     post, path = "/api/v1/messages/{entry}/give-up", tag = "messages", operation_id = "give_up_message",
     params(("entry" = String, Path, description = "The `entry` from a search")),
     responses(
-        (status = 200, description = "It is a dead letter", body = GivenUpView),
+        (status = 200, description = "It is a dead letter", body = GiveUpResponse),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn give_up(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     Path(id): Path<String>,
     query: Query,
 ) -> Result<Response, Problem> {
     query.end()?;
     let id = entry(&id)?;
-    let mut act = Act::new(&who, "give up", &id).begins();
+    let mut act = AuditRecord::new(&who, "give up", &id).begin();
     let control = app.control.clone();
     let letter = id.clone();
-    let outcome = app.act(async move {
+    let outcome = app.spawn_change(async move {
         let outcome = control.give_up(&letter).await;
         match &outcome {
             Ok(outcome) => act.ended(outcome.as_str()),
             Err(error) => act.ended(error),
         }
-        outcome.map_err(failed)
+        outcome.map_err(Problem::from)
     });
     let refused = |kind, why: &dyn Display| Err(Problem::new(kind, why.to_string()));
     match outcome.await? {
         Outcome::GivenUp => {
-            let view = GivenUpView {
+            let view = GiveUpResponse {
                 dead_letter: id.to_string(),
             };
             Ok((StatusCode::OK, Json(view)).into_response())
         }
         Outcome::BeingSent => refused(
-            Kind::BeingSent,
+            ProblemKind::BeingSent,
             &"the message is being sent right now; search again to see what became of it",
         ),
         Outcome::DeadLettersFull => refused(
-            Kind::QueueFull,
+            ProblemKind::QueueFull,
             &"there is no room for more dead letters at this binding",
         ),
         Outcome::Unanswered => refused(
-            Kind::StoreUnavailable,
+            ProblemKind::StoreUnavailable,
             &"the store did not answer in time; search again to see what became of the message",
         ),
-        _ => Err(not_there(&app, &id).await),
+        _ => Err(not_found(&app, &id).await),
     }
 }
 
@@ -282,7 +257,7 @@ fn entry(text: &str) -> Result<EntryId, Problem> {
     })
 }
 
-async fn not_there(app: &App, id: &EntryId) -> Problem {
+async fn not_found(app: &AppState, id: &EntryId) -> Problem {
     Problem::not_found(match app.control.get(id).await {
         Ok(Some(_)) => "it is a dead letter, which `mqtt-bridge dead-letters` can show and redrive",
         _ => "the message no longer waits there; search again to see what became of it",

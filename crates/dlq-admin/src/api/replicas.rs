@@ -1,61 +1,23 @@
 //! The replicas that share their store: each shows the bindings of all, and all pause together.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use axum::extract::State;
 use bridge_core::{BindingKey, Peer, Replicas, StoreError, Timestamp};
 use bridge_runtime::ControlError;
-use serde::Serialize;
-use serde_json::Value;
-use tokio::sync::Notify;
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::info;
-use utoipa::ToSchema;
 
-use super::state::{self, BindingView, List};
-use crate::admin::{App, PACE};
-use crate::auth::Who;
+use super::state;
+use crate::app::{AppState, POLL_INTERVAL};
+use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Query};
-
-/// Another replica.
-#[derive(Debug, Clone, Serialize, ToSchema)]
-pub(crate) struct ReplicaView {
-    /// `bridge.instance_id` of its configuration.
-    name: String,
-    /// When it has shown its bindings last.
-    #[schema(format = DateTime)]
-    seen: String,
-    /// Its bindings.
-    #[schema(value_type = Vec<BindingView>)]
-    bindings: Value,
-}
-
-/// What this replica knows about the others.
-#[derive(Debug, Default)]
-pub(crate) struct Others {
-    latest: Mutex<Vec<ReplicaView>>,
-    /// What an operator has asked of this replica, and the others do not know yet: whether a binding
-    /// is paused.
-    news: Mutex<BTreeMap<BindingKey, bool>>,
-    /// Something is new.
-    wake: Notify,
-}
-
-impl Others {
-    fn latest(&self) -> MutexGuard<'_, Vec<ReplicaView>> {
-        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn news(&self) -> MutexGuard<'_, BTreeMap<BindingKey, bool>> {
-        self.news.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
+use crate::types::{List, ReplicaView};
 
 /// Pauses or resumes a binding here at once, and then in the other replicas. Returns whether this has
 /// changed.
-pub(crate) fn pause(app: &App, key: &BindingKey, paused: bool) -> Result<bool, ControlError> {
+pub(crate) fn pause(app: &AppState, key: &BindingKey, paused: bool) -> Result<bool, ControlError> {
     let mut news = app.others.news();
     let changed = set(app, key, paused)?;
     if app.observed.replicas().is_some() {
@@ -65,7 +27,7 @@ pub(crate) fn pause(app: &App, key: &BindingKey, paused: bool) -> Result<bool, C
     Ok(changed)
 }
 
-fn set(app: &App, key: &BindingKey, paused: bool) -> Result<bool, ControlError> {
+fn set(app: &AppState, key: &BindingKey, paused: bool) -> Result<bool, ControlError> {
     if paused {
         app.control.pause(key)
     } else {
@@ -74,11 +36,11 @@ fn set(app: &App, key: &BindingKey, paused: bool) -> Result<bool, ControlError> 
 }
 
 /// Shows the bindings of this replica to the others, and learns from them, at regular intervals.
-pub(crate) async fn meet(app: &App) {
+pub(crate) async fn synchronize(app: &AppState) {
     let Some(replicas) = app.observed.replicas() else {
         return std::future::pending().await;
     };
-    let mut ticks = interval(PACE);
+    let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         tokio::select! {
@@ -86,11 +48,11 @@ pub(crate) async fn meet(app: &App) {
             () = app.others.wake.notified() => {}
         }
         // If the database is away, the store logs it.
-        let _ = meet_once(app, &*replicas).await;
+        let _ = synchronize_once(app, &*replicas).await;
     }
 }
 
-async fn meet_once(app: &App, replicas: &dyn Replicas) -> Result<(), StoreError> {
+async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(), StoreError> {
     let Some(status) = app.observed.status() else {
         return Ok(());
     };
@@ -114,7 +76,7 @@ async fn meet_once(app: &App, replicas: &dyn Replicas) -> Result<(), StoreError>
 }
 
 /// Does what an operator has asked of another replica.
-fn follow(app: &App, binding: &BindingKey, paused: bool) {
+fn follow(app: &AppState, binding: &BindingKey, paused: bool) {
     if set(app, binding, paused) == Ok(true) {
         info!(
             event = "pause_followed",
@@ -145,10 +107,12 @@ fn view(peer: Peer, now: Timestamp) -> ReplicaView {
     ),
 )]
 pub(crate) async fn list(
-    State(app): State<Arc<App>>,
-    _: Who,
+    State(app): State<Arc<AppState>>,
+    _: Principal,
     query: Query,
 ) -> Result<Json<List<ReplicaView>>, Problem> {
     query.end()?;
-    Ok(Json(List::of(app.others.latest().clone())))
+    Ok(Json(List {
+        items: app.others.latest().clone(),
+    }))
 }

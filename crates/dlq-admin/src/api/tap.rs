@@ -12,57 +12,25 @@ use base64::engine::general_purpose::STANDARD;
 use bridge_runtime::{Passed, TapFilter, Tapped};
 use bytes::Bytes;
 use futures_util::stream;
-use serde::Serialize;
 use tokio::time::{Instant, sleep_until, timeout};
-use utoipa::ToSchema;
 
-use super::dead_letters::failed;
 use super::dead_letters::filter::topics;
-use crate::admin::App;
-use crate::audit::{Act, Begun};
-use crate::auth::Who;
+use crate::app::AppState;
+use crate::audit::{AuditGuard, AuditRecord};
+use crate::auth::Principal;
 use crate::listener::Stops;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Query, count, name};
+use crate::types::TapEvent;
 
 /// The default for the number of messages per second.
-const A_SECOND: u64 = 20;
+const DEFAULT_RATE: u64 = 20;
 /// If no message is shown for this time, a line says that the tap is still open, and how many
 /// messages were left out.
-const QUIET: Duration = Duration::from_secs(1);
+const HEARTBEAT: Duration = Duration::from_secs(1);
 /// An answer ends after this time, and the client sends a new request. So a revoked token stops
 /// working.
-const LASTS: Duration = Duration::from_secs(5 * 60);
-
-/// A message, and what has just happened to it at a binding.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct PassedView {
-    #[schema(format = DateTime)]
-    at: String,
-    id: String,
-    route: String,
-    binding: String,
-    session: String,
-    topic: String,
-    destination_topic: String,
-    #[schema(maximum = 2)]
-    qos: u8,
-    retain: bool,
-    payload_bytes: u64,
-    /// `delivered`, `sent` (QoS 0), `queued`, `deferred:<reason>`, `dead_letter:<reason>` or `dropped:<policy>`.
-    #[schema(example = "delivered")]
-    outcome: String,
-    /// How long the message has been at the binding.
-    took_microseconds: u64,
-    /// The number of messages that were left out before this one.
-    left_out: u64,
-    /// With `payload`: the payload in base64.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    payload: Option<String>,
-    /// With `payload`: the payload as text, if it is UTF-8.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    payload_text: Option<String>,
-}
+const MAX_DURATION: Duration = Duration::from_secs(5 * 60);
 
 /// An open tap. When it is dropped, the audit log says so.
 struct Tap {
@@ -70,7 +38,7 @@ struct Tap {
     payload: bool,
     stops: Option<Stops>,
     ends: Instant,
-    act: Begun,
+    act: AuditGuard,
     shown: u64,
 }
 
@@ -90,15 +58,15 @@ struct Tap {
          description = "How many messages to show per second; 20 by default. The others are counted"),
     ),
     responses(
-        (status = 200, description = "One line for each", body = PassedView,
+        (status = 200, description = "One line for each", body = TapEvent,
          content_type = "application/x-ndjson"),
         (status = "default", description = "An error", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn tap(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     mut query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
@@ -109,7 +77,7 @@ pub(crate) async fn tap(
         text.parse()
             .map_err(|_| "it must be true or false".to_owned())
     })?;
-    let rate = query.take("rate", count(1, 1_000))?.unwrap_or(A_SECOND);
+    let rate = query.take("rate", count(1, 1_000))?.unwrap_or(DEFAULT_RATE);
     query.end()?;
     let asked = [
         ("route", route.as_ref().map(ToString::to_string)),
@@ -129,14 +97,14 @@ pub(crate) async fn tap(
     };
     let payload = filter.payload;
     let what = if payload { "tap with payloads" } else { "tap" };
-    let act = Act::new(&who, what, target);
+    let act = AuditRecord::new(&who, what, target);
     let rate = u32::try_from(rate).unwrap_or(u32::MAX);
     let tap = Tap {
-        passed: app.control.tap(filter, rate).map_err(failed)?,
+        passed: app.control.tap(filter, rate)?,
         payload,
         stops: request.extensions().get::<Stops>().cloned(),
-        ends: Instant::now() + LASTS,
-        act: act.begins(),
+        ends: Instant::now() + MAX_DURATION,
+        act: act.begin(),
         shown: 0,
     };
     let lines = stream::unfold(tap, |mut tap| async {
@@ -160,7 +128,7 @@ impl Tap {
             biased;
             () = stopped => return None,
             () = sleep_until(self.ends) => return None,
-            passed = timeout(QUIET, self.passed.next()) => passed,
+            passed = timeout(HEARTBEAT, self.passed.next()) => passed,
         };
         let Ok(passed) = passed else {
             return Some(match self.passed.left_out() {
@@ -171,8 +139,7 @@ impl Tap {
         let passed = passed?;
         self.shown += 1;
         // Serializing texts and numbers cannot fail.
-        let mut line =
-            serde_json::to_vec(&PassedView::of(&passed, self.payload)).unwrap_or_default();
+        let mut line = serde_json::to_vec(&TapEvent::of(&passed, self.payload)).unwrap_or_default();
         line.push(b'\n');
         Some(line.into())
     }
@@ -185,7 +152,7 @@ impl Drop for Tap {
     }
 }
 
-impl PassedView {
+impl TapEvent {
     fn of(passed: &Passed, with_payload: bool) -> Self {
         let (stored, message) = (&passed.stored, &passed.stored.message);
         let payload = Some(&message.payload).filter(|_| with_payload);

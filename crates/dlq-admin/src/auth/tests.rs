@@ -50,7 +50,7 @@ fn a_bearer_token_is_understood_in_any_case_of_its_scheme() {
             &headers(&[("authorization", &value)]),
             peer(false),
         );
-        assert_eq!(refused, Err(Refusal::WrongToken), "{value}");
+        assert_eq!(refused, Err(AuthError::WrongToken), "{value}");
     }
 }
 
@@ -80,7 +80,7 @@ fn a_login_is_known_by_its_cookie_until_it_logs_out() {
         let gone = auth.log_out(&with, peer(encrypted));
         assert!(gone.to_str().unwrap().contains("Max-Age=0"));
         let who = auth.identify(&Method::GET, &with, peer(encrypted));
-        assert_eq!(who, Err(Refusal::NoLogin));
+        assert_eq!(who, Err(AuthError::NoLogin));
     }
 }
 
@@ -97,7 +97,7 @@ fn a_cookie_alone_changes_nothing() {
     assert!(asked(&Method::GET, &[]).is_ok());
     assert!(matches!(
         asked(&Method::POST, &[]),
-        Err(Refusal::Foreign(_))
+        Err(AuthError::Foreign(_))
     ));
     assert!(asked(&Method::POST, &[page]).is_ok());
     for (name, value, good) in [
@@ -125,8 +125,8 @@ fn ten_thousand_wrong_tokens_of_one_client_are_slowed() {
     let mut looked_at = 0;
     for _ in 0..10_000 {
         match auth.identify(&Method::GET, &wrong, peer(false)) {
-            Err(Refusal::WrongToken) => looked_at += 1,
-            Err(Refusal::Slowed { retry_after }) => {
+            Err(AuthError::WrongToken) => looked_at += 1,
+            Err(AuthError::RateLimited { retry_after }) => {
                 assert!(retry_after <= Duration::from_secs(2));
             }
             other => panic!("{other:?}"),

@@ -8,8 +8,6 @@ use std::collections::HashMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use super::client;
-
 /// One more wrong token is checked after each interval.
 const INTERVAL: Duration = Duration::from_secs(2);
 /// This many wrong tokens are checked without a delay.
@@ -20,22 +18,22 @@ const CLIENTS: usize = 4096;
 /// The wrong tokens of all clients.
 #[derive(Debug, Default)]
 pub(super) struct Throttle {
-    clients: HashMap<IpAddr, Used>,
+    clients: HashMap<IpAddr, Penalty>,
     /// Shared by all further clients.
-    others: Used,
+    others: Penalty,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct Used {
+struct Penalty {
     /// When all wrong tokens are forgotten.
     until: Duration,
     /// Whether the log already says that the client has to wait.
-    told: bool,
+    logged: bool,
 }
 
 /// The token was not checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Slowed {
+pub(super) struct RateLimited {
     /// When the next token is checked.
     pub(super) retry_after: Duration,
     /// Whether this is the first refusal since a token was checked.
@@ -45,35 +43,47 @@ pub(super) struct Slowed {
 impl Throttle {
     /// Returns what `look` finds, unless the client has to wait. A wrong token counts against the
     /// client.
-    pub(super) fn judge(
+    pub(super) fn check(
         &mut self,
         address: IpAddr,
         now: Duration,
         look: impl FnOnce() -> bool,
-    ) -> Result<bool, Slowed> {
-        let used = self.used(client(address), now);
+    ) -> Result<bool, RateLimited> {
+        let penalty = self.penalty(client(address), now);
         let full = INTERVAL * (BURST - 1);
-        let retry_after = used.until.saturating_sub(now).saturating_sub(full);
+        let retry_after = penalty.until.saturating_sub(now).saturating_sub(full);
         if !retry_after.is_zero() {
-            let first = !std::mem::replace(&mut used.told, true);
-            return Err(Slowed { retry_after, first });
+            let first = !std::mem::replace(&mut penalty.logged, true);
+            return Err(RateLimited { retry_after, first });
         }
-        used.told = false;
+        penalty.logged = false;
         let right = look();
         if !right {
-            used.until = used.until.max(now) + INTERVAL;
+            penalty.until = penalty.until.max(now) + INTERVAL;
         }
         Ok(right)
     }
 
-    fn used(&mut self, client: IpAddr, now: Duration) -> &mut Used {
+    fn penalty(&mut self, client: IpAddr, now: Duration) -> &mut Penalty {
         if self.clients.len() >= CLIENTS && !self.clients.contains_key(&client) {
-            self.clients.retain(|_, used| used.until > now);
+            self.clients.retain(|_, penalty| penalty.until > now);
             if self.clients.len() >= CLIENTS {
                 return &mut self.others;
             }
         }
         self.clients.entry(client).or_default()
+    }
+}
+
+/// The part of an address that belongs to one client. An IPv6 client usually has a network of 64
+/// bits.
+fn client(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(v6) => {
+            let network = u128::from(v6) & !u128::from(u64::MAX);
+            IpAddr::V6(network.into())
+        }
+        v4 @ IpAddr::V4(_) => v4,
     }
 }
 
@@ -83,8 +93,8 @@ mod tests {
 
     const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
-    fn wrong(throttle: &mut Throttle, address: IpAddr, now: u64) -> Result<bool, Slowed> {
-        throttle.judge(address, Duration::from_millis(now), || false)
+    fn wrong(throttle: &mut Throttle, address: IpAddr, now: u64) -> Result<bool, RateLimited> {
+        throttle.check(address, Duration::from_millis(now), || false)
     }
 
     #[test]
@@ -94,7 +104,7 @@ mod tests {
             assert_eq!(wrong(&mut throttle, HERE, 0), Ok(false));
         }
         let slowed = |first, millis| {
-            Err(Slowed {
+            Err(RateLimited {
                 retry_after: Duration::from_millis(millis),
                 first,
             })
@@ -106,10 +116,10 @@ mod tests {
         assert_eq!(wrong(&mut throttle, HERE, 2_000), Ok(false));
         assert_eq!(wrong(&mut throttle, HERE, 2_000), slowed(true, 2_000));
         // The right token has to wait too. Otherwise guessing would not be slow.
-        let judged = throttle.judge(HERE, Duration::from_secs(3), || true);
+        let judged = throttle.check(HERE, Duration::from_secs(3), || true);
         assert!(judged.is_err());
         assert_eq!(
-            throttle.judge(HERE, Duration::from_secs(4), || true),
+            throttle.check(HERE, Duration::from_secs(4), || true),
             Ok(true)
         );
         for _ in 0..BURST {
@@ -121,7 +131,7 @@ mod tests {
     fn a_right_token_is_never_held_against_its_client() {
         let mut throttle = Throttle::default();
         for _ in 0..1_000 {
-            assert_eq!(throttle.judge(HERE, Duration::ZERO, || true), Ok(true));
+            assert_eq!(throttle.check(HERE, Duration::ZERO, || true), Ok(true));
         }
     }
 

@@ -6,32 +6,14 @@ use std::path::{Path, PathBuf};
 use ring::digest::{Context, SHA256, digest};
 use subtle::ConstantTimeEq as _;
 
-use crate::files::{FileError, Renewed};
-
-/// A shorter token could be guessed.
-const AT_LEAST: usize = 16;
-/// A longer token does not fit into a header.
-const AT_MOST: usize = 4096;
+use crate::error::{FileError, InvalidToken, MAX_TOKEN_LENGTH, MIN_TOKEN_LENGTH};
+use crate::files::Renewed;
 
 /// A token; its text is not kept.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token {
     digest: [u8; 32],
     fingerprint: [u8; 3],
-}
-
-/// Why a text is not a valid token.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidToken {
-    /// It is so short that it can be guessed.
-    #[error("a token has at least {AT_LEAST} characters, but this one has {0}")]
-    TooShort(usize),
-    /// It does not fit into a header.
-    #[error("a token has at most {AT_MOST} characters")]
-    TooLong,
-    /// It contains a space, a control character, or a character outside of ASCII.
-    #[error("a token may only contain visible ASCII characters, and no spaces")]
-    Character,
 }
 
 /// Where the token comes from.
@@ -46,12 +28,15 @@ pub enum TokenOrigin {
 
 impl Token {
     /// Checks a token, and forgets its text.
+    ///
+    /// # Errors
+    /// If the text is too short or too long, or has a character that is not visible ASCII.
     pub fn parse(text: &str) -> Result<Self, InvalidToken> {
-        if text.len() > AT_MOST {
+        if text.len() > MAX_TOKEN_LENGTH {
             return Err(InvalidToken::TooLong);
         }
         let length = text.chars().count();
-        if length < AT_LEAST {
+        if length < MIN_TOKEN_LENGTH {
             return Err(InvalidToken::TooShort(length));
         }
         if !text.chars().all(|c| c.is_ascii_graphic()) {
@@ -79,7 +64,7 @@ impl Token {
     /// Whether `presented` is this token. The time that this takes reveals nothing about the token.
     pub(crate) fn is(&self, presented: &str) -> bool {
         // A text that is longer than any token is not even hashed.
-        presented.len() <= AT_MOST && bool::from(self.digest.ct_eq(&digest_of(presented)))
+        presented.len() <= MAX_TOKEN_LENGTH && bool::from(self.digest.ct_eq(&digest_of(presented)))
     }
 
     /// The name of the token in the audit log. It is too short to find the token, but long enough
@@ -90,6 +75,9 @@ impl Token {
     }
 
     /// Reads the token in the file at `path`.
+    ///
+    /// # Errors
+    /// If the file cannot be read, is too large, or contains no valid token.
     pub fn read(path: &Path) -> Result<Self, FileError> {
         let origin = TokenOrigin::File(path.to_owned());
         origin.open().map(|token| (*token.current()).clone())

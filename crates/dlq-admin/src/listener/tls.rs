@@ -4,12 +4,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use tokio_rustls::rustls::{self, ServerConfig};
 
-use crate::files::{FileError, Renewed};
+use crate::error::{FileError, TlsError};
+use crate::files::Renewed;
 
 /// Where a certificate and its key are, in PEM.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,20 +19,6 @@ pub struct TlsFiles {
     pub certificate: PathBuf,
     /// Its private key.
     pub key: PathBuf,
-}
-
-/// Why a certificate and a key cannot be used for TLS.
-#[derive(Debug, Clone, PartialEq, thiserror::Error)]
-pub enum TlsError {
-    /// The file of the certificate contains no certificate.
-    #[error("there is no certificate in PEM format")]
-    NoCertificate,
-    /// The file of the key contains no key.
-    #[error("there is no private key in PEM format (PKCS #8, SEC 1 or PKCS #1)")]
-    NoKey,
-    /// They do not belong together, or cannot be used.
-    #[error("the certificate and the key cannot be used together: {0}")]
-    Unusable(rustls::Error),
 }
 
 /// The certificate for new connections.

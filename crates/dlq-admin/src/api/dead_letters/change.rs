@@ -4,128 +4,25 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use bridge_core::Timestamp;
 use bridge_runtime::{
     DeadLetterFilter, EntryId, EntryResult, JobKind, MOST_AT_ONCE, Outcome, RedriveOptions,
-    RedriveVerdict, Selection,
+    Selection,
 };
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
 
-use super::failed;
-use super::filter::{FilterInput, Written};
-use crate::admin::App;
-use crate::api::delivery::{is_bad, why};
+use super::filter::FilterDisplay;
+use crate::api::delivery::{is_failure, why};
 use crate::api::jobs;
-use crate::audit::Act;
-use crate::auth::Who;
-use crate::problem::{Kind, Problem, ProblemDetails};
-use crate::request::{self, Json, Query, count, shortened};
-
-/// The longest time to wait for verdicts, in seconds.
-const LONGEST_WAIT: u64 = 60;
-
-/// Selects dead letters: with `ids`, or with `filter` and `limit`.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Chosen {
-    /// The ids of the dead letters, at most 10,000.
-    #[schema(max_items = 10000)]
-    ids: Option<Vec<String>>,
-    /// Selects the dead letters that match, the oldest first.
-    filter: Option<FilterInput>,
-    /// With `filter`: the largest number of dead letters; 10,000 by default.
-    #[schema(minimum = 1, maximum = 10000)]
-    limit: Option<u64>,
-    /// An empty filter selects all dead letters. It needs `true` here.
-    #[serde(default)]
-    confirm: bool,
-    /// `true` selects all dead letters that match the filter, without a limit. The answer is a job.
-    #[serde(default)]
-    job: bool,
-}
-
-/// The dead letters to redrive.
-#[derive(Debug, Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct RedriveRequest {
-    /// The ids of the dead letters, at most 10,000.
-    #[schema(max_items = 10000)]
-    ids: Option<Vec<String>>,
-    /// Selects the dead letters that match, the oldest first.
-    filter: Option<FilterInput>,
-    /// With `filter`: the largest number of dead letters; 10,000 by default.
-    #[schema(minimum = 1, maximum = 10000)]
-    limit: Option<u64>,
-    /// An empty filter selects all dead letters. It needs `true` here.
-    #[serde(default)]
-    confirm: bool,
-    /// Only show what would happen.
-    #[serde(default)]
-    dry_run: bool,
-    /// `true` selects all dead letters that match the filter, without a limit. The answer is a job.
-    #[serde(default)]
-    job: bool,
-}
-
-/// The result for each dead letter.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Redriven {
-    /// The number of selected dead letters.
-    requested: usize,
-    /// How many of them have moved to their queues, or would move.
-    moved: usize,
-    results: Vec<RedrivenEntry>,
-}
-
-/// The result of the redrive of one dead letter.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct RedrivenEntry {
-    id: String,
-    /// `moved` or `would_move`. Otherwise the dead letter has not moved: `not_found`,
-    /// `binding_not_found`, `already_redriven`, `expired`, `queue_full`, `store_failed` or
-    /// `stopping`. With `unanswered`, it is not known whether it has moved.
-    outcome: &'static str,
-    /// The new id of the message after the redrive.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    message_id: Option<String>,
-    /// With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    verdict: Option<&'static str>,
-    /// Why the message was refused, or which policy has dropped it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reason: Option<String>,
-    /// The id of the new dead letter, if the message was refused again.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    dead_letter: Option<String>,
-    /// With `wait`: where the message is, if it still waits.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whereabouts: Option<String>,
-}
-
-/// The result for each dead letter.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Deletion {
-    /// The number of selected dead letters.
-    requested: usize,
-    /// How many of them were deleted.
-    deleted: usize,
-    results: Vec<DeletedEntry>,
-}
-
-/// The result of the deletion of one dead letter.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct DeletedEntry {
-    id: String,
-    /// `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
-    /// `unanswered`.
-    outcome: &'static str,
-    /// The new id of the message after the redrive.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    message_id: Option<String>,
-}
+use crate::app::AppState;
+use crate::audit::AuditRecord;
+use crate::auth::Principal;
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::request::{self, Json, Query, batch_status, count, truncated};
+use crate::types::{
+    DeleteRequest, DeleteResponse, DeleteResult, JobView, MAX_WAIT_SECONDS, RedriveRequest,
+    RedriveResponse, RedriveResult,
+};
 
 /// Redrive dead letters. Each one goes to the end of the queue of the binding that has given it up.
 ///
@@ -137,25 +34,25 @@ pub(crate) struct DeletedEntry {
     params(("wait" = Option<u64>, Query, maximum = 60,
             description = "How many seconds to wait for the results")),
     responses(
-        (status = 200, description = "All of them have moved", body = Redriven),
-        (status = 202, description = "A job has begun", body = jobs::JobView),
+        (status = 200, description = "All of them have moved", body = RedriveResponse),
+        (status = 202, description = "A job has begun", body = JobView),
         (status = 207, description = "At least one has not moved: each result says why",
-         body = Redriven),
+         body = RedriveResponse),
         (status = "default", description = "An error: nothing was changed", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn redrive(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     mut query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
-    let wait = query.take("wait", count(0, LONGEST_WAIT))?;
+    let wait = query.take("wait", count(0, MAX_WAIT_SECONDS))?;
     query.end()?;
     let input: RedriveRequest = request::json(request).await?;
     let dry_run = input.dry_run;
-    let chosen = Chosen {
+    let chosen = DeleteRequest {
         ids: input.ids,
         filter: input.filter,
         limit: input.limit,
@@ -166,46 +63,46 @@ pub(crate) async fn redrive(
         if dry_run || wait.is_some() {
             let field = if dry_run { "dry_run" } else { "wait" };
             let detail = "a job has neither `dry_run` nor `wait`";
-            return Err(Problem::new(Kind::Invalid, detail).field(field));
+            return Err(Problem::new(ProblemKind::Invalid, detail).field(field));
         }
-        let filter = chosen.filter_of_job(app.clock.wall())?;
+        let filter = chosen.job_filter(app.clock.wall())?;
         return jobs::begin(&app, &who, JobKind::Redrive, filter);
     }
-    let selection = chosen.checked(app.clock.wall())?;
+    let selection = chosen.validate(app.clock.wall())?;
     let what = if dry_run {
         "redrive, dry run"
     } else {
         "redrive"
     };
-    let mut act = act(&who, what, &selection).begins();
+    let mut act = act(&who, what, &selection).begin();
     let options = RedriveOptions {
         dry_run,
         wait: wait.filter(|wait| *wait > 0).map(Duration::from_secs),
     };
     let control = app.control.clone();
-    let redriven = app.act(async move {
+    let redriven = app.spawn_change(async move {
         let results = control.redrive(selection, options).await;
         let results = results.map_err(|error| {
             act.ended(&error);
-            failed(error)
+            Problem::from(error)
         })?;
         let moved = results.iter().filter(|result| result.outcome.is_success());
         let moved = moved.count();
         if !dry_run {
-            act.came(results.iter().map(in_words));
+            act.record_outcomes(results.iter().map(audit_outcome));
         }
         let word = if dry_run { "would move" } else { "moved" };
         act.ended(format_args!("{moved} of {} {word}", results.len()));
         Ok((results, moved))
     });
     let (results, moved) = redriven.await?;
-    let well = results.iter().all(went_well);
-    let answer = Redriven {
+    let succeeded = results.iter().all(is_success);
+    let answer = RedriveResponse {
         requested: results.len(),
         moved,
         results: results.into_iter().map(Into::into).collect(),
     };
-    Ok((status(well), Json(answer)).into_response())
+    Ok((batch_status(succeeded), Json(answer)).into_response())
 }
 
 /// Delete dead letters. They cannot be restored.
@@ -213,64 +110,64 @@ pub(crate) async fn redrive(
 /// The status is 200 if all of them were deleted, and 207 if one was not.
 #[utoipa::path(
     post, path = "/api/v1/dead-letters/delete", tag = "dead letters", operation_id = "delete",
-    request_body = Chosen,
+    request_body = DeleteRequest,
     responses(
-        (status = 200, description = "All of them were deleted", body = Deletion),
-        (status = 202, description = "A job has begun", body = jobs::JobView),
+        (status = 200, description = "All of them were deleted", body = DeleteResponse),
+        (status = 202, description = "A job has begun", body = JobView),
         (status = 207, description = "At least one was not deleted: each result says why",
-         body = Deletion),
+         body = DeleteResponse),
         (status = "default", description = "An error: nothing was changed", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn delete(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
     query.end()?;
-    let chosen: Chosen = request::json(request).await?;
+    let chosen: DeleteRequest = request::json(request).await?;
     if chosen.job {
-        let filter = chosen.filter_of_job(app.clock.wall())?;
+        let filter = chosen.job_filter(app.clock.wall())?;
         return jobs::begin(&app, &who, JobKind::Delete, filter);
     }
-    let selection = chosen.checked(app.clock.wall())?;
-    let mut act = act(&who, "delete", &selection).begins();
+    let selection = chosen.validate(app.clock.wall())?;
+    let mut act = act(&who, "delete", &selection).begin();
     let control = app.control.clone();
-    let deleted = app.act(async move {
+    let deleted = app.spawn_change(async move {
         let results = control.delete(selection).await;
         let results = results.map_err(|error| {
             act.ended(&error);
-            failed(error)
+            Problem::from(error)
         })?;
         let deleted = results.iter().filter(|result| result.outcome.is_success());
         let deleted = deleted.count();
-        act.came(results.iter().map(in_words));
+        act.record_outcomes(results.iter().map(audit_outcome));
         act.ended(format_args!("{deleted} of {} deleted", results.len()));
         Ok((results, deleted))
     });
     let (results, deleted) = deleted.await?;
-    let well = deleted == results.len();
-    let answer = Deletion {
+    let succeeded = deleted == results.len();
+    let answer = DeleteResponse {
         requested: results.len(),
         deleted,
         results: results.into_iter().map(Into::into).collect(),
     };
-    Ok((status(well), Json(answer)).into_response())
+    Ok((batch_status(succeeded), Json(answer)).into_response())
 }
 
-impl Chosen {
+impl DeleteRequest {
     /// The filter of a job, which takes all dead letters that match.
-    fn filter_of_job(self, now: Timestamp) -> Result<DeadLetterFilter, Problem> {
+    fn job_filter(self, now: Timestamp) -> Result<DeadLetterFilter, Problem> {
         if self.limit.is_some() {
             let detail = "a job has no limit: it takes all dead letters that match the filter";
-            return Err(Problem::new(Kind::Invalid, detail).field("limit"));
+            return Err(Problem::new(ProblemKind::Invalid, detail).field("limit"));
         }
-        match self.checked(now)? {
+        match self.validate(now)? {
             Selection::Matching { filter, .. } => Ok(filter),
             Selection::Ids(_) => Err(Problem::new(
-                Kind::Invalid,
+                ProblemKind::Invalid,
                 "a job needs `filter` instead of `ids`",
             )
             .field("ids")),
@@ -278,8 +175,9 @@ impl Chosen {
     }
 
     /// Checks the selection.
-    pub(crate) fn checked(self, now: Timestamp) -> Result<Selection, Problem> {
-        let invalid = |field: &str, detail: &str| Problem::new(Kind::Invalid, detail).field(field);
+    pub(crate) fn validate(self, now: Timestamp) -> Result<Selection, Problem> {
+        let invalid =
+            |field: &str, detail: &str| Problem::new(ProblemKind::Invalid, detail).field(field);
         match (self.ids, self.filter) {
             (Some(_), Some(_)) => Err(invalid("ids", "`ids` and `filter` are both set")),
             (None, None) => Err(invalid(
@@ -296,17 +194,17 @@ impl Chosen {
             (Some(ids), None) => {
                 let parsed = ids.iter().enumerate().map(|(place, text)| {
                     text.parse::<EntryId>().map_err(|error| {
-                        let detail = format!("{error}; found {:?}", shortened(text));
+                        let detail = format!("{error}; found {:?}", truncated(text));
                         invalid(&format!("ids[{place}]"), &detail)
                     })
                 });
                 Ok(Selection::Ids(parsed.collect::<Result<_, _>>()?))
             }
             (None, Some(input)) => {
-                let filter = input.checked(now)?;
+                let filter = input.validate(now)?;
                 if filter.is_empty() && !self.confirm {
                     return Err(Problem::new(
-                        Kind::ConfirmationNeeded,
+                        ProblemKind::ConfirmationNeeded,
                         "an empty filter selects all dead letters: add `\"confirm\": true`",
                     )
                     .field("confirm"));
@@ -325,19 +223,19 @@ impl Chosen {
     }
 }
 
-fn act(who: &Who, what: &'static str, selection: &Selection) -> Act {
+fn act(who: &Principal, what: &'static str, selection: &Selection) -> AuditRecord {
     match selection {
-        Selection::Ids(ids) => Act::of(who, what, ids),
-        Selection::Matching { filter, limit } => Act::new(
+        Selection::Ids(ids) => AuditRecord::of(who, what, ids),
+        Selection::Matching { filter, limit } => AuditRecord::new(
             who,
             what,
-            format_args!("at most {limit} of {}", Written(filter)),
+            format_args!("at most {limit} of {}", FilterDisplay(filter)),
         ),
     }
 }
 
 /// The result for a dead letter, in the words of the audit log.
-fn in_words(result: &EntryResult) -> (&EntryId, String) {
+fn audit_outcome(result: &EntryResult) -> (&EntryId, String) {
     let word = result.outcome.as_str();
     let words = match &result.outcome {
         Outcome::Moved {
@@ -349,24 +247,15 @@ fn in_words(result: &EntryResult) -> (&EntryId, String) {
     (&result.id, words)
 }
 
-/// I23: the status is never 200 if something has failed.
-pub(crate) const fn status(well: bool) -> StatusCode {
-    if well {
-        StatusCode::OK
-    } else {
-        StatusCode::MULTI_STATUS
-    }
-}
-
 /// Whether the message moved, and did not become a dead letter again as far as is known.
-const fn went_well(result: &EntryResult) -> bool {
+const fn is_success(result: &EntryResult) -> bool {
     match &result.outcome {
-        Outcome::Moved { verdict, .. } => !is_bad(verdict.as_ref()),
+        Outcome::Moved { verdict, .. } => !is_failure(verdict.as_ref()),
         outcome => outcome.is_success(),
     }
 }
 
-impl From<EntryResult> for RedrivenEntry {
+impl From<EntryResult> for RedriveResult {
     fn from(result: EntryResult) -> Self {
         let verdict = match &result.outcome {
             Outcome::Moved { verdict, .. } => verdict.as_ref(),
@@ -374,11 +263,11 @@ impl From<EntryResult> for RedrivenEntry {
         };
         let (reason, dead_letter) = why(verdict);
         Self {
-            verdict: verdict.map(RedriveVerdict::as_str),
+            verdict: verdict.map(|verdict| verdict.as_str().to_owned()),
             reason,
             dead_letter,
             id: result.id.to_string(),
-            outcome: result.outcome.as_str(),
+            outcome: result.outcome.as_str().to_owned(),
             message_id: message_id(&result.outcome),
             whereabouts: match result.outcome {
                 Outcome::Moved { waits, .. } => waits,
@@ -388,11 +277,11 @@ impl From<EntryResult> for RedrivenEntry {
     }
 }
 
-impl From<EntryResult> for DeletedEntry {
+impl From<EntryResult> for DeleteResult {
     fn from(result: EntryResult) -> Self {
         Self {
             id: result.id.to_string(),
-            outcome: result.outcome.as_str(),
+            outcome: result.outcome.as_str().to_owned(),
             message_id: message_id(&result.outcome),
         }
     }

@@ -13,31 +13,24 @@ use futures_util::stream;
 use serde::Serialize;
 use tracing::error;
 
-use super::filter::{FilterInput, Written};
-use super::{DeadLetterWhole, failed};
-use crate::admin::App;
-use crate::audit::{Act, Begun};
-use crate::auth::Who;
+use super::filter::FilterDisplay;
+use crate::app::AppState;
+use crate::audit::{AuditGuard, AuditRecord};
+use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::Query;
+use crate::types::{DeadLetterDetail, DeadLetterQuery, UnreadableEntry};
 
 /// The rest of an export. If it is dropped before its end, the client has disconnected, and the
 /// audit log says so.
-struct Left {
-    app: Arc<App>,
+struct ExportStream {
+    app: Arc<AppState>,
     /// `None` after the end is in the audit log.
-    act: Option<Begun>,
+    act: Option<AuditGuard>,
     /// `None` before the export has begun.
     export: Option<Export>,
     written: u64,
     unreadable: u64,
-}
-
-/// The line for an entry that cannot be read.
-#[derive(Serialize)]
-struct Unreadable {
-    id: String,
-    unreadable: bool,
 }
 
 /// Export the dead letters that match a filter, with their payloads, the oldest first. Each one is
@@ -46,7 +39,7 @@ struct Unreadable {
 /// If the answer ends without its last HTTP chunk, the export was cut off.
 #[utoipa::path(
     get, path = "/api/v1/dead-letters/export", tag = "dead letters", operation_id = "export",
-    params(FilterInput),
+    params(DeadLetterQuery),
     responses(
         (status = 200, description = "One line for each", body = String,
          content_type = "application/x-ndjson"),
@@ -55,15 +48,15 @@ struct Unreadable {
     ),
 )]
 pub(crate) async fn export(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     mut query: Query,
 ) -> Result<Response, Problem> {
-    let input = FilterInput::take(&mut query)?;
+    let input = DeadLetterQuery::take(&mut query)?;
     query.end()?;
-    let filter = input.checked(app.clock.wall())?;
-    let act = Act::new(&who, "export", Written(&filter)).begins();
-    let mut left = Left {
+    let filter = input.validate(app.clock.wall())?;
+    let act = AuditRecord::new(&who, "export", FilterDisplay(&filter)).begin();
+    let mut left = ExportStream {
         act: Some(act),
         export: None,
         written: 0,
@@ -74,7 +67,7 @@ pub(crate) async fn export(
         Ok(export) => left.export = Some(export),
         Err(error) => {
             left.end(&error);
-            return Err(failed(error));
+            return Err(Problem::from(error));
         }
     }
     let lines = stream::unfold(Some(left), |left| async {
@@ -82,12 +75,12 @@ pub(crate) async fn export(
         match left.line().await {
             Ok(Some(line)) => Some((Ok(line), Some(left))),
             Ok(None) => {
-                left.tell("to the end");
+                left.log_end("to the end");
                 None
             }
             Err(why) => {
                 error!(event = "call_store_failed", error = %why, "an export was cut off");
-                left.tell("and cut off, because the store fails or the bridge stops");
+                left.log_end("and cut off, because the store fails or the bridge stops");
                 Some((Err(why), None))
             }
         }
@@ -96,7 +89,7 @@ pub(crate) async fn export(
     Ok((media, Body::from_stream(lines)).into_response())
 }
 
-impl Left {
+impl ExportStream {
     /// The next line; `None` at the end.
     async fn line(&mut self) -> Result<Option<Bytes>, ControlError> {
         let Some(export) = &mut self.export else {
@@ -106,14 +99,12 @@ impl Left {
             None => None,
             Some((_, Ok(letter))) => {
                 self.written += 1;
-                let described = self.app.observed.described();
-                let binding = described.binding(&letter.id.binding);
-                Some(line_of(&DeadLetterWhole::of(&letter, binding)))
+                Some(line_of(&DeadLetterDetail::of(&letter, &self.app)))
             }
             Some((id, Err(_))) => {
                 self.unreadable += 1;
                 let id = id.to_string();
-                Some(line_of(&Unreadable {
+                Some(line_of(&UnreadableEntry {
                     id,
                     unreadable: true,
                 }))
@@ -121,7 +112,7 @@ impl Left {
         })
     }
 
-    fn tell(&mut self, how: &str) {
+    fn log_end(&mut self, how: &str) {
         let (written, unreadable) = (self.written, self.unreadable);
         self.end(format_args!(
             "{written} were written {how}, {unreadable} cannot be read"
@@ -135,9 +126,9 @@ impl Left {
     }
 }
 
-impl Drop for Left {
+impl Drop for ExportStream {
     fn drop(&mut self) {
-        self.tell("until the client disconnected");
+        self.log_end("until the client disconnected");
     }
 }
 

@@ -4,45 +4,12 @@ use std::fmt;
 
 use bridge_core::{MessageId, Reason, Timestamp, TopicFilter, TopicSearch};
 use bridge_runtime::DeadLetterFilter;
-use serde::Deserialize;
-use utoipa::{IntoParams, ToSchema};
 
-use crate::problem::{Kind, Problem};
+use crate::problem::{Problem, ProblemKind};
 use crate::request::{Query, instant, name};
+use crate::types::DeadLetterQuery;
 
-/// Selects dead letters. Each field narrows the selection. Without any field, it selects all of
-/// them.
-#[derive(Debug, Clone, Default, Deserialize, ToSchema, IntoParams)]
-#[serde(deny_unknown_fields)]
-#[into_params(parameter_in = Query)]
-pub(crate) struct FilterInput {
-    /// The name of the route.
-    #[schema(example = "telemetry")]
-    pub(crate) route: Option<String>,
-    /// The name of the binding.
-    #[schema(example = "cloud")]
-    pub(crate) binding: Option<String>,
-    /// The reason why the message was given up.
-    #[schema(example = "not_authorized")]
-    pub(crate) reason: Option<String>,
-    /// A topic filter that matches the topic at the source.
-    #[schema(example = "sensors/+/temperature")]
-    pub(crate) topic: Option<String>,
-    /// A text that the topic at the source contains.
-    #[schema(example = "boiler")]
-    pub(crate) contains: Option<String>,
-    /// Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`.
-    #[schema(example = "2h")]
-    pub(crate) since: Option<String>,
-    /// Given up before this time, or longer ago than this age.
-    #[schema(example = "2026-11-30T08:00:00Z")]
-    pub(crate) until: Option<String>,
-    /// The id of the message. Each binding that has given it up has its own dead letter.
-    #[schema(example = "019ad4a2-5614-7707-8707-070707070707")]
-    pub(crate) message_id: Option<String>,
-}
-
-impl FilterInput {
+impl DeadLetterQuery {
     /// Takes the filter from the parameters of a query.
     pub(crate) fn take(query: &mut Query) -> Result<Self, Problem> {
         let mut text = |name| query.take(name, |text| Ok(text.to_owned()));
@@ -59,7 +26,7 @@ impl FilterInput {
     }
 
     /// Checks every text. Ages count back from `now`.
-    pub(crate) fn checked(&self, now: Timestamp) -> Result<DeadLetterFilter, Problem> {
+    pub(crate) fn validate(&self, now: Timestamp) -> Result<DeadLetterFilter, Problem> {
         Ok(DeadLetterFilter {
             route: read("route", self.route.as_ref(), name)?,
             binding: read("binding", self.binding.as_ref(), name)?,
@@ -94,9 +61,9 @@ pub(crate) fn topics(
 }
 
 /// Shows a filter in the audit log.
-pub(crate) struct Written<'a>(pub(crate) &'a DeadLetterFilter);
+pub(crate) struct FilterDisplay<'a>(pub(crate) &'a DeadLetterFilter);
 
-impl fmt::Display for Written<'_> {
+impl fmt::Display for FilterDisplay<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let filter = self.0;
         if filter.is_empty() {
@@ -132,5 +99,5 @@ pub(crate) fn read<T>(
     parse: impl FnOnce(&str) -> Result<T, String>,
 ) -> Result<Option<T>, Problem> {
     let parsed = text.map(|text| parse(text)).transpose();
-    parsed.map_err(|detail| Problem::new(Kind::Invalid, detail).field(field))
+    parsed.map_err(|detail| Problem::new(ProblemKind::Invalid, detail).field(field))
 }

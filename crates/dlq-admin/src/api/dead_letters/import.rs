@@ -8,33 +8,31 @@ use bridge_core::{
     BindingKey, Cause, DeadLetterInfo, Message, MessageId, Reason, StoredMessage, Timestamp,
 };
 use bridge_runtime::{Import, MOST_AT_ONCE, Outcome};
-use serde::{Deserialize, Serialize};
-use utoipa::ToSchema;
+use serde::Deserialize;
 
-use super::change::status;
-use super::failed;
-use crate::admin::App;
-use crate::api::delivery::{PropertiesInput, base64, qos, topic};
-use crate::audit::Act;
-use crate::auth::Who;
-use crate::problem::{Kind, Problem, ProblemDetails};
-use crate::request::{self, Json, Query, instant, name};
+use crate::api::delivery::{base64, qos, topic};
+use crate::app::AppState;
+use crate::audit::AuditRecord;
+use crate::auth::Principal;
+use crate::problem::{Problem, ProblemDetails, ProblemKind};
+use crate::request::{self, Json, Query, batch_status, instant, name};
+use crate::types::{CauseView, ImportResponse, ImportResult, PropertiesInput, UnreadableEntry};
 
 /// The largest body.
 const BODY: usize = 32 << 20;
 /// The longest text of MQTT, in bytes.
-const LONGEST_TEXT: usize = 65_535;
+const MAX_TEXT_BYTES: usize = 65_535;
 
 /// The outcome for an entry that the export could not read.
 const UNREADABLE: &str = "unreadable";
 
 /// One line of an export.
 #[derive(Debug, Deserialize)]
-struct Line {
+struct ImportLine {
     route: String,
     binding: String,
     message_id: String,
-    cause: Option<CauseLine>,
+    cause: Option<CauseView>,
     reason: String,
     reason_string: Option<String>,
     first_refusal: String,
@@ -49,36 +47,6 @@ struct Line {
     properties: PropertiesInput,
 }
 
-#[derive(Debug, Deserialize)]
-struct CauseLine {
-    message_id: String,
-    redrives: u32,
-}
-
-/// The result for each line.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Imported {
-    /// The number of lines.
-    requested: usize,
-    /// How many of them are dead letters here, from this import or from an earlier one.
-    kept: usize,
-    results: Vec<ImportedLine>,
-}
-
-/// The result for one line.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct ImportedLine {
-    /// The number of the line, from 1.
-    line: usize,
-    /// `imported` or `already_imported`. Otherwise the line is not kept: `binding_not_found`,
-    /// `dead_letters_full`, `store_failed`, `stopping`, `unanswered`, or `unreadable` if the export
-    /// could not read the entry.
-    outcome: &'static str,
-    /// The id of the dead letter at this bridge.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<String>,
-}
-
 /// Import dead letters that this bridge or another one has exported. Each one is a line of JSON.
 ///
 /// The bridge checks all lines before it keeps any. It leaves out entries that the export could not
@@ -89,28 +57,28 @@ pub(crate) struct ImportedLine {
     request_body(content = String, content_type = "application/x-ndjson",
                  description = "At most 10,000 lines and 32 MiB"),
     responses(
-        (status = 200, description = "All of them are kept", body = Imported),
+        (status = 200, description = "All of them are kept", body = ImportResponse),
         (status = 207, description = "At least one is not kept: each result says why",
-         body = Imported),
+         body = ImportResponse),
         (status = "default", description = "An error: nothing was changed", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
 )]
 pub(crate) async fn import(
-    State(app): State<Arc<App>>,
-    who: Who,
+    State(app): State<Arc<AppState>>,
+    who: Principal,
     query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
     query.end()?;
     if !request::is_media(request.headers(), "application/x-ndjson") {
         return Err(Problem::new(
-            Kind::NotJson,
+            ProblemKind::NotJson,
             "send lines of JSON, with `Content-Type: application/x-ndjson`",
         ));
     }
     // Before the body is read, so that only one import at a time is in memory.
-    let importer = app.control.importer().map_err(failed)?;
+    let importer = app.control.importer()?;
     let bytes = request::body(request, BODY).await?;
     let mut all = Vec::new();
     for (number, line) in (1..).zip(bytes.split(|byte| *byte == b'\n')) {
@@ -119,10 +87,10 @@ pub(crate) async fn import(
         }
         if all.len() >= MOST_AT_ONCE {
             let detail = format!("at most {MOST_AT_ONCE} at a time");
-            return Err(Problem::new(Kind::Invalid, detail).at(number, 1));
+            return Err(Problem::new(ProblemKind::Invalid, detail).at(number, 1));
         }
-        let import = match request::parse::<Line>(line) {
-            Ok(line) => Some(line.checked(app.clock.wall())),
+        let import = match request::parse::<ImportLine>(line) {
+            Ok(line) => Some(line.validate(app.clock.wall())),
             Err(_) if is_unreadable(line) => None,
             Err(problem) => return Err(problem.on_line(number)),
         };
@@ -133,24 +101,24 @@ pub(crate) async fn import(
     let readable: Vec<bool> = imports.iter().map(Option::is_some).collect();
     let imports: Vec<Import> = imports.into_iter().flatten().collect();
     let messages: Vec<MessageId> = imports.iter().map(|import| import.stored.id).collect();
-    let mut act = Act::of(&who, "import", &messages).begins();
-    let done = app.act(async move {
+    let mut act = AuditRecord::of(&who, "import", &messages).begin();
+    let done = app.spawn_change(async move {
         let outcomes = importer.import(imports).await.map_err(|error| {
             act.ended(&error);
-            failed(error)
+            Problem::from(error)
         })?;
-        let came = messages.iter().zip(&outcomes).map(|(message, outcome)| {
-            let id = kept_as(outcome).unwrap_or_else(|| message.to_string());
+        let outcomes_by_id = messages.iter().zip(&outcomes).map(|(message, outcome)| {
+            let id = imported_id(outcome).unwrap_or_else(|| message.to_string());
             (id, outcome.as_str().to_owned())
         });
-        act.came(came);
+        act.record_outcomes(outcomes_by_id);
         let mut outcomes = outcomes.iter();
         let results = lines.into_iter().zip(readable).map(|(line, readable)| {
             let outcome = readable.then(|| outcomes.next()).flatten();
-            ImportedLine {
+            ImportResult {
                 line,
-                outcome: outcome.map_or(UNREADABLE, Outcome::as_str),
-                id: outcome.and_then(kept_as),
+                outcome: outcome.map_or(UNREADABLE, Outcome::as_str).to_owned(),
+                id: outcome.and_then(imported_id),
             }
         });
         let results: Vec<_> = results.collect();
@@ -159,17 +127,17 @@ pub(crate) async fn import(
         Ok((results, kept))
     });
     let (results, kept) = done.await?;
-    let well = kept == results.len();
-    let answer = Imported {
+    let succeeded = kept == results.len();
+    let answer = ImportResponse {
         requested: results.len(),
         kept,
         results,
     };
-    Ok((status(well), Json(answer)).into_response())
+    Ok((batch_status(succeeded), Json(answer)).into_response())
 }
 
 /// The id of the dead letter at this bridge, if there is one.
-fn kept_as(outcome: &Outcome) -> Option<String> {
+fn imported_id(outcome: &Outcome) -> Option<String> {
     match outcome {
         Outcome::Imported(id) | Outcome::AlreadyImported(id) => Some(id.to_string()),
         _ => None,
@@ -178,22 +146,18 @@ fn kept_as(outcome: &Outcome) -> Option<String> {
 
 /// Whether this is the line of an entry that the export could not read.
 fn is_unreadable(line: &[u8]) -> bool {
-    #[derive(Deserialize)]
-    struct Mark {
-        unreadable: bool,
-    }
-    serde_json::from_slice(line).is_ok_and(|mark: Mark| mark.unreadable)
+    serde_json::from_slice(line).is_ok_and(|entry: UnreadableEntry| entry.unreadable)
 }
 
-impl Line {
-    fn checked(self, now: Timestamp) -> Result<Import, Problem> {
+impl ImportLine {
+    fn validate(self, now: Timestamp) -> Result<Import, Problem> {
         let mut message = Message::new(
             topic("topic", &self.topic)?,
             base64("payload", &self.payload)?,
         );
         message.qos = qos(self.qos)?;
         message.retain = self.retain;
-        message.properties = self.properties.checked()?;
+        message.properties = self.properties.validate()?;
         let cause = self.cause.map(|cause| {
             let id = read("cause.message_id", &cause.message_id, id)?;
             let redrives = cause.redrives;
@@ -203,10 +167,10 @@ impl Line {
         let reason_string = self.reason_string;
         if reason_string
             .as_ref()
-            .is_some_and(|text| text.len() > LONGEST_TEXT)
+            .is_some_and(|text| text.len() > MAX_TEXT_BYTES)
         {
             let detail = "a text in MQTT has at most 65,535 bytes";
-            return Err(Problem::new(Kind::Invalid, detail).field("reason_string"));
+            return Err(Problem::new(ProblemKind::Invalid, detail).field("reason_string"));
         }
         Ok(Import {
             binding: BindingKey::new(
@@ -242,5 +206,5 @@ fn read<T>(
     text: &str,
     parse: impl FnOnce(&str) -> Result<T, String>,
 ) -> Result<T, Problem> {
-    parse(text).map_err(|detail| Problem::new(Kind::Invalid, detail).field(field))
+    parse(text).map_err(|detail| Problem::new(ProblemKind::Invalid, detail).field(field))
 }

@@ -3,136 +3,12 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_core::{Cause, Properties};
-use bridge_runtime::{BindingSpec, DeadLetter, DeadLetterSummary, Page, Total};
-use serde::Serialize;
-use utoipa::ToSchema;
+use bridge_runtime::{DeadLetter, DeadLetterSummary, Page, Total};
 
-/// One dead letter without its payload.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct DeadLetterView {
-    /// The id for all calls. It needs no escaping in a URL.
-    #[schema(example = "telemetry~cloud~4711")]
-    id: String,
-    /// The route.
-    route: String,
-    /// The binding that has given up the message.
-    binding: String,
-    /// Whether the running configuration has this binding. If not, the dead letter can be exported
-    /// and deleted, but not redriven.
-    configured: bool,
-    /// The id of the message.
-    message_id: String,
-    /// The earlier dead letter, if this one was redriven or imported.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    cause: Option<CauseView>,
-    /// Why the message was given up.
-    #[schema(example = "not_authorized")]
-    reason: String,
-    /// The reason code, if the broker has refused the message.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    code: Option<u8>,
-    /// The text that the broker sent with the refusal, if there is one.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reason_string: Option<String>,
-    /// When it was refused for the first time.
-    #[schema(format = DateTime)]
-    first_refusal: String,
-    /// When it was refused for the last time, and given up.
-    #[schema(format = DateTime)]
-    last_refusal: String,
-    /// How often the bridge has tried to send it.
-    attempts: u32,
-    /// The replica that has given it up, if replicas share the store.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    replica: Option<String>,
-    /// The session that received it.
-    session: String,
-    /// When it was received.
-    #[schema(format = DateTime)]
-    received: String,
-    /// Its topic at the source.
-    topic: String,
-    /// Its topic at the destination, if the running configuration has the binding.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    destination_topic: Option<String>,
-    /// Its quality of service.
-    #[schema(maximum = 2)]
-    qos: u8,
-    /// Its retain flag.
-    retain: bool,
-    /// The length of its payload.
-    payload_bytes: u64,
-}
-
-/// The earlier dead letter of a message.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct CauseView {
-    /// The id that the message had then.
-    message_id: String,
-    /// How often it has been redriven, including that time.
-    redrives: u32,
-}
-
-/// One dead letter with its payload.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct DeadLetterWhole {
-    #[serde(flatten)]
-    summary: DeadLetterView,
-    /// The payload in base64.
-    payload: String,
-    /// The payload as text, if it is UTF-8.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    payload_text: Option<String>,
-    properties: PropertiesView,
-}
-
-/// The MQTT 5 properties of a message.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct PropertiesView {
-    /// 0: bytes, 1: UTF-8.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    payload_format: Option<u8>,
-    /// The expiry interval in seconds when the message was received.
-    #[schema(value_type = Option<u64>, maximum = 4_294_967_295_u64)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    message_expiry: Option<u32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    content_type: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    response_topic: Option<String>,
-    /// In base64.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    correlation_data: Option<String>,
-    /// Names with values, in their order.
-    user_properties: Vec<(String, String)>,
-}
-
-/// One page of a list.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct DeadLetterPage {
-    items: Vec<DeadLetterView>,
-    /// The `cursor` of the next page; absent on the last page. If a search takes too long, a page
-    /// has fewer entries than `limit`, or none, but still a next page.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
-    /// How many dead letters match the filter.
-    total: u64,
-    /// Whether `total` is exact. It is always exact for a filter by route, binding, reason and
-    /// time. For a topic or a message id, there may be more if the search took too long.
-    total_is_exact: bool,
-    /// The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
-    /// Each one counts as an entry of the page.
-    unreadable: Vec<String>,
-}
-
-/// How many dead letters match a filter.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct DeadLetterTotal {
-    /// The number.
-    total: u64,
-    /// Whether `total` is exact. If not, there are at least this many.
-    total_is_exact: bool,
-}
+use crate::app::AppState;
+use crate::types::{
+    CauseView, DeadLetterDetail, DeadLetterPage, DeadLetterTotal, DeadLetterView, PropertiesView,
+};
 
 impl From<Total> for DeadLetterTotal {
     fn from(total: Total) -> Self {
@@ -143,14 +19,14 @@ impl From<Total> for DeadLetterTotal {
     }
 }
 
-impl From<DeadLetterSummary> for DeadLetterView {
-    fn from(summary: DeadLetterSummary) -> Self {
+impl DeadLetterView {
+    fn of(summary: DeadLetterSummary, app: &AppState) -> Self {
         let DeadLetterSummary { id, info, .. } = summary;
         Self {
             route: id.binding.route.to_string(),
             binding: id.binding.binding.to_string(),
             id: id.to_string(),
-            configured: summary.configured,
+            configured: app.has_configuration.then_some(summary.configured),
             message_id: summary.message_id.to_string(),
             cause: summary.cause.map(Into::into),
             reason: info.reason.to_string(),
@@ -180,12 +56,14 @@ impl From<Cause> for CauseView {
     }
 }
 
-impl DeadLetterWhole {
-    pub(crate) fn of(letter: &DeadLetter, binding: Option<&BindingSpec>) -> Self {
+impl DeadLetterDetail {
+    pub(crate) fn of(letter: &DeadLetter, app: &AppState) -> Self {
+        let described = app.observed.described();
+        let binding = described.binding(&letter.id.binding);
         let message = &letter.stored.message;
         let text = std::str::from_utf8(&message.payload);
         Self {
-            summary: letter.summary(binding).into(),
+            summary: DeadLetterView::of(letter.summary(binding), app),
             payload: STANDARD.encode(&message.payload),
             payload_text: text.ok().map(str::to_owned),
             properties: PropertiesView::of(&message.properties),
@@ -207,10 +85,13 @@ impl PropertiesView {
     }
 }
 
-impl From<Page> for DeadLetterPage {
-    fn from(page: Page) -> Self {
+impl DeadLetterPage {
+    pub(crate) fn of(page: Page, app: &AppState) -> Self {
+        let entries = page.entries.into_iter();
         Self {
-            items: page.entries.into_iter().map(Into::into).collect(),
+            items: entries
+                .map(|entry| DeadLetterView::of(entry, app))
+                .collect(),
             next: page.next.map(|cursor| cursor.to_string()),
             total: page.total.count(),
             total_is_exact: page.total.is_exact(),

@@ -4,7 +4,7 @@
 use bridge_core::Topic;
 use bridge_runtime::{FoundPage, MessageFilter, TrailGap as Gap};
 
-use crate::admin::Observed;
+use crate::observed::Observed;
 
 /// Why messages may be missing in this page.
 pub(super) fn gaps(page: &FoundPage) -> Vec<String> {

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ring::digest::{SHA256, digest};
 
-use super::Token;
+use super::token::Token;
 
 /// The largest number of sessions. A further one ends the session that was not used for the longest
 /// time.
@@ -23,9 +23,9 @@ pub(super) const LIFETIME: Duration = Duration::from_secs(12 * 60 * 60);
 /// The hash of a session id. The id itself is not kept, so the time of a look-up reveals nothing
 /// about it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub(super) struct LoginId([u8; 32]);
+pub(super) struct PageSessionId([u8; 32]);
 
-impl LoginId {
+impl PageSessionId {
     pub(super) fn of(secret: &str) -> Self {
         let mut bytes = [0; 32];
         for (to, from) in bytes
@@ -40,14 +40,14 @@ impl LoginId {
 
 /// The open page sessions.
 #[derive(Debug, Default)]
-pub(super) struct Logins {
-    open: HashMap<LoginId, Login>,
+pub(super) struct PageSessions {
+    open: HashMap<PageSessionId, PageSession>,
     /// How many sessions were opened so far. The audit log shows this number.
     opened: u64,
 }
 
 #[derive(Debug)]
-struct Login {
+struct PageSession {
     name: String,
     /// The token that opened the session. The session ends when another token is in use.
     token: Arc<Token>,
@@ -55,10 +55,10 @@ struct Login {
     used: Duration,
 }
 
-impl Logins {
+impl PageSessions {
     /// Opens a session for a client that has sent `token`. Returns its name for the audit log.
-    pub(super) fn open(&mut self, id: LoginId, token: Arc<Token>, now: Duration) -> String {
-        self.open.retain(|_, login| login.lasts(&token, now));
+    pub(super) fn open(&mut self, id: PageSessionId, token: Arc<Token>, now: Duration) -> String {
+        self.open.retain(|_, login| login.is_valid(&token, now));
         if self.open.len() >= AT_A_TIME {
             let oldest = self.open.iter().min_by_key(|(_, login)| login.used);
             if let Some(oldest) = oldest.map(|(id, _)| *id) {
@@ -68,7 +68,7 @@ impl Logins {
         self.opened += 1;
         let fingerprint = token.fingerprint();
         let name = format!("page session {} of token {fingerprint}", self.opened);
-        let login = Login {
+        let login = PageSession {
             name: name.clone(),
             token,
             since: now,
@@ -82,12 +82,12 @@ impl Logins {
     /// that is in use.
     pub(super) fn find(
         &mut self,
-        id: &LoginId,
+        id: &PageSessionId,
         token: &Arc<Token>,
         now: Duration,
     ) -> Option<String> {
         let login = self.open.get_mut(id)?;
-        if !login.lasts(token, now) {
+        if !login.is_valid(token, now) {
             self.open.remove(id);
             return None;
         }
@@ -95,15 +95,15 @@ impl Logins {
         Some(login.name.clone())
     }
 
-    pub(super) fn close(&mut self, id: &LoginId) {
+    pub(super) fn close(&mut self, id: &PageSessionId) {
         self.open.remove(id);
     }
 }
 
-impl Login {
+impl PageSession {
     /// Only a new token in the file makes another `Arc`. So a session that is opened at the same
     /// moment with the old token ends as well.
-    fn lasts(&self, token: &Arc<Token>, now: Duration) -> bool {
+    fn is_valid(&self, token: &Arc<Token>, now: Duration) -> bool {
         Arc::ptr_eq(&self.token, token)
             && now.saturating_sub(self.used) < IDLE
             && now.saturating_sub(self.since) < LIFETIME
@@ -122,49 +122,55 @@ mod tests {
 
     #[test]
     fn a_page_session_ends_when_it_is_idle_and_after_a_working_day() {
-        let mut logins = Logins::default();
-        let (id, token) = (LoginId::of("a"), token());
-        let name = logins.open(id, token.clone(), Duration::ZERO);
+        let mut sessions = PageSessions::default();
+        let (id, token) = (PageSessionId::of("a"), token());
+        let name = sessions.open(id, token.clone(), Duration::ZERO);
         let half = HOUR / 2;
         for halves in 1..24 {
-            assert_eq!(logins.find(&id, &token, half * halves), Some(name.clone()));
+            assert_eq!(
+                sessions.find(&id, &token, half * halves),
+                Some(name.clone())
+            );
         }
-        assert_eq!(logins.find(&id, &token, 12 * HOUR), None);
-        logins.open(id, token.clone(), Duration::ZERO);
-        assert_eq!(logins.find(&id, &token, HOUR), None);
-        assert_eq!(logins.find(&LoginId::of("b"), &token, Duration::ZERO), None);
+        assert_eq!(sessions.find(&id, &token, 12 * HOUR), None);
+        sessions.open(id, token.clone(), Duration::ZERO);
+        assert_eq!(sessions.find(&id, &token, HOUR), None);
+        assert_eq!(
+            sessions.find(&PageSessionId::of("b"), &token, Duration::ZERO),
+            None
+        );
     }
 
     #[test]
     fn a_page_session_ends_with_the_token_that_opened_it_also_one_opened_while_that_was_renewed() {
-        let mut logins = Logins::default();
+        let mut sessions = PageSessions::default();
         let (old, new) = (token(), token());
-        let id = |text| LoginId::of(text);
-        logins.open(id("before"), old.clone(), Duration::ZERO);
+        let id = |text| PageSessionId::of(text);
+        sessions.open(id("before"), old.clone(), Duration::ZERO);
         // A client that sends the old token just before the change gets its session just after it.
-        logins.open(id("in between"), old, Duration::ZERO);
-        logins.open(id("after"), new.clone(), Duration::ZERO);
+        sessions.open(id("in between"), old, Duration::ZERO);
+        sessions.open(id("after"), new.clone(), Duration::ZERO);
         for (text, open) in [("before", false), ("in between", false), ("after", true)] {
-            let found = logins.find(&id(text), &new, Duration::ZERO);
+            let found = sessions.find(&id(text), &new, Duration::ZERO);
             assert_eq!(found.is_some(), open, "{text}");
         }
     }
 
     #[test]
     fn one_too_many_ends_the_one_that_was_used_the_longest_ago() {
-        let mut logins = Logins::default();
+        let mut sessions = PageSessions::default();
         let token = token();
-        let id = |n: usize| LoginId::of(&n.to_string());
+        let id = |n: usize| PageSessionId::of(&n.to_string());
         for n in 0..AT_A_TIME {
-            logins.open(id(n), token.clone(), Duration::from_secs(n as u64));
+            sessions.open(id(n), token.clone(), Duration::from_secs(n as u64));
         }
         let now = Duration::from_secs(100);
-        assert!(logins.find(&id(0), &token, now).is_some());
-        logins.open(id(AT_A_TIME), token.clone(), now);
-        assert_eq!(logins.open.len(), AT_A_TIME);
-        assert!(logins.find(&id(0), &token, now).is_some());
-        assert!(logins.find(&id(1), &token, now).is_none());
-        logins.close(&id(0));
-        assert!(logins.find(&id(0), &token, now).is_none());
+        assert!(sessions.find(&id(0), &token, now).is_some());
+        sessions.open(id(AT_A_TIME), token.clone(), now);
+        assert_eq!(sessions.open.len(), AT_A_TIME);
+        assert!(sessions.find(&id(0), &token, now).is_some());
+        assert!(sessions.find(&id(1), &token, now).is_none());
+        sessions.close(&id(0));
+        assert!(sessions.find(&id(0), &token, now).is_none());
     }
 }

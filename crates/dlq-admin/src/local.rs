@@ -4,15 +4,17 @@ use std::sync::Arc;
 
 use axum::Router;
 use bridge_core::Clock;
-use bridge_runtime::Control;
+use bridge_runtime::{Control, Status};
+use prometheus::proto::MetricFamily;
 use tokio::io::DuplexStream;
 use tokio_util::task::TaskTracker;
 
-use crate::admin::{App, Observed};
 use crate::api;
-use crate::auth::{Auth, Who};
+use crate::app::AppState;
+use crate::auth::{Auth, Principal};
 use crate::guard;
 use crate::listener::answer;
+use crate::observed::{Described, LeaseFacts, Observed};
 
 /// The size of the buffer between the client and the API, in bytes.
 const PIPE: usize = 64 << 10;
@@ -21,22 +23,22 @@ const PIPE: usize = 64 << 10;
 /// the operating system has already decided who may open the data folder. The audit log has all
 /// changes as usual.
 pub struct Offline {
-    app: Arc<App>,
+    app: Arc<AppState>,
     routes: Router,
     connections: TaskTracker,
 }
 
 impl Offline {
     /// `control` works on the data folder. `who` is the name of the client in the audit log.
-    pub fn new(
-        who: String,
-        observed: Arc<dyn Observed>,
-        control: Control,
-        clock: Arc<dyn Clock>,
-    ) -> Self {
+    /// `described` has no routes if the configuration of the folder is not known.
+    pub fn new(who: String, described: Described, control: Control, clock: Arc<dyn Clock>) -> Self {
         let auth = Arc::new(Auth::closed(clock.clone()));
-        let app = App::new(observed, control, auth, clock);
-        let routes = guard::around_own(api::offline(), &app, Who::here(who));
+        let has_configuration = !described.routes.is_empty();
+        let observed = Arc::new(StoppedBridge(Arc::new(described)));
+        let mut app = AppState::new(observed, control, auth, clock);
+        app.has_configuration = has_configuration;
+        let app = Arc::new(app);
+        let routes = guard::without_login(api::offline(), &app, Principal::local(who));
         Self {
             app,
             routes,
@@ -62,5 +64,26 @@ impl Offline {
 impl std::fmt::Debug for Offline {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Offline").finish_non_exhaustive()
+    }
+}
+
+/// What the admin API shows of a bridge that does not run: only its configuration.
+struct StoppedBridge(Arc<Described>);
+
+impl Observed for StoppedBridge {
+    fn status(&self) -> Option<Status> {
+        Some(Status::default())
+    }
+
+    fn metrics(&self) -> Vec<MetricFamily> {
+        Vec::new()
+    }
+
+    fn described(&self) -> Arc<Described> {
+        self.0.clone()
+    }
+
+    fn lease(&self) -> Option<LeaseFacts> {
+        None
     }
 }

@@ -1,0 +1,104 @@
+//! The state that all calls of the admin API share.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{BindingKey, Clock};
+use bridge_runtime::Control;
+use tokio::sync::Notify;
+use tokio_util::task::TaskTracker;
+use tracing::error;
+
+use crate::auth::Auth;
+use crate::history::History;
+use crate::observed::Observed;
+use crate::problem::Problem;
+use crate::rates::RateWindow;
+use crate::types::ReplicaView;
+
+/// How often the counters, and the files of tokens and certificates, are read again.
+pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// What every call can use.
+pub(crate) struct AppState {
+    pub(crate) observed: Arc<dyn Observed>,
+    pub(crate) control: Control,
+    pub(crate) auth: Arc<Auth>,
+    pub(crate) clock: Arc<dyn Clock>,
+    rates: Mutex<RateWindow>,
+    history: Mutex<History>,
+    pub(crate) others: ReplicaState,
+    /// The changes that have not ended yet, even if their client has disconnected.
+    pub(crate) changes: TaskTracker,
+    /// False if a command reads a data folder without knowing its configuration.
+    pub(crate) has_configuration: bool,
+}
+
+impl AppState {
+    pub(crate) fn new(
+        observed: Arc<dyn Observed>,
+        control: Control,
+        auth: Arc<Auth>,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
+        Self {
+            observed,
+            control,
+            auth,
+            clock,
+            rates: Mutex::default(),
+            history: Mutex::default(),
+            others: ReplicaState::default(),
+            changes: TaskTracker::new(),
+            has_configuration: true,
+        }
+    }
+
+    pub(crate) fn rates(&self) -> MutexGuard<'_, RateWindow> {
+        self.rates.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn history(&self) -> MutexGuard<'_, History> {
+        self.history.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits until all changes have ended.
+    pub(crate) async fn end(&self) {
+        self.changes.close();
+        self.changes.wait().await;
+    }
+
+    /// Runs a change in its own task. So the change ends, and the audit log gets its result, even
+    /// if the client disconnects.
+    pub(crate) async fn spawn_change<T: Send + 'static>(
+        &self,
+        act: impl Future<Output = Result<T, Problem>> + Send + 'static,
+    ) -> Result<T, Problem> {
+        self.changes.spawn(act).await.unwrap_or_else(|failure| {
+            error!(event = "call_failed", error = %failure, "a defect; please report it");
+            Err(Problem::defect())
+        })
+    }
+}
+
+/// What this replica knows about the others.
+#[derive(Debug, Default)]
+pub(crate) struct ReplicaState {
+    latest: Mutex<Vec<ReplicaView>>,
+    /// What an operator has asked of this replica, and the others do not know yet: whether a binding
+    /// is paused.
+    news: Mutex<BTreeMap<BindingKey, bool>>,
+    /// Something is new.
+    pub(crate) wake: Notify,
+}
+
+impl ReplicaState {
+    pub(crate) fn latest(&self) -> MutexGuard<'_, Vec<ReplicaView>> {
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn news(&self) -> MutexGuard<'_, BTreeMap<BindingKey, bool>> {
+        self.news.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

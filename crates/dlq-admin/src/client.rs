@@ -1,0 +1,294 @@
+//! The calls of the admin API for a client, without I/O.
+//!
+//! Each function builds one [`Call`], whose type parameter is the type of the response. The caller
+//! sends it over the network or to [`Offline`](crate::Offline).
+//!
+//! ```
+//! use bridge_dlq_admin::client::{self, Call};
+//! use bridge_dlq_admin::types::{BindingView, List};
+//!
+//! let call: Call<List<BindingView>> = client::bindings();
+//! assert_eq!(call.path, "/api/v1/bindings");
+//! ```
+
+use std::fmt::Display;
+use std::marker::PhantomData;
+use std::time::Duration;
+
+use bridge_core::{BindingKey, Name, TopicFilter};
+use bridge_runtime::EntryId;
+use bytes::Bytes;
+use serde_json::{Value, json};
+
+use crate::types::{
+    BindingView, BridgeView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
+    DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse,
+    JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, Planned,
+    RedriveRequest, RedriveResponse, ReloadResponse, ReplicaView, RouteView, SessionView,
+    TryResponse,
+};
+
+/// The time that the store may need to write the changes of one call.
+const BATCH_TIME: Duration = Duration::from_secs(60);
+/// The time that the store may need to write one message.
+const WRITE_TIME: Duration = Duration::from_secs(15);
+
+/// A request whose response is a `T` in JSON.
+#[derive(Debug, Clone)]
+pub struct Call<T> {
+    /// The path with its query.
+    pub path: String,
+    /// The body, which also decides the method.
+    pub body: Body,
+    /// How long the bridge may work before it responds. A client adds this to its timeout.
+    pub extra_time: Duration,
+    response: PhantomData<fn() -> T>,
+}
+
+/// The body of a request.
+#[derive(Debug, Clone)]
+pub enum Body {
+    /// A GET request.
+    None,
+    /// A POST request with `application/json`.
+    Json(Value),
+    /// A POST request with `application/x-ndjson`.
+    Ndjson(Bytes),
+    /// A POST request with `application/yaml`. It changes nothing.
+    Yaml(Bytes),
+}
+
+/// The response is a stream with one JSON object on each line.
+#[derive(Debug, Clone, Copy)]
+pub enum JsonLines {}
+
+/// The messages that a tap shows.
+#[derive(Debug, Clone, Default)]
+pub struct TapQuery {
+    /// Only messages of this route.
+    pub route: Option<Name>,
+    /// Only messages whose topic matches.
+    pub topic: Option<TopicFilter>,
+    /// Whether to show payloads.
+    pub payload: bool,
+    /// The most messages per second.
+    pub rate: Option<u32>,
+}
+
+impl<T> Call<T> {
+    fn new(path: impl Display, body: Body) -> Self {
+        Self {
+            path: format!("/api/v1/{path}"),
+            body,
+            extra_time: Duration::ZERO,
+            response: PhantomData,
+        }
+    }
+
+    fn get(path: impl Display) -> Self {
+        Self::new(path, Body::None)
+    }
+
+    fn post(path: impl Display, body: Value) -> Self {
+        Self::new(path, Body::Json(body))
+    }
+
+    /// Adds the fields of an object to the query, except those that are null.
+    fn query(mut self, fields: &Value) -> Self {
+        for (name, value) in fields.as_object().into_iter().flatten() {
+            let value = match value {
+                Value::Null => continue,
+                Value::String(text) => form_urlencoded::byte_serialize(text.as_bytes()).collect(),
+                other => other.to_string(),
+            };
+            let separator = if self.path.contains('?') { '&' } else { '?' };
+            self.path = format!("{}{separator}{name}={value}", self.path);
+        }
+        self
+    }
+
+    fn page(self, limit: usize, cursor: Option<&str>) -> Self {
+        let limit = (limit as u64).clamp(1, MAX_PAGE_SIZE);
+        self.query(&json!({ "limit": limit, "cursor": cursor }))
+    }
+
+    fn taking(mut self, time: Duration) -> Self {
+        self.extra_time += time;
+        self
+    }
+
+    /// Asks the bridge to wait for the results. The time is rounded up to whole seconds.
+    fn waiting(self, wait: Option<Duration>) -> Self {
+        let seconds = wait.map(|wait| wait.as_secs() + u64::from(wait.subsec_nanos() > 0));
+        self.query(&json!({ "wait": seconds }))
+            .taking(wait.unwrap_or_default())
+    }
+}
+
+/// Shows the state of the bridge as a whole.
+pub fn bridge() -> Call<BridgeView> {
+    Call::get("bridge")
+}
+
+/// Lists the sessions.
+pub fn sessions() -> Call<List<SessionView>> {
+    Call::get("sessions")
+}
+
+/// Lists the routes.
+pub fn routes() -> Call<List<RouteView>> {
+    Call::get("routes")
+}
+
+/// Lists the bindings.
+pub fn bindings() -> Call<List<BindingView>> {
+    Call::get("bindings")
+}
+
+/// Lists the other replicas that share the store.
+pub fn replicas() -> Call<List<ReplicaView>> {
+    Call::get("replicas")
+}
+
+/// Applies the configuration file again, which may take the time `within`.
+pub fn reload(within: Duration) -> Call<ReloadResponse> {
+    Call::post("config/reload", json!({})).taking(within)
+}
+
+/// Shows what a reload with this configuration file would change.
+pub fn plan(file: Bytes) -> Call<Planned> {
+    Call::new("config/plan", Body::Yaml(file))
+}
+
+/// Pauses or resumes a binding.
+pub fn set_paused(key: &BindingKey, paused: bool) -> Call<PauseResponse> {
+    let verb = if paused { "pause" } else { "resume" };
+    Call::post(
+        format!("bindings/{}/{}/{verb}", key.route, key.binding),
+        json!({}),
+    )
+}
+
+/// Sends a test message to a route.
+pub fn inject(
+    route: &Name,
+    message: &InjectRequest,
+    wait: Option<Duration>,
+) -> Call<InjectResponse> {
+    Call::post(format!("routes/{route}/inject"), json!(message))
+        .taking(WRITE_TIME)
+        .waiting(wait)
+}
+
+/// Finds one page of messages. `cursor` is the `next` of the previous page.
+pub fn messages(query: &MessageQuery, limit: usize, cursor: Option<&str>) -> Call<MessagePage> {
+    Call::get("messages")
+        .query(&json!(query))
+        .page(limit, cursor)
+}
+
+/// Shows a waiting message with its payload.
+pub fn message(entry: &EntryId) -> Call<MessageDetail> {
+    Call::get(format!("messages/{entry}"))
+}
+
+/// Tries to send a waiting message now.
+pub fn try_message(entry: &EntryId, wait: Duration) -> Call<TryResponse> {
+    Call::post(format!("messages/{entry}/try"), json!({})).waiting(Some(wait))
+}
+
+/// Makes a dead letter of a waiting message.
+pub fn give_up(entry: &EntryId) -> Call<GiveUpResponse> {
+    Call::post(format!("messages/{entry}/give-up"), json!({}))
+}
+
+/// Shows messages as they pass. Each line is empty or a [`TapLine`](crate::types::TapLine).
+pub fn tap(query: &TapQuery) -> Call<JsonLines> {
+    Call::get("tap").query(&json!({
+        "route": query.route.as_ref().map(Name::as_str),
+        "topic": query.topic.as_ref().map(TopicFilter::as_str),
+        "payload": query.payload,
+        "rate": query.rate,
+    }))
+}
+
+/// Lists one page of dead letters. `cursor` is the `next` of the previous page.
+pub fn dead_letters(
+    query: &DeadLetterQuery,
+    limit: usize,
+    cursor: Option<&str>,
+) -> Call<DeadLetterPage> {
+    Call::get("dead-letters")
+        .query(&json!(query))
+        .page(limit, cursor)
+}
+
+/// Counts dead letters.
+pub fn dead_letter_total(query: &DeadLetterQuery) -> Call<DeadLetterTotal> {
+    Call::get("dead-letters/total").query(&json!(query))
+}
+
+/// Shows a dead letter with its payload.
+pub fn dead_letter(id: &EntryId) -> Call<DeadLetterDetail> {
+    Call::get(format!("dead-letters/{id}"))
+}
+
+/// Exports dead letters. Each line is a [`DeadLetterDetail`] or an
+/// [`UnreadableEntry`](crate::types::UnreadableEntry).
+pub fn export(query: &DeadLetterQuery) -> Call<JsonLines> {
+    Call::get("dead-letters/export").query(&json!(query))
+}
+
+/// Imports the lines of an export.
+pub fn import(lines: Bytes) -> Call<ImportResponse> {
+    Call::new("dead-letters/import", Body::Ndjson(lines)).taking(BATCH_TIME)
+}
+
+/// Redrives dead letters within this call. `request.job` must be false.
+pub fn redrive(request: &RedriveRequest, wait: Option<Duration>) -> Call<RedriveResponse> {
+    Call::post("dead-letters/redrive", json!(request))
+        .taking(BATCH_TIME)
+        .waiting(wait)
+}
+
+/// Deletes dead letters within this call. `request.job` must be false.
+pub fn delete(request: &DeleteRequest) -> Call<DeleteResponse> {
+    Call::post("dead-letters/delete", json!(request)).taking(BATCH_TIME)
+}
+
+/// Starts a job that redrives the dead letters of a filter.
+pub fn redrive_job(request: RedriveRequest) -> Call<JobView> {
+    Call::post(
+        "dead-letters/redrive",
+        json!(RedriveRequest {
+            job: true,
+            ..request
+        }),
+    )
+}
+
+/// Starts a job that deletes the dead letters of a filter.
+pub fn delete_job(request: DeleteRequest) -> Call<JobView> {
+    Call::post(
+        "dead-letters/delete",
+        json!(DeleteRequest {
+            job: true,
+            ..request
+        }),
+    )
+}
+
+/// Lists the latest jobs.
+pub fn jobs() -> Call<List<JobView>> {
+    Call::get("jobs")
+}
+
+/// Shows a job.
+pub fn job(id: &str) -> Call<JobView> {
+    Call::get(format!("jobs/{id}"))
+}
+
+/// Cancels a job. The response has the state before the job stops.
+pub fn cancel_job(id: &str) -> Call<JobView> {
+    Call::post(format!("jobs/{id}/cancel"), json!({}))
+}

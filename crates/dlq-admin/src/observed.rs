@@ -1,0 +1,155 @@
+//! What the listeners need to know about the bridge.
+
+use std::future::ready;
+use std::sync::Arc;
+
+use bridge_core::{BindingKey, BoxFuture, Name, Replicas, Timestamp};
+use bridge_runtime::{BindingSpec, RouteSpec, Status};
+use prometheus::proto::MetricFamily;
+
+use crate::types::Planned;
+
+/// What the listeners need to know about the bridge.
+pub trait Observed: Send + Sync + 'static {
+    /// The status of the bridge; `None` when it is stopping. It leaves out the sessions that a
+    /// replica on standby does not connect.
+    fn status(&self) -> Option<Status>;
+    /// The current values of all metrics.
+    fn metrics(&self) -> Vec<MetricFamily>;
+    /// The parts of the bridge: its routes and its sessions.
+    fn described(&self) -> Arc<Described>;
+    /// The state of the lease; `None` if no session is exclusive.
+    fn lease(&self) -> Option<LeaseFacts>;
+    /// The replicas that share their store with this one.
+    fn replicas(&self) -> Option<Arc<dyn Replicas>> {
+        None
+    }
+    /// Whether the configuration file is in use. `None` without a file.
+    fn configuration(&self) -> Option<ConfigurationFacts> {
+        None
+    }
+    /// The latest events of the log, the oldest first.
+    fn events(&self) -> Vec<LogEvent> {
+        Vec::new()
+    }
+    /// Reads the configuration file again and applies the changes. Returns one line for each
+    /// change.
+    ///
+    /// # Errors
+    /// If the file is invalid or needs a restart, or if the bridge is stopping.
+    fn reload(&self) -> BoxFuture<'_, Result<Vec<String>, NotReloaded>> {
+        Box::pin(ready(Err(NotReloaded::Stopping)))
+    }
+    /// Says what a reload would change if the configuration file contained this text.
+    ///
+    /// # Errors
+    /// If the text is not a valid configuration, or if the bridge is stopping.
+    fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<Planned, NotReloaded>> {
+        let _ = text;
+        Box::pin(ready(Err(NotReloaded::Stopping)))
+    }
+}
+
+/// An event of the log.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LogEvent {
+    /// When it was logged.
+    pub at: Timestamp,
+    /// `error`, `warn` or `info`.
+    pub level: &'static str,
+    /// The name of the event.
+    pub event: String,
+    /// The message and the other fields.
+    pub text: String,
+}
+
+/// Whether the configuration file is in use.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ConfigurationFacts {
+    /// When the configuration that is in use was read.
+    pub since: Timestamp,
+    /// Why the current file is not in use, one line for each reason. Empty while it is in use.
+    pub problems: Vec<String>,
+}
+
+/// Why a reload has changed nothing.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum NotReloaded {
+    /// The file cannot be used: a line for each reason.
+    #[error("{}", .0.join("\n"))]
+    Invalid(Vec<String>),
+    /// The file changes fields that need a restart.
+    #[error("this file needs a restart, because it changes {}", .0.join(", "))]
+    NeedsRestart(Vec<&'static str>),
+    /// The bridge stops.
+    #[error("the bridge stops")]
+    Stopping,
+}
+
+/// The state of the lease, as this replica knows it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeaseFacts {
+    /// Whether this replica holds the lease. If not, it is on standby.
+    pub active: bool,
+    /// The replica that holds the lease, if it is known.
+    pub holder: Option<LeaseHolder>,
+}
+
+impl LeaseFacts {
+    /// The role of this replica in one word.
+    pub(crate) const fn role(&self) -> &'static str {
+        if self.active { "active" } else { "standby" }
+    }
+}
+
+/// The replica that holds a lease.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct LeaseHolder {
+    /// The name of the replica.
+    pub owner: String,
+    /// A number that grows each time a replica gets the lease.
+    pub token: u64,
+}
+
+/// The parts of a bridge, without their current state.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Described {
+    /// Its name.
+    pub bridge: Name,
+    /// The version of the program.
+    pub version: &'static str,
+    /// Its routes, in the order of the configuration.
+    pub routes: Vec<RouteSpec>,
+    /// Its sessions.
+    pub sessions: Vec<SessionFacts>,
+}
+
+impl Described {
+    /// The binding with this key.
+    pub(crate) fn binding(&self, key: &BindingKey) -> Option<&BindingSpec> {
+        let route = self.routes.iter().find(|route| route.name == key.route)?;
+        route
+            .bindings
+            .iter()
+            .find(|binding| binding.name == key.binding)
+    }
+}
+
+/// The facts about a session, without secrets.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SessionFacts {
+    /// Its name.
+    pub name: Name,
+    /// The URLs of its brokers.
+    pub brokers: Vec<String>,
+    /// The name of its transport.
+    pub transport: &'static str,
+    /// The version of MQTT; empty for other transports, like `mode`.
+    pub protocol: String,
+    /// The client id of the connection that reads, if there is one.
+    pub reads_as: Option<String>,
+    /// The client id of the connection that writes, if there is one.
+    pub writes_as: Option<String>,
+    /// What the broker keeps while the bridge is disconnected: `ephemeral` or `persistent`.
+    pub mode: String,
+}

@@ -1,0 +1,21 @@
+//! The requests and responses of the admin API. The server and its clients use the same types, and
+//! `spec/openapi.yaml` is generated from them.
+
+mod configuration;
+mod dead_letters;
+mod delivery;
+mod jobs;
+mod messages;
+mod state;
+
+pub use configuration::*;
+pub use dead_letters::*;
+pub use delivery::*;
+pub use jobs::*;
+pub use messages::*;
+pub use state::*;
+
+/// The largest `limit` of a page.
+pub const MAX_PAGE_SIZE: u64 = 1_000;
+/// The largest `wait` for the results of a call, in seconds.
+pub const MAX_WAIT_SECONDS: u64 = 60;

@@ -1,0 +1,289 @@
+//! Dead letters, and the requests that redrive, delete and import them.
+
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+use super::messages::PropertiesView;
+
+/// Selects dead letters. Each field narrows the selection. Without any field, it selects all of
+/// them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct DeadLetterQuery {
+    /// The name of the route.
+    #[schema(example = "telemetry")]
+    pub route: Option<String>,
+    /// The name of the binding.
+    #[schema(example = "cloud")]
+    pub binding: Option<String>,
+    /// The reason why the message was given up.
+    #[schema(example = "not_authorized")]
+    pub reason: Option<String>,
+    /// A topic filter that matches the topic at the source.
+    #[schema(example = "sensors/+/temperature")]
+    pub topic: Option<String>,
+    /// A text that the topic at the source contains.
+    #[schema(example = "boiler")]
+    pub contains: Option<String>,
+    /// Given up at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`.
+    #[schema(example = "2h")]
+    pub since: Option<String>,
+    /// Given up before this time, or longer ago than this age.
+    #[schema(example = "2026-11-30T08:00:00Z")]
+    pub until: Option<String>,
+    /// The id of the message. Each binding that has given it up has its own dead letter.
+    #[schema(example = "019ad4a2-5614-7707-8707-070707070707")]
+    pub message_id: Option<String>,
+}
+
+/// One dead letter without its payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeadLetterView {
+    /// The id for all calls. It needs no escaping in a URL.
+    #[schema(example = "telemetry~cloud~4711")]
+    pub id: String,
+    /// The route.
+    pub route: String,
+    /// The binding that has given up the message.
+    pub binding: String,
+    /// Whether the running configuration has this binding. If not, the dead letter can be exported
+    /// and deleted, but not redriven.
+    // Absent only in the process of a command that reads a data folder without its configuration.
+    #[schema(value_type = bool, required)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub configured: Option<bool>,
+    /// The id of the message.
+    pub message_id: String,
+    /// The earlier dead letter, if this one was redriven or imported.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<CauseView>,
+    /// Why the message was given up.
+    #[schema(example = "not_authorized")]
+    pub reason: String,
+    /// The reason code, if the broker has refused the message.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub code: Option<u8>,
+    /// The text that the broker sent with the refusal, if there is one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason_string: Option<String>,
+    /// When it was refused for the first time.
+    #[schema(format = DateTime)]
+    pub first_refusal: String,
+    /// When it was refused for the last time, and given up.
+    #[schema(format = DateTime)]
+    pub last_refusal: String,
+    /// How often the bridge has tried to send it.
+    pub attempts: u32,
+    /// The replica that has given it up, if replicas share the store.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replica: Option<String>,
+    /// The session that received it.
+    pub session: String,
+    /// When it was received.
+    #[schema(format = DateTime)]
+    pub received: String,
+    /// Its topic at the source.
+    pub topic: String,
+    /// Its topic at the destination, if the running configuration has the binding.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub destination_topic: Option<String>,
+    /// Its quality of service.
+    #[schema(maximum = 2)]
+    pub qos: u8,
+    /// Its retain flag.
+    pub retain: bool,
+    /// The length of its payload.
+    pub payload_bytes: u64,
+}
+
+/// The earlier dead letter of a message.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct CauseView {
+    /// The id that the message had then.
+    pub message_id: String,
+    /// How often it has been redriven, including that time.
+    pub redrives: u32,
+}
+
+/// One dead letter with its payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeadLetterDetail {
+    /// The fields that a list also has.
+    #[serde(flatten)]
+    pub summary: DeadLetterView,
+    /// The payload in base64.
+    pub payload: String,
+    /// The payload as text, if it is UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_text: Option<String>,
+    /// The MQTT 5 properties.
+    pub properties: PropertiesView,
+}
+
+/// One page of a list.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeadLetterPage {
+    /// The entries.
+    pub items: Vec<DeadLetterView>,
+    /// The `cursor` of the next page; absent on the last page. If a search takes too long, a page
+    /// has fewer entries than `limit`, or none, but still a next page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+    /// How many dead letters match the filter.
+    pub total: u64,
+    /// Whether `total` is exact. It is always exact for a filter by route, binding, reason and
+    /// time. For a topic or a message id, there may be more if the search took too long.
+    pub total_is_exact: bool,
+    /// The ids of entries that cannot be read, because the disk has lost them. They can be deleted.
+    /// Each one counts as an entry of the page.
+    pub unreadable: Vec<String>,
+}
+
+/// How many dead letters match a filter.
+#[derive(Debug, Clone, Copy, Default, Serialize, Deserialize, ToSchema)]
+pub struct DeadLetterTotal {
+    /// The number.
+    pub total: u64,
+    /// Whether `total` is exact. If not, there are at least this many.
+    pub total_is_exact: bool,
+}
+
+/// The line of an export for an entry that cannot be read.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct UnreadableEntry {
+    /// The id of the dead letter.
+    #[serde(default)]
+    pub id: String,
+    /// Always `true`.
+    pub unreadable: bool,
+}
+
+/// The dead letters to redrive.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct RedriveRequest {
+    /// The ids of the dead letters, at most 10,000.
+    #[schema(max_items = 10000)]
+    pub ids: Option<Vec<String>>,
+    /// Selects the dead letters that match, the oldest first.
+    pub filter: Option<DeadLetterQuery>,
+    /// With `filter`: the largest number of dead letters; 10,000 by default.
+    #[schema(minimum = 1, maximum = 10000)]
+    pub limit: Option<u64>,
+    /// An empty filter selects all dead letters. It needs `true` here.
+    #[serde(default)]
+    pub confirm: bool,
+    /// Only show what would happen.
+    #[serde(default)]
+    pub dry_run: bool,
+    /// `true` selects all dead letters that match the filter, without a limit. The answer is a job.
+    #[serde(default)]
+    pub job: bool,
+}
+
+/// The result for each dead letter.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct RedriveResponse {
+    /// The number of selected dead letters.
+    pub requested: usize,
+    /// How many of them have moved to their queues, or would move.
+    pub moved: usize,
+    /// The results, in the order of the request.
+    pub results: Vec<RedriveResult>,
+}
+
+/// The result of the redrive of one dead letter.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct RedriveResult {
+    /// The id of the dead letter.
+    pub id: String,
+    /// `moved` or `would_move`. Otherwise the dead letter has not moved: `not_found`,
+    /// `binding_not_found`, `already_redriven`, `expired`, `queue_full`, `store_failed` or
+    /// `stopping`. With `unanswered`, it is not known whether it has moved.
+    pub outcome: String,
+    /// The new id of the message after the redrive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message_id: Option<String>,
+    /// With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<String>,
+    /// Why the message was refused, or which policy has dropped it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The id of the new dead letter, if the message was refused again.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dead_letter: Option<String>,
+    /// With `wait`: where the message is, if it still waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub whereabouts: Option<String>,
+}
+
+/// Selects dead letters: with `ids`, or with `filter` and `limit`.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct DeleteRequest {
+    /// The ids of the dead letters, at most 10,000.
+    #[schema(max_items = 10000)]
+    pub ids: Option<Vec<String>>,
+    /// Selects the dead letters that match, the oldest first.
+    pub filter: Option<DeadLetterQuery>,
+    /// With `filter`: the largest number of dead letters; 10,000 by default.
+    #[schema(minimum = 1, maximum = 10000)]
+    pub limit: Option<u64>,
+    /// An empty filter selects all dead letters. It needs `true` here.
+    #[serde(default)]
+    pub confirm: bool,
+    /// `true` selects all dead letters that match the filter, without a limit. The answer is a job.
+    #[serde(default)]
+    pub job: bool,
+}
+
+/// The result for each dead letter.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeleteResponse {
+    /// The number of selected dead letters.
+    pub requested: usize,
+    /// How many of them were deleted.
+    pub deleted: usize,
+    /// The results, in the order of the request.
+    pub results: Vec<DeleteResult>,
+}
+
+/// The result of the deletion of one dead letter.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct DeleteResult {
+    /// The id of the dead letter.
+    pub id: String,
+    /// `deleted`, or else `not_found`, `already_redriven`, `store_failed`, `stopping` or
+    /// `unanswered`.
+    pub outcome: String,
+    /// The new id of the message after the redrive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message_id: Option<String>,
+}
+
+/// The result for each line.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ImportResponse {
+    /// The number of lines.
+    pub requested: usize,
+    /// How many of them are dead letters here, from this import or from an earlier one.
+    pub kept: usize,
+    /// The results, in the order of the request.
+    pub results: Vec<ImportResult>,
+}
+
+/// The result for one line.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ImportResult {
+    /// The number of the line, from 1.
+    pub line: usize,
+    /// `imported` or `already_imported`. Otherwise the line is not kept: `binding_not_found`,
+    /// `dead_letters_full`, `store_failed`, `stopping`, `unanswered`, or `unreadable` if the export
+    /// could not read the entry.
+    pub outcome: String,
+    /// The id of the dead letter at this bridge.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub id: Option<String>,
+}

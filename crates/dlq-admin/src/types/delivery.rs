@@ -1,0 +1,91 @@
+//! Paused bindings and test messages.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Whether a binding is paused.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PauseResponse {
+    /// The name of the route.
+    pub route: String,
+    /// The name of the binding.
+    pub binding: String,
+    /// Whether it is paused now.
+    pub paused: bool,
+    /// Whether this call has changed it.
+    pub changed: bool,
+}
+
+/// A test message for all bindings of a route, or for one of them.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct InjectRequest {
+    /// The topic at the source. Without `binding`, the route has to take this topic.
+    #[schema(example = "sensors/boiler/1")]
+    pub topic: String,
+    /// The payload as text.
+    pub payload: Option<String>,
+    /// The payload in base64, instead of `payload`.
+    pub payload_base64: Option<String>,
+    /// 0, 1 or 2; 1 by default.
+    #[schema(maximum = 2)]
+    pub qos: Option<u8>,
+    /// The retain flag.
+    #[serde(default)]
+    pub retain: bool,
+    /// Sends the message only to this binding, whatever its topic is.
+    pub binding: Option<String>,
+    /// The MQTT 5 properties.
+    pub properties: Option<PropertiesInput>,
+}
+
+/// The MQTT 5 properties of a message.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PropertiesInput {
+    /// 0: bytes, 1: UTF-8.
+    #[schema(maximum = 1)]
+    pub payload_format: Option<u8>,
+    /// The expiry interval in seconds.
+    #[schema(value_type = Option<u64>, maximum = 4_294_967_295_u64)]
+    pub message_expiry: Option<u32>,
+    /// The media type of the payload.
+    pub content_type: Option<String>,
+    /// The topic for a response.
+    pub response_topic: Option<String>,
+    /// In base64.
+    pub correlation_data: Option<String>,
+    /// Names with values.
+    #[serde(default)]
+    pub user_properties: Vec<(String, String)>,
+}
+
+/// The result of a test message.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct InjectResponse {
+    /// The id of the message.
+    pub message_id: String,
+    /// Whether the message is stored for every binding. If not, it will be stored as soon as
+    /// possible.
+    pub stored: bool,
+    /// The result at each binding.
+    pub bindings: Vec<InjectResult>,
+}
+
+/// The result of a test message at one binding.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct InjectResult {
+    /// The name of the route.
+    pub route: String,
+    /// The name of the binding.
+    pub binding: String,
+    /// With `wait`: `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<String>,
+    /// Why the message was refused, or which policy has dropped it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// The id of the dead letter, if the message was refused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dead_letter: Option<String>,
+}

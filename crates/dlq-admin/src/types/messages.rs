@@ -1,0 +1,213 @@
+//! Messages that wait, pass or have left the bridge.
+
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+
+/// Selects messages. Each field narrows the search.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+pub struct MessageQuery {
+    /// A topic filter that matches the topic at the source or at the destination.
+    #[param(example = "sensors/+/temperature")]
+    pub topic: Option<String>,
+    /// A text that the topic at the source or at the destination contains.
+    pub contains: Option<String>,
+    /// The id of the message. This also finds messages that were redriven from it.
+    pub id: Option<String>,
+    /// The name of the route.
+    pub route: Option<String>,
+    /// The name of the binding.
+    pub binding: Option<String>,
+    /// Received at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`.
+    pub since: Option<String>,
+    /// Received before this time, or longer ago than this age.
+    pub until: Option<String>,
+    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
+    pub state: Option<String>,
+}
+
+/// One message at one binding.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MessageView {
+    /// The id of the message: the same at all of its bindings.
+    #[schema(example = "019ad4a2-5614-7707-8707-070707070707")]
+    pub id: String,
+    /// The name of the route.
+    pub route: String,
+    /// The name of the binding.
+    pub binding: String,
+    /// The session that received it.
+    pub session: String,
+    /// When it was received, or redriven.
+    #[schema(format = DateTime)]
+    pub received: String,
+    /// Its topic at the source.
+    pub topic: String,
+    /// Its topic at the destination, where that is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub destination_topic: Option<String>,
+    /// The id that it had as a dead letter, if it was redriven.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub redriven_from: Option<String>,
+    /// The length of the payload.
+    pub payload_bytes: u64,
+    /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
+    pub state: String,
+    /// Where it is, since when, why, and what happens next.
+    #[schema(example = "delivered 2026-11-30T14:03:07.120Z after 0.4 ms")]
+    pub whereabouts: String,
+    /// The id of this entry, for `mqtt-bridge queue` and `mqtt-bridge dead-letters`.
+    #[schema(example = "telemetry~cloud~4711")]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub entry: Option<String>,
+    /// Why it is deferred, a dead letter or dropped.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// When the message left the binding.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ended: Option<String>,
+    /// How long the message was at the binding.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub took_microseconds: Option<u64>,
+    /// The first 16 digits that `b3sum` prints for its payload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_b3sum_start: Option<String>,
+}
+
+/// One page of a search.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MessagePage {
+    /// The entries.
+    pub items: Vec<MessageView>,
+    /// The `cursor` of the next page; absent on the last page. If a search takes too long, a page
+    /// has fewer messages than `limit`, or none, but still a next page.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next: Option<String>,
+    /// The time of the oldest record in the trail; absent if there are no records.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trail_begins: Option<String>,
+    /// Why messages may be missing in this page.
+    pub gaps: Vec<String>,
+    /// Why nothing may have been found, if the page is empty.
+    pub hints: Vec<String>,
+}
+
+/// A waiting message with its payload.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct MessageDetail {
+    /// The fields that a list also has.
+    #[serde(flatten)]
+    pub summary: MessageView,
+    /// The quality of service.
+    #[schema(maximum = 2)]
+    pub qos: u8,
+    /// The retain flag.
+    pub retain: bool,
+    /// The payload in base64.
+    pub payload: String,
+    /// The payload as text, if it is UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_text: Option<String>,
+    /// The MQTT 5 properties.
+    pub properties: PropertiesView,
+}
+
+/// The result of a try.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TryResponse {
+    /// The id of the entry.
+    pub entry: String,
+    /// `delivered`, `refused`, `deferred`, `dropped`, or `queued` if it still waits.
+    pub verdict: String,
+    /// Why the message was refused, or which policy has dropped it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// Where the message is, if it still waits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub whereabouts: Option<String>,
+}
+
+/// A message that was given up.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct GiveUpResponse {
+    /// The id of the dead letter.
+    pub dead_letter: String,
+}
+
+/// The MQTT 5 properties of a message.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct PropertiesView {
+    /// 0: bytes, 1: UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_format: Option<u8>,
+    /// The expiry interval in seconds when the message was received.
+    #[schema(value_type = Option<u64>, maximum = 4_294_967_295_u64)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub message_expiry: Option<u32>,
+    /// The media type of the payload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub content_type: Option<String>,
+    /// The topic for a response.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub response_topic: Option<String>,
+    /// In base64.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub correlation_data: Option<String>,
+    /// Names with values, in their order.
+    pub user_properties: Vec<(String, String)>,
+}
+
+/// A message, and what has just happened to it at a binding.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct TapEvent {
+    /// When this happened.
+    #[schema(format = DateTime)]
+    pub at: String,
+    /// The id of the message.
+    pub id: String,
+    /// The name of the route.
+    pub route: String,
+    /// The name of the binding.
+    pub binding: String,
+    /// The session that received the message.
+    pub session: String,
+    /// The topic at the source.
+    pub topic: String,
+    /// The topic at the destination.
+    pub destination_topic: String,
+    /// The quality of service.
+    #[schema(maximum = 2)]
+    pub qos: u8,
+    /// The retain flag.
+    pub retain: bool,
+    /// The length of the payload.
+    pub payload_bytes: u64,
+    /// `delivered`, `sent` (QoS 0), `queued`, `deferred:<reason>`, `dead_letter:<reason>` or `dropped:<policy>`.
+    #[schema(example = "delivered")]
+    pub outcome: String,
+    /// How long the message has been at the binding.
+    pub took_microseconds: u64,
+    /// The number of messages that were left out before this one.
+    pub left_out: u64,
+    /// With `payload`: the payload in base64.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload: Option<String>,
+    /// With `payload`: the payload as text, if it is UTF-8.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub payload_text: Option<String>,
+}
+
+/// A line of a tap.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(untagged, deny_unknown_fields)]
+pub enum TapLine {
+    /// A message.
+    Event(Box<TapEvent>),
+    /// No message was shown for a while, but some were left out.
+    LeftOut {
+        /// The number of these messages.
+        left_out: u64,
+    },
+}
