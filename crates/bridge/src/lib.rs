@@ -6,27 +6,15 @@
 //! }
 //! ```
 
-mod bindings;
-mod cli;
-mod connect;
-mod dead_letters;
-mod explain;
-mod find;
-mod health;
+mod args;
+mod client;
+mod commands;
+mod exit;
 mod identities;
-mod inject;
-mod jobs;
 mod logging;
-mod offline;
+mod output;
 mod place;
-mod plan;
-mod queue;
 mod registry;
-mod run;
-mod running;
-mod show;
-mod status;
-mod tap;
 mod traces;
 
 pub use bridge_service::Registry;
@@ -34,5 +22,5 @@ pub use bridge_service::Registry;
 /// Runs the command line of this process, with the transports and the stores of `registry`.
 pub fn main(registry: Registry) -> std::process::ExitCode {
     registry::set(registry);
-    cli::main()
+    commands::main()
 }

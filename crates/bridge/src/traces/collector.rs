@@ -17,7 +17,7 @@ use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::settings::Settings;
-use crate::running::tls;
+use crate::client::tls;
 
 /// How long the collector may take for one request, as OpenTelemetry has it.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -36,6 +36,9 @@ fn every_command_says_what_it_takes_and_what_its_exit_status_means() {
 fn errors_say_what_to_do() {
     let without = "bridge: { id: b }\ndata_dir: data\nsessions: {}\nroutes: {}\n";
     let folder = folder_with(without);
+    // No command may find this file by itself.
+    let file = |name| folder.path().join(name);
+    std::fs::rename(file("bridge.yaml"), file("plant.yaml")).unwrap();
     let port = "admin: { listen: \"127.0.0.1:0\", token: \"0123456789abcdef\" }\n";
     std::fs::write(folder.path().join("port.yaml"), port).unwrap();
     let token = "admin: { listen: \"127.0.0.1:1\" }\n";
@@ -45,14 +48,14 @@ fn errors_say_what_to_do() {
     for command in [
         "dead-letters list",
         "dead-letters list --config nowhere.yaml",
-        "dead-letters list --config bridge.yaml",
+        "dead-letters list --config plant.yaml",
         "dead-letters list --config port.yaml",
         "dead-letters list --config token.yaml",
         "dead-letters list --url http://127.0.0.1:1",
-        "dead-letters list --url http://127.0.0.1:1/api --token-file bridge.yaml",
+        "dead-letters list --url http://127.0.0.1:1/api --token-file plant.yaml",
         "dead-letters list --url http://127.0.0.1:1 --token-file nowhere",
         "dead-letters list --url http://127.0.0.1:1 --token-file empty",
-        "dead-letters list --url https://127.0.0.1:1 --token-file empty --ca-file bridge.yaml",
+        "dead-letters list --url https://127.0.0.1:1 --token-file empty --ca-file plant.yaml",
         "dead-letters list --data-dir . --url http://127.0.0.1:1",
         "dead-letters list --limit 5 --all",
         "dead-letters list --since yesterday",

@@ -225,6 +225,7 @@ fn the_file_comes_from_argument_option_or_environment() {
     for args in [
         vec!["check", "bridge.yaml"],
         vec!["check", "--config", "bridge.yaml"],
+        vec!["check", "-c", "bridge.yaml"],
     ] {
         let output = bridge(folder.path(), &args);
         assert!(output.status.success(), "{}", said(&output));
@@ -246,7 +247,7 @@ fn the_file_comes_from_argument_option_or_environment() {
         .output()
         .unwrap();
     assert!(said(&output).contains("missing.yaml"), "{}", said(&output));
-    let output = bridge(folder.path(), &["check"]);
+    let output = bridge(Path::new("/"), &["check"]);
     let answer = said(&output);
     assert!(answer.contains("/etc/bridge/bridge.yaml"), "{answer}");
 }
@@ -282,6 +283,34 @@ fn completions_are_printed_for_every_shell() {
             assert!(script.contains(word), "{shell}: {word}");
         }
     }
+}
+
+#[test]
+fn the_file_in_the_current_folder_is_used_if_no_other_one_is_named() {
+    let folder = folder_with(TWO_ROUTES);
+    for args in [&["check"][..], &["explain", "sensors/1"]] {
+        let output = bridge(folder.path(), args);
+        assert!(output.status.success(), "{}", said(&output));
+    }
+    let answer = said(&bridge(folder.path(), &["status"]));
+    assert!(answer.contains("bridge.yaml has no `admin`"), "{answer}");
+    let answer = said(&bridge(folder.path(), &["check", "-c", "option.yaml"]));
+    assert!(answer.contains("option.yaml"), "{answer}");
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
+        .arg("check")
+        .current_dir(folder.path())
+        .env("BRIDGE_CONFIG", "variable.yaml")
+        .output();
+    let answer = said(&output.unwrap());
+    assert!(answer.contains("variable.yaml"), "{answer}");
+}
+
+#[test]
+fn the_help_groups_the_commands_and_has_examples() {
+    let help = said(&bridge(Path::new("/"), &["--help"]));
+    // The demo is a feature, and its line is the only one that depends on the build.
+    let lines = help.lines().filter(|line| !line.starts_with("  demo"));
+    insta::assert_snapshot!("help", lines.collect::<Vec<_>>().join("\n"));
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::messages::PropertiesView;
 
 /// Selects dead letters. Each field narrows the selection. Without any field, it selects all of
 /// them.
-#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema, IntoParams)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct DeadLetterQuery {

@@ -1,0 +1,191 @@
+//! The options that several commands share, and the parsers of their values.
+
+pub(crate) mod filter;
+
+use std::env;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context as _;
+use bridge_config::{Config, ConfigErrors};
+use bridge_core::quantity::parse_duration;
+use bridge_dlq_admin::types::MAX_WAIT_SECONDS;
+use clap::Args;
+
+use crate::registry::registry;
+
+/// The heading in `--help` of the options that choose the bridge.
+pub(crate) const HEADING: &str = "Which bridge";
+
+const LOCAL_CONFIG: &str = "bridge.yaml";
+const SYSTEM_CONFIG: &str = "/etc/bridge/bridge.yaml";
+
+/// The help of `--config`: what the command takes from the file, and where it looks for the file.
+pub(crate) fn config_help(purpose: &str) -> String {
+    format!("{purpose} [env: BRIDGE_CONFIG=] [default: ./{LOCAL_CONFIG}, else {SYSTEM_CONFIG}]")
+}
+
+/// The configuration file: `given` on the command line, else `BRIDGE_CONFIG`, else the first
+/// default file that exists.
+fn find_config(given: Option<&Path>) -> Option<PathBuf> {
+    let defaults = [LOCAL_CONFIG, SYSTEM_CONFIG].map(PathBuf::from);
+    given
+        .map(Path::to_owned)
+        .or_else(|| env::var_os("BRIDGE_CONFIG").map(PathBuf::from))
+        .or_else(|| defaults.into_iter().find(|path| path.exists()))
+}
+
+/// The option that names the configuration file.
+#[derive(Debug, Args)]
+pub(crate) struct ConfigArgs {
+    #[arg(long, short, value_name = "FILE", help = config_help("The configuration file"))]
+    config: Option<PathBuf>,
+}
+
+impl ConfigArgs {
+    /// The file. If none exists, this is the last default, so that the error names it.
+    pub(crate) fn path(&self) -> PathBuf {
+        find_config(self.config.as_deref()).unwrap_or_else(|| SYSTEM_CONFIG.into())
+    }
+
+    /// Reads and checks the file.
+    pub(crate) fn load(&self) -> Result<Config, ConfigErrors> {
+        Ok(registry().load(&self.path())?.0)
+    }
+}
+
+/// The configuration file, given as an argument or as an option.
+#[derive(Debug, Args)]
+pub(crate) struct ConfigFileArgs {
+    /// The configuration file, in place of --config
+    #[arg(value_name = "FILE", conflicts_with = "config")]
+    file: Option<PathBuf>,
+    #[command(flatten)]
+    option: ConfigArgs,
+}
+
+impl ConfigFileArgs {
+    pub(crate) fn path(&self) -> PathBuf {
+        self.file.clone().unwrap_or_else(|| self.option.path())
+    }
+}
+
+/// The options that choose a running bridge, and the token for its admin API.
+#[derive(Debug, Args)]
+#[group(id = "connection")]
+pub(crate) struct ConnectionArgs {
+    #[arg(
+        long,
+        help_heading = HEADING,
+        value_name = "URL",
+        conflicts_with = "config",
+        help = "The address of the admin API, such as http://127.0.0.1:8080. The default is the \
+                address of `admin` in the configuration file [env: BRIDGE_ADMIN_URL=]"
+    )]
+    pub(crate) url: Option<String>,
+    #[arg(
+        long,
+        short,
+        help_heading = HEADING,
+        value_name = "FILE",
+        help = config_help(
+            "The configuration file of the bridge, with the address and the token of its admin \
+             API. The token is sent only to this address"
+        )
+    )]
+    pub(crate) config: Option<PathBuf>,
+    #[arg(
+        long,
+        help_heading = HEADING,
+        value_name = "FILE",
+        help = "A file with the admin token [env: BRIDGE_ADMIN_TOKEN= has the token itself]"
+    )]
+    pub(crate) token_file: Option<PathBuf>,
+    /// A PEM file with the certificate of the admin API, or of the authority that signed it. It
+    /// replaces the certificates that the operating system trusts
+    #[arg(long, value_name = "FILE", help_heading = HEADING)]
+    pub(crate) ca_file: Option<PathBuf>,
+    /// How long to wait while the bridge sends nothing, such as 500ms or 30s
+    #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = parse_timeout, help_heading = HEADING)]
+    pub(crate) timeout: Duration,
+}
+
+impl ConnectionArgs {
+    /// The configuration file, for commands that need the file itself.
+    pub(crate) fn config_file(&self) -> anyhow::Result<PathBuf> {
+        self.config_file_or("--config, or set")
+    }
+
+    /// The configuration file. The error suggests `options`, and then the variable.
+    pub(crate) fn config_file_or(&self, options: &str) -> anyhow::Result<PathBuf> {
+        find_config(self.config.as_deref()).with_context(|| {
+            format!(
+                "which bridge? Use {options} BRIDGE_CONFIG in the environment; there is no \
+                 ./{LOCAL_CONFIG} and no {SYSTEM_CONFIG}"
+            )
+        })
+    }
+}
+
+/// A running bridge, and whether to answer in JSON.
+#[derive(Debug, Args)]
+pub(crate) struct RemoteArgs {
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArgs,
+    /// Answer in JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// A running bridge, or a data folder that is read in its place.
+#[derive(Debug, Args)]
+pub(crate) struct SourceArgs {
+    /// Read this data folder (`data_dir` in the configuration) instead of asking a bridge. This
+    /// also works while a bridge uses the folder
+    #[arg(long, value_name = "FOLDER", conflicts_with = "connection", help_heading = HEADING)]
+    pub(crate) data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArgs,
+}
+
+/// The options that choose a data folder.
+#[derive(Debug, Args)]
+pub(crate) struct DataDirArgs {
+    /// The data folder. The default is `data_dir` in the configuration file
+    #[arg(long, value_name = "FOLDER", conflicts_with = "config")]
+    pub(crate) data_dir: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) config: ConfigArgs,
+}
+
+impl DataDirArgs {
+    pub(crate) fn path(&self) -> Result<PathBuf, ConfigErrors> {
+        match &self.data_dir {
+            Some(folder) => Ok(folder.clone()),
+            None => Ok(self.config.load()?.data_dir),
+        }
+    }
+}
+
+/// A data folder, and whether to answer in JSON.
+#[derive(Debug, Args)]
+pub(crate) struct InspectArgs {
+    #[command(flatten)]
+    pub(crate) folder: DataDirArgs,
+    /// Answer in JSON
+    #[arg(long)]
+    pub(crate) json: bool,
+}
+
+/// Parses the value of `--timeout`.
+pub(crate) fn parse_timeout(text: &str) -> Result<Duration, &'static str> {
+    let timeout = parse_duration(text).ok().filter(|time| !time.is_zero());
+    timeout.ok_or("write it with a unit, such as 500ms or 5s")
+}
+
+/// Parses the value of `--wait`.
+pub(crate) fn parse_wait(text: &str) -> Result<Duration, &'static str> {
+    let wait = parse_timeout(text).ok();
+    wait.filter(|wait| *wait <= Duration::from_secs(MAX_WAIT_SECONDS))
+        .ok_or("write it with a unit, such as 10s; the limit is 60s")
+}

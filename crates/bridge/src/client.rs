@@ -1,0 +1,15 @@
+//! The client of the admin API: for a running bridge, or for a data folder inside this process.
+//!
+//! A command gets an [`AdminClient`] from [`remote`] or [`local`], and works the same with both.
+
+mod admin;
+mod error;
+mod http;
+mod lines;
+pub(crate) mod local;
+pub(crate) mod remote;
+mod token;
+
+pub(crate) use admin::AdminClient;
+pub(crate) use error::Failure;
+pub(crate) use http::tls;

@@ -1,0 +1,173 @@
+//! Opens a data folder, and runs the admin API on it inside this process. So the commands have the
+//! same effects, limits and answers as with a running bridge.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use bridge_config::Config;
+use bridge_core::{Clock, Name, Store, SystemClock};
+use bridge_dlq_admin::{Described, Offline};
+use bridge_queue::{Holder, Journal, OpenError, ReadOnlyStore, Snapshot};
+use bridge_runtime::{AtRest, Trail};
+use bridge_service::{TRAIL, TrackedClock};
+
+use super::admin::{AdminClient, block_on};
+use super::error::Failure;
+use super::http::Client;
+use super::remote;
+use crate::args::{ConnectionArgs, DataDirArgs, SourceArgs};
+use crate::logging;
+use crate::output::{self, FolderStatus};
+use crate::registry::registry;
+
+/// How long a response may take. Reading a large folder from a slow disk can take minutes.
+const READ_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// The admin API on a data folder, before it starts.
+struct LocalServer<'a> {
+    folder: &'a Path,
+    described: Described,
+    store: Arc<dyn Store>,
+    clock: Arc<dyn Clock>,
+    timeout: Duration,
+    /// `None` if this process has locked the folder.
+    snapshot: Option<FolderStatus>,
+}
+
+/// Calls `command` with a client for the folder of `--data-dir`, or else for the running bridge.
+pub(crate) fn read_or_connect<T>(
+    args: &SourceArgs,
+    command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    match &args.data_dir {
+        Some(folder) => read(folder, None, command),
+        None => remote::connect(&args.connection, command),
+    }
+}
+
+/// Calls `command` with a client for a snapshot of `folder`, which a bridge may be using. `config`
+/// is the configuration of this bridge, if it is known.
+pub(crate) fn read<T>(
+    folder: &Path,
+    config: Option<&Config>,
+    command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let snapshot = match config.and_then(|config| config.shared_queue.as_ref()) {
+        None => Snapshot::of(folder)?,
+        // There may be only the trail.
+        Some(_) => Snapshot::of_any(folder)?,
+    };
+    let status = FolderStatus::of(&snapshot);
+    output::eprint(status.damage_warning())?;
+    let described = match config {
+        Some(config) => bridge_service::describe(config),
+        None => Described {
+            bridge: Name::parse("offline")?,
+            version: env!("CARGO_PKG_VERSION"),
+            routes: Vec::new(),
+            sessions: Vec::new(),
+        },
+    };
+    let server = LocalServer {
+        folder,
+        described,
+        store: Arc::new(ReadOnlyStore::new(snapshot)),
+        clock: Arc::new(SystemClock::new()),
+        timeout: READ_TIMEOUT,
+        snapshot: Some(status),
+    };
+    block_on(server.serve(command))
+}
+
+/// Calls `command` with a client that can change the data folder of the configuration. The folder
+/// is locked until this function returns.
+pub(crate) fn write<T>(
+    args: &ConnectionArgs,
+    command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let config = require_journal(registry().load(&args.config_file()?)?.0)?;
+    // Standard error gets the audit log, and the damage that is found when the journal is opened.
+    logging::start_unbuffered("warn".parse()?)?;
+    let journal = Arc::new(open_journal(&config)?);
+    let server = LocalServer {
+        folder: &config.data_dir,
+        described: bridge_service::describe(&config),
+        store: journal.clone(),
+        clock: Arc::new(TrackedClock::open(&config.data_dir)),
+        timeout: args.timeout,
+        snapshot: None,
+    };
+    let result = block_on(server.serve(command));
+    journal.close();
+    result
+}
+
+/// A snapshot of the journal, for commands that show what the admin API does not have.
+pub(crate) fn snapshot(args: &DataDirArgs) -> anyhow::Result<Snapshot> {
+    Ok(match &args.data_dir {
+        Some(folder) => Snapshot::of(folder)?,
+        None => Snapshot::of(&require_journal(args.config.load()?)?.data_dir)?,
+    })
+}
+
+impl LocalServer<'_> {
+    async fn serve<T>(
+        self,
+        command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        let holder = self.snapshot.as_ref().map(|status| &status.holder);
+        let is_written = holder.is_some_and(|holder| !matches!(holder, Holder::Nobody));
+        let trail = Trail::reading(&self.folder.join(TRAIL), is_written);
+        let at_rest = AtRest::over(
+            &self.described.routes,
+            self.store,
+            self.clock.clone(),
+            trail,
+        )?;
+        let user = format!("user {}, offline", rustix::process::getuid().as_raw());
+        let api = Arc::new(Offline::new(
+            user,
+            self.described,
+            at_rest.control(),
+            self.clock,
+        ));
+        let client = AdminClient {
+            http: Client::here(self.folder.to_owned(), api.clone(), self.timeout),
+            folder: self.snapshot,
+        };
+        let result = command(&client).await;
+        drop(client);
+        api.end().await;
+        let flushed = at_rest.end().await;
+        let value = result?;
+        flushed.context("the journal could not be flushed")?;
+        Ok(value)
+    }
+}
+
+/// Refuses a configuration whose messages wait in a database, unless there still is a journal.
+fn require_journal(config: Config) -> Result<Config, Failure> {
+    match &config.shared_queue {
+        Some(queue) if !Snapshot::exists(&config.data_dir) => Err(Failure::InDatabase {
+            database: queue.database.to_string(),
+        }),
+        _ => Ok(config),
+    }
+}
+
+fn open_journal(config: &Config) -> anyhow::Result<Journal> {
+    let folder = &config.data_dir;
+    match Journal::open_existing(folder, bridge_service::journal_options(config)) {
+        // As at a start of the bridge, damage is logged, and the damaged parts go to `quarantine/`.
+        Ok((journal, _)) => Ok(journal),
+        Err(OpenError::Locked { holder, .. }) => Err(Failure::AtWork {
+            folder: folder.clone(),
+            holder,
+        }
+        .into()),
+        Err(error) => Err(error)
+            .with_context(|| format!("cannot use the folder {} (data_dir)", folder.display())),
+    }
+}

@@ -1,0 +1,154 @@
+//! Finds a running bridge and its token, from the command line, the environment and the
+//! configuration file.
+
+use std::env;
+use std::fs::File;
+use std::io::Read as _;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, anyhow, bail};
+use bridge_config::{self as config, AdminAccess, AdminSecret};
+use bridge_transport::Secret;
+
+use super::admin::{AdminClient, block_on};
+use super::http::{Client, tls};
+use super::token::{TOKEN, Token, TokenSource};
+use crate::args::ConnectionArgs;
+use crate::exit::UsageError;
+use crate::place::Place;
+
+const URL: &str = "BRIDGE_ADMIN_URL";
+/// The largest token file that is read, in bytes. A longer token does not fit into an HTTP header.
+const MAX_TOKEN_FILE_BYTES: u64 = 4096;
+
+/// The configuration file has no `admin` section, so the bridge has no admin API.
+#[derive(Debug, thiserror::Error)]
+#[error("{} has no `admin`, so the bridge cannot be asked: add it, or use --url", .0.display())]
+pub(crate) struct AdminNotConfigured(PathBuf);
+
+/// Calls `command` with a client for the bridge that the options choose.
+pub(crate) fn connect<T>(
+    args: &ConnectionArgs,
+    command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    let http = client(args)?;
+    block_on(command(&AdminClient { http, folder: None }))
+}
+
+/// The configuration file of the bridge. `None` if a URL chooses the bridge, or if there is no file.
+pub(crate) fn config_file_in_use(args: &ConnectionArgs) -> Option<PathBuf> {
+    args.config_file()
+        .ok()
+        .filter(|_| matches!(url(args), Ok(None)))
+}
+
+fn client(args: &ConnectionArgs) -> anyhow::Result<Client> {
+    let (place, from_config) = place(args)?;
+    let token = token(args, &place, from_config)?;
+    let tls = match (place.encrypted, &args.ca_file) {
+        (true, ca) => Some(tls(ca.as_deref())?),
+        (false, None) => None,
+        (false, Some(_)) => {
+            let wrong = format!("--ca-file needs https, but {place} is not encrypted");
+            bail!(UsageError(wrong))
+        }
+    };
+    Ok(Client::new(place, token, tls, args.timeout))
+}
+
+/// The configuration file that named the bridge, if any, and the token in that file.
+type FromConfig = Option<(PathBuf, AdminSecret)>;
+
+/// The URL of the bridge, if one is given, and the option or variable that gives it. The command
+/// line comes before the environment.
+fn url(args: &ConnectionArgs) -> anyhow::Result<Option<(String, &'static str)>> {
+    if let Some(url) = &args.url {
+        return Ok(Some((url.clone(), "--url")));
+    }
+    if args.config.is_some() {
+        return Ok(None);
+    }
+    Ok(variable(URL)?.map(|url| (url, URL)))
+}
+
+fn place(args: &ConnectionArgs) -> anyhow::Result<(Place, FromConfig)> {
+    if let Some((url, from)) = url(args)? {
+        return Ok((of_url(&url, from)?, None));
+    }
+    let path = args.config_file_or(&format!("--url or --config, or set {URL} or"))?;
+    let access = config::admin(&path)?;
+    let AdminAccess {
+        listen,
+        encrypted,
+        token,
+    } = access.ok_or_else(|| AdminNotConfigured(path.clone()))?;
+    if listen.port() == 0 {
+        bail!(
+            "{} lets the operating system choose the port of the admin API: use --url",
+            path.display()
+        );
+    }
+    Ok((Place::of_listener(listen, encrypted), Some((path, token))))
+}
+
+fn of_url(url: &str, from: &str) -> anyhow::Result<Place> {
+    // The error does not repeat the URL, because it may contain a password.
+    Place::of_url(url).ok_or_else(|| {
+        let wrong = "is not the URL of an admin API: write it like http://127.0.0.1:8080";
+        UsageError(format!("{from} {wrong}")).into()
+    })
+}
+
+fn token(args: &ConnectionArgs, place: &Place, from_config: FromConfig) -> anyhow::Result<Token> {
+    let (text, source) = if let Some(path) = &args.token_file {
+        (read_token_file(path)?, TokenSource::File(path.clone()))
+    } else if let Some(text) = variable(TOKEN)? {
+        (Secret::new(text), TokenSource::Environment)
+    } else {
+        match from_config {
+            Some((_, AdminSecret::File(path))) => {
+                (read_token_file(&path)?, TokenSource::File(path))
+            }
+            Some((path, AdminSecret::Text(text))) => (text, TokenSource::Config(path)),
+            None => bail!(
+                "no token for {place}: use --token-file, or set {TOKEN} in the environment. The \
+                 token cannot be an argument, because everyone on the machine can see arguments"
+            ),
+        }
+    };
+    let usable = text.expose().chars().all(|c| c.is_ascii_graphic());
+    if text.expose().is_empty() || !usable {
+        bail!(
+            "{source} cannot be used: it is empty, or contains a space or a character that is not \
+             ASCII"
+        );
+    }
+    Ok(Token { text, source })
+}
+
+fn read_token_file(path: &Path) -> anyhow::Result<Secret> {
+    let unreadable = || format!("cannot read the token file {}", path.display());
+    let mut bytes = Vec::new();
+    File::open(path)
+        .and_then(|file| file.take(MAX_TOKEN_FILE_BYTES + 1).read_to_end(&mut bytes))
+        .with_context(unreadable)?;
+    if bytes.len() as u64 > MAX_TOKEN_FILE_BYTES {
+        bail!("{} is too large for a token", path.display());
+    }
+    let text = String::from_utf8(bytes);
+    // The original error would contain the bytes of the file.
+    let text = text.map_err(|_| anyhow!("{} is not text", path.display()))?;
+    let text = text.strip_suffix('\n').unwrap_or(&text);
+    Ok(Secret::new(
+        text.strip_suffix('\r').unwrap_or(text).to_owned(),
+    ))
+}
+
+fn variable(name: &str) -> anyhow::Result<Option<String>> {
+    match env::var(name) {
+        Ok(text) if text.is_empty() => Ok(None),
+        Ok(text) => Ok(Some(text)),
+        Err(env::VarError::NotPresent) => Ok(None),
+        Err(env::VarError::NotUnicode(_)) => bail!("{name} is not text"),
+    }
+}

@@ -1,0 +1,76 @@
+//! `mqtt-bridge check`: shows all errors of a configuration file at once.
+
+mod connect;
+
+use std::process::ExitCode;
+
+use clap::Args;
+
+use self::connect::ConnectArgs;
+use crate::args::ConfigFileArgs;
+use crate::exit;
+use crate::identities;
+use crate::output;
+use crate::registry::registry;
+
+/// The arguments of `mqtt-bridge check`.
+#[derive(Debug, Args)]
+pub(super) struct CheckArgs {
+    #[command(flatten)]
+    file: ConfigFileArgs,
+    /// Answer in JSON
+    #[arg(long)]
+    json: bool,
+    /// Treat warnings as errors
+    #[arg(long)]
+    deny_warnings: bool,
+    #[command(flatten)]
+    connect: ConnectArgs,
+}
+
+/// Checks the file, and with `--connect` also the brokers.
+pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
+    let (config, report) = registry().examine(&args.file.path());
+    let denied = args.deny_warnings && report.has_warnings();
+    let code = exit::status(config.is_some() && !denied);
+    if args.json {
+        let mut answer = report.to_json();
+        let brokers = config.as_ref().map(|config| args.connect.run(config));
+        let brokers = brokers.transpose()?.flatten();
+        let sessions = config.map(|config| identities::to_json(&config.identities));
+        answer.insert("sessions".to_owned(), sessions.into());
+        if let Some(brokers) = &brokers {
+            answer.insert("brokers".to_owned(), brokers.sessions_json());
+            let database = brokers.database_json();
+            answer.extend(database.map(|database| ("database".to_owned(), database)));
+        }
+        output::print_json(&answer)?;
+        let fine = brokers.is_none_or(|brokers| brokers.are_fine());
+        return Ok(if fine { code } else { ExitCode::FAILURE });
+    }
+    let paint = output::paint_stdout();
+    output::print(report.render(paint))?;
+    if config.is_some() && denied {
+        let refused = paint.red("refused");
+        let file = report.file();
+        output::print(format!(
+            "{refused}: {file}: --deny-warnings counts a warning as an error\n"
+        ))?;
+    } else if let Some(config) = config {
+        let (sessions, routes) = (config.sessions.len(), config.routes.len());
+        let bindings: usize = config.routes.iter().map(|route| route.bindings.len()).sum();
+        let ok = paint.green("ok");
+        output::print(format!(
+            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}\n{}",
+            report.file(),
+            identities::render(&config.identities)
+        ))?;
+        if let Some(brokers) = args.connect.run(&config)? {
+            output::print(brokers.render(paint))?;
+            if !brokers.are_fine() {
+                return Ok(ExitCode::FAILURE);
+            }
+        }
+    }
+    Ok(code)
+}

@@ -1,0 +1,292 @@
+//! `mqtt-bridge check --connect`: whether every session of a configuration can connect, subscribe and
+//! publish.
+
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use bridge_config::{Config, Paint, show_size};
+use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
+use bridge_postgres::{Connector, Failure};
+use bridge_service::session_use;
+use bridge_transport_kit::{BrokerLimits, ProbeReport};
+use clap::Args;
+use futures_util::future::{join, join_all};
+use serde_json::{Value, json};
+use tokio::time::timeout;
+
+use crate::output;
+
+/// How long the database may take to accept a connection.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// Replaces each wildcard in the topic of a test message.
+const LEVEL: &str = "bridge-check";
+
+/// The options of `mqtt-bridge check` that connect to the brokers.
+#[derive(Debug, Args)]
+pub(crate) struct ConnectArgs {
+    /// Also connect to every broker, with separate client ids: show how long each step takes, which
+    /// topic filters the broker grants, and its limits
+    #[arg(long)]
+    connect: bool,
+    /// Also publish an empty message for each topic filter of each binding, to learn whether the
+    /// broker accepts the topic. Subscribers of these topics receive the messages
+    #[arg(long, requires = "connect")]
+    publish: bool,
+}
+
+/// The results of all sessions, and of the database with the queue.
+pub(crate) struct ConnectReport {
+    sessions: Vec<SessionReport>,
+    database: Option<DatabaseReport>,
+}
+
+/// Whether the database with the queue can be reached.
+struct DatabaseReport {
+    place: String,
+    why_not: Option<String>,
+}
+
+/// The result of one session at one broker.
+struct SessionReport {
+    session: Name,
+    probe: ProbeReport,
+    /// Whether the topics were tried (`--publish`).
+    tried_topics: bool,
+}
+
+impl ConnectArgs {
+    /// Connects to every broker, if the command line asks for it.
+    pub(crate) fn run(&self, config: &Config) -> anyhow::Result<Option<ConnectReport>> {
+        if !self.connect {
+            return Ok(None);
+        }
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_all()
+            .build()
+            .context("cannot start connecting")?;
+        let sessions = config.sessions.iter().map(async |(name, session)| {
+            let (usage, tests) = (session_use(config, name), test_messages(config, name));
+            let probes = session.probe(&usage, &tests, self.publish).await;
+            probes.into_iter().map(|probe| SessionReport {
+                session: name.clone(),
+                probe,
+                tried_topics: self.publish,
+            })
+        });
+        let database = async {
+            let queue = config.shared_queue.as_ref()?;
+            let connector = Connector::new(queue.database.clone());
+            let connected = timeout(TIMEOUT, connector.connect(TIMEOUT, &())).await;
+            let connected = connected.unwrap_or(Err(Failure::TimedOut { after: TIMEOUT }));
+            Some(DatabaseReport {
+                place: queue.database.to_string(),
+                why_not: connected.err().map(|failure| failure.to_string()),
+            })
+        };
+        let (sessions, database) = runtime.block_on(join(join_all(sessions), database));
+        let sessions = sessions.into_iter().flatten().collect();
+        Ok(Some(ConnectReport { sessions, database }))
+    }
+}
+
+/// The test messages: one for each binding of the session and each topic filter of its route.
+fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
+    let mut tests = Vec::new();
+    for route in &config.routes {
+        for binding in route
+            .bindings
+            .iter()
+            .filter(|binding| binding.sink == *session)
+        {
+            for asked in &route.subscriptions {
+                let levels = asked.filter.levels().map(|level| match level {
+                    "+" | "#" => LEVEL,
+                    level => level,
+                });
+                let levels: Vec<_> = levels.collect();
+                let Ok(topic) = Topic::parse(&levels.join("/")) else {
+                    continue;
+                };
+                let context = TemplateContext {
+                    topic: &topic,
+                    session: &route.source,
+                    route: &route.name,
+                };
+                let Ok(target) = binding.topic.render(&context) else {
+                    continue;
+                };
+                let render = |(name, template): &(String, TextTemplate)| {
+                    Some((name.clone(), template.render(&context, &[]).ok()?))
+                };
+                let mut message = Message::new(target, Vec::new());
+                message
+                    .properties
+                    .user_properties
+                    .extend(binding.envelope.headers.iter().filter_map(render));
+                let parameters = binding
+                    .envelope
+                    .parameters
+                    .iter()
+                    .filter_map(render)
+                    .collect();
+                tests.push(Outgoing {
+                    message,
+                    parameters,
+                });
+            }
+        }
+    }
+    tests.sort_by_key(|test| test.message.topic.clone());
+    tests.dedup();
+    tests
+}
+
+impl SessionReport {
+    fn render(&self, out: &mut String, paint: Paint) {
+        let _ = writeln!(out, "{} {}", self.session, self.probe.server);
+        let steps = self.probe.steps.iter();
+        let steps = steps.map(|(step, took)| format!("{step} {:.1} ms", took.as_secs_f64() * 1e3));
+        let steps: Vec<_> = steps.collect();
+        let mut line = |name: &str, text: &str| {
+            // Writing into a String cannot fail.
+            let _ = writeln!(out, "  {name:<10} {text}");
+        };
+        line("steps", &steps.join(", "));
+        if let Some(limits) = &self.probe.limits {
+            line("limits", &render_limits(limits));
+        }
+        if let Some(why) = &self.probe.failure {
+            line("failed", &paint.red(&output::escape(why)));
+        }
+        for (filter, why) in &self.probe.filters {
+            let answer = match why {
+                None => paint.green("granted"),
+                Some(why) => paint.red(&format!("not granted: {}", output::escape(why))),
+            };
+            line("read", &format!("{filter}  {answer}"));
+        }
+        for (topic, why) in &self.probe.topics {
+            let answer = match why {
+                None if self.tried_topics => paint.green("accepted"),
+                None => "not tried: see --publish".to_owned(),
+                Some(why) => paint.red(&format!("refused: {}", output::escape(why))),
+            };
+            line("publish", &format!("{topic}  {answer}"));
+        }
+        for advice in &self.probe.advice {
+            line("advice", advice);
+        }
+    }
+
+    fn to_json(&self) -> Value {
+        let steps = self.probe.steps.iter();
+        let steps =
+            steps.map(|(step, took)| json!({ "step": step, "ms": took.as_secs_f64() * 1e3 }));
+        let limits = self.probe.limits;
+        let answers = |answers: &[(String, Option<String>)], asked: bool| -> Value {
+            let answers = answers.iter().map(|(topic, why)| {
+                let fine = asked.then_some(why.is_none());
+                json!({ "topic": topic, "granted": fine, "why": why })
+            });
+            answers.collect()
+        };
+        json!({
+            "session": self.session.as_str(),
+            "broker": self.probe.server,
+            "steps": steps.collect::<Vec<_>>(),
+            "connected": self.probe.failure.is_none(),
+            "why_not": self.probe.failure,
+            "limits": limits.map(|limits| json!({
+                "maximum_qos": limits.maximum_qos as u8,
+                "retain": limits.retain_available,
+                "receive_maximum": limits.receive_maximum,
+                "maximum_packet_size": limits.maximum_packet_size,
+                "wildcards": limits.wildcards_available,
+                "shared_subscriptions": limits.shared_available,
+                "keep_alive_seconds": limits.keep_alive,
+            })),
+            "reads": answers(&self.probe.filters, true),
+            "publishes": answers(&self.probe.topics, self.tried_topics),
+            "advice": self.probe.advice,
+        })
+    }
+}
+
+fn render_limits(limits: &BrokerLimits) -> String {
+    let mut text = format!("QoS up to {}", limits.maximum_qos as u8);
+    let _ = write!(text, ", {} messages at a time", limits.receive_maximum);
+    match limits.maximum_packet_size {
+        Some(size) => {
+            let _ = write!(text, ", packets up to {}", show_size(size.into()));
+        }
+        None => text.push_str(", packets of any size"),
+    }
+    let lacks = [
+        (limits.retain_available, "retained messages"),
+        (limits.wildcards_available, "wildcards"),
+        (limits.shared_available, "shared subscriptions"),
+    ];
+    for (there, what) in lacks {
+        if !there {
+            let _ = write!(text, ", no {what}");
+        }
+    }
+    if let Some(seconds) = limits.keep_alive {
+        let _ = write!(text, ", keep-alive {seconds}s");
+    }
+    text
+}
+
+impl ConnectReport {
+    /// Whether no session has a problem.
+    pub(crate) fn are_fine(&self) -> bool {
+        let database = self.database.as_ref();
+        self.sessions.iter().all(|report| report.probe.is_ok())
+            && database.is_none_or(|database| database.why_not.is_none())
+    }
+
+    /// The text for people.
+    pub(crate) fn render(&self, paint: Paint) -> String {
+        let mut out = String::new();
+        if let Some(DatabaseReport { place, why_not }) = &self.database {
+            let state = match why_not {
+                None => paint.green("can be reached"),
+                Some(why) => paint.red(&output::escape(why)),
+            };
+            // Writing into a String cannot fail.
+            let _ = writeln!(out, "\n{place}: {state}");
+        }
+        for report in &self.sessions {
+            out.push('\n');
+            report.render(&mut out, paint);
+        }
+        let bad = self
+            .sessions
+            .iter()
+            .filter(|report| !report.probe.is_ok())
+            .count();
+        if bad > 0 {
+            let label = paint.red("not ready:");
+            // Writing into a String cannot fail.
+            let _ = writeln!(
+                out,
+                "\n{label} {bad} of {} connections have a problem; if a topic is not authorized, check the ACL of \
+                 the broker",
+                self.sessions.len()
+            );
+        }
+        out
+    }
+
+    /// The sessions as JSON.
+    pub(crate) fn sessions_json(&self) -> Value {
+        self.sessions.iter().map(SessionReport::to_json).collect()
+    }
+
+    /// The database as JSON.
+    pub(crate) fn database_json(&self) -> Option<Value> {
+        let DatabaseReport { place, why_not } = self.database.as_ref()?;
+        Some(json!({ "place": place, "connected": why_not.is_none(), "why_not": why_not }))
+    }
+}

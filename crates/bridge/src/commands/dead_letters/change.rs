@@ -1,0 +1,335 @@
+//! Redrives and deletes dead letters, of a running bridge or in the data folder of a stopped one.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::bail;
+use bridge_core::Clock as _;
+use bridge_core::SystemClock;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{
+    DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, JobView, RedriveRequest,
+    RedriveResponse,
+};
+use bridge_runtime::{EntryId, MOST_AT_ONCE};
+use clap::Args;
+use serde_json::json;
+
+use super::confirm;
+use crate::args::filter::FilterArgs;
+use crate::args::{ConnectionArgs, HEADING, parse_wait};
+use crate::client::{AdminClient, Failure, local, remote};
+use crate::commands::jobs;
+use crate::exit::{self, UsageError};
+use crate::output::{self, Column, Text, format};
+
+/// The most dead letters that one call redrives or deletes. For more, the bridge makes a job that
+/// works slowly enough not to delay live messages.
+const JOB_THRESHOLD: u64 = 1_000;
+/// Up to this many results, each one has a line. If there are more, only failures have a line.
+const MAX_FULL_LISTING: usize = 100;
+
+/// The arguments that `redrive` and `delete` have in common.
+#[derive(Debug, Args)]
+struct ChangeArgs {
+    /// The ids of the dead letters, as `list` shows them, instead of a filter
+    #[arg(value_name = "ID", value_parser = parse_id, conflicts_with_all = ["filter", "all", "limit"])]
+    ids: Vec<EntryId>,
+    #[command(flatten)]
+    filter: FilterArgs,
+    /// All dead letters
+    #[arg(long, conflicts_with = "filter")]
+    all: bool,
+    /// At most this many of the matching dead letters, the oldest ones
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=10_000))]
+    limit: Option<u64>,
+    /// Do not ask for a confirmation
+    #[arg(long, short)]
+    yes: bool,
+    /// Do not wait for the end if the bridge makes a job of it
+    #[arg(long)]
+    detach: bool,
+    /// Answer in JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    connection: ConnectionArgs,
+    /// Change the data folder of the configuration file while no bridge runs. The whole file is
+    /// read. Redriven messages wait in their queues until the bridge starts
+    #[arg(
+        long,
+        help_heading = HEADING,
+        conflicts_with_all = ["url", "token_file", "ca_file", "detach"]
+    )]
+    offline: bool,
+}
+
+/// The arguments of `mqtt-bridge dead-letters redrive`.
+#[derive(Debug, Args)]
+pub(crate) struct RedriveArgs {
+    #[command(flatten)]
+    common: ChangeArgs,
+    /// Only show what would happen
+    #[arg(long)]
+    dry_run: bool,
+    /// Wait at most this long, such as 10s, for what becomes of each message. The limits are 60s
+    /// and 10,000 dead letters
+    #[arg(long, value_name = "DURATION", value_parser = parse_wait, conflicts_with = "offline")]
+    wait: Option<Duration>,
+}
+
+/// The arguments of `mqtt-bridge dead-letters delete`.
+#[derive(Debug, Args)]
+pub(crate) struct DeleteArgs {
+    #[command(flatten)]
+    common: ChangeArgs,
+    /// Only show how many dead letters would be deleted; `list` with the same filter shows them
+    #[arg(long, conflicts_with = "ids")]
+    dry_run: bool,
+}
+
+fn parse_id(text: &str) -> Result<EntryId, String> {
+    if Path::new(text).is_dir() {
+        return Err(
+            "this is a folder, not an id: choose a running bridge with --url or --config; if no \
+             bridge runs, use --offline with --config"
+                .to_owned(),
+        );
+    }
+    text.parse::<EntryId>().map_err(|why| why.to_string())
+}
+
+/// Redrives the chosen dead letters, in one call or as a job.
+pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
+    let common = &args.common;
+    let DeleteRequest {
+        ids,
+        filter,
+        limit,
+        confirm,
+        job,
+    } = common.request()?;
+    let dry_run = args.dry_run;
+    let request = RedriveRequest {
+        ids,
+        filter,
+        limit,
+        confirm,
+        dry_run,
+        job,
+    };
+    common.connect(async |client| {
+        if dry_run {
+            let render = |response| render_redrive(response, "would move");
+            return client
+                .print(api::redrive(&request, None), common.json, render)
+                .await;
+        }
+        let total = common.count(client, request.filter.as_ref()).await?;
+        let (letters, target) = (describe(total), client.target());
+        if !common.yes && !confirm::ask(&format!("Redrive {letters} of {target}"))? {
+            return nothing_done();
+        }
+        if args.wait.is_none() && common.needs_job(total) {
+            return common.start_job(client, api::redrive_job(request)).await;
+        }
+        if args.wait.is_some() && common.limit.is_none() && may_exceed(total, MOST_AT_ONCE as u64) {
+            bail!(
+                "--wait works for at most {MOST_AT_ONCE} dead letters, and {letters} match: use \
+                 --limit, or leave out --wait"
+            );
+        }
+        let render = |response| render_redrive(response, "moved");
+        client
+            .print(api::redrive(&request, args.wait), common.json, render)
+            .await
+    })
+}
+
+/// Deletes the chosen dead letters, in one call or as a job.
+pub(super) fn delete(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
+    let common = &args.common;
+    let request = common.request()?;
+    common.connect(async |client| {
+        let total = common.count(client, request.filter.as_ref()).await?;
+        let (letters, target) = (describe(total), client.target());
+        if args.dry_run && common.json {
+            return output::print_json(
+                &json!({ "would_delete": total.total, "is_exact": total.total_is_exact }),
+            );
+        }
+        if args.dry_run {
+            return output::print(format!("{letters} would be deleted\n"));
+        }
+        if !common.yes && !confirm::ask(&format!("Delete {letters} of {target} for good"))? {
+            return nothing_done();
+        }
+        if common.needs_job(total) {
+            return common.start_job(client, api::delete_job(request)).await;
+        }
+        client
+            .print(api::delete(&request), common.json, render_delete)
+            .await
+    })
+}
+
+impl ChangeArgs {
+    /// The chosen dead letters. A redrive chooses them with the same fields.
+    fn request(&self) -> Result<DeleteRequest, UsageError> {
+        let mut request = DeleteRequest::default();
+        if !self.ids.is_empty() {
+            request.ids = Some(self.ids.iter().map(ToString::to_string).collect());
+            return Ok(request);
+        }
+        let filter = self.filter.query(SystemClock::new().wall())?;
+        if filter == DeadLetterQuery::default() && !self.all {
+            let wrong = "which dead letters? Use ids, a filter such as --binding, or --all";
+            return Err(UsageError(wrong.to_owned()));
+        }
+        (request.filter, request.limit, request.confirm) = (Some(filter), self.limit, self.all);
+        Ok(request)
+    }
+
+    /// Calls `command` with a client for the running bridge, or for the data folder.
+    fn connect(
+        &self,
+        command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<ExitCode>,
+    ) -> anyhow::Result<ExitCode> {
+        if self.offline {
+            return local::write(&self.connection, command);
+        }
+        remote::connect(&self.connection, command)
+    }
+
+    /// How many dead letters are chosen: the ids, or those that match but at most `--limit`.
+    async fn count(
+        &self,
+        client: &AdminClient,
+        filter: Option<&DeadLetterQuery>,
+    ) -> Result<DeadLetterTotal, Failure> {
+        let exactly = |total| DeadLetterTotal {
+            total,
+            total_is_exact: true,
+        };
+        let Some(filter) = filter else {
+            return Ok(exactly(self.ids.len() as u64));
+        };
+        let matching = client.call(api::dead_letter_total(filter)).await?;
+        let limit = self.limit.filter(|limit| matching.total >= *limit);
+        Ok(limit.map_or(matching, exactly))
+    }
+
+    /// Whether these are too many for one call. Ids and a filter with a limit always fit.
+    fn needs_job(&self, total: DeadLetterTotal) -> bool {
+        self.ids.is_empty() && self.limit.is_none() && may_exceed(total, JOB_THRESHOLD)
+    }
+
+    /// Starts a job and waits until it ends. With `--detach`, only prints its id.
+    async fn start_job(
+        &self,
+        client: &AdminClient,
+        call: api::Call<JobView>,
+    ) -> anyhow::Result<ExitCode> {
+        if !self.detach {
+            return jobs::follow_to_end(client, client.call(call).await?, self.json).await;
+        }
+        let render = |job: JobView| {
+            let id = output::escape(&job.id);
+            format!("job {id} has begun: `mqtt-bridge jobs show {id}` shows its progress\n")
+        };
+        // The status 202 is no failure.
+        client.print(call, self.json, render).await?;
+        Ok(ExitCode::SUCCESS)
+    }
+}
+
+/// Whether the total is greater than `limit`, or may be greater because it is not exact.
+const fn may_exceed(total: DeadLetterTotal, limit: u64) -> bool {
+    !total.total_is_exact || total.total > limit
+}
+
+fn describe(total: DeadLetterTotal) -> String {
+    let least = if total.total_is_exact {
+        ""
+    } else {
+        "at least "
+    };
+    format!("{least}{}", format::count(total.total, "dead letter"))
+}
+
+fn nothing_done() -> anyhow::Result<ExitCode> {
+    output::eprint("nothing was done\n")?;
+    Ok(exit::status(false))
+}
+
+fn render_redrive(response: RedriveResponse, verb: &str) -> Text {
+    let shows_all = response.results.len() <= MAX_FULL_LISTING;
+    let (mut rows, mut verdicts) = (Vec::new(), BTreeMap::new());
+    for result in response.results {
+        let verdict = result.verdict.unwrap_or_default();
+        if !verdict.is_empty() {
+            *verdicts.entry(verdict.clone()).or_default() += 1;
+        }
+        let has_moved = matches!(result.outcome.as_str(), "moved" | "would_move");
+        let is_refused = matches!(verdict.as_str(), "refused" | "deferred" | "dropped");
+        if shows_all || !has_moved || is_refused {
+            let verdict = format::verdict(
+                &result.whereabouts.unwrap_or(verdict),
+                result.reason.as_ref(),
+            );
+            let again = result.dead_letter.unwrap_or_default();
+            rows.push([result.id, result.outcome, verdict, again]);
+        }
+    }
+    let mut text = Text::default();
+    let columns = ["id", "outcome", "verdict", "dead letter again"];
+    text.table(columns.map(Column::Left), rows);
+    let (moved, requested) = (response.moved as u64, response.requested as u64);
+    text.line(format::tally(moved, requested, verb, &verdicts));
+    text
+}
+
+fn render_delete(response: DeleteResponse) -> Text {
+    let shows_all = response.results.len() <= MAX_FULL_LISTING;
+    let results = response.results.into_iter();
+    let shown = results.filter(|result| shows_all || result.outcome != "deleted");
+    let mut text = Text::default();
+    let rows = shown.map(|result| [result.id, result.outcome]);
+    text.table(["id", "outcome"].map(Column::Left), rows);
+    text.line(format!(
+        "{} of {} deleted",
+        response.deleted, response.requested
+    ));
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn if_there_are_many_results_only_failures_have_a_line() {
+        let result = |id: u64, outcome: &str, verdict: Option<&str>| json!({ "id": format!("a~b~{id}"), "outcome": outcome, "verdict": verdict });
+        let mut results: Vec<_> = (1..=150).map(|id| result(id, "moved", None)).collect();
+        results.push(result(151, "queue_full", None));
+        results.push(result(152, "moved", Some("refused")));
+        let response = json!({ "requested": 152, "moved": 151, "results": results });
+        assert_eq!(
+            render_redrive(serde_json::from_value(response).unwrap(), "moved").as_str(),
+            "  id       outcome     verdict\n  a~b~151  queue_full\n  a~b~152  moved       refused\n\
+             151 of 152 moved: refused 1\n"
+        );
+    }
+
+    #[test]
+    fn a_deletion_has_no_empty_columns() {
+        let results = json!([{ "id": "a~b~1", "outcome": "deleted" }]);
+        let response = json!({ "requested": 1, "deleted": 1, "results": results });
+        assert_eq!(
+            render_delete(serde_json::from_value(response).unwrap()).as_str(),
+            "  id     outcome\n  a~b~1  deleted\n1 of 1 deleted\n"
+        );
+    }
+}

@@ -1,0 +1,150 @@
+//! `mqtt-bridge dead-letters list`.
+
+use std::process::ExitCode;
+
+use bridge_core::Clock as _;
+use bridge_core::SystemClock;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{DeadLetterQuery, DeadLetterTotal, DeadLetterView};
+use clap::Args;
+use serde_json::json;
+
+use crate::args::SourceArgs;
+use crate::args::filter::FilterArgs;
+use crate::client::{AdminClient, local};
+use crate::output::{self, Column, Table, Text, format};
+
+/// The arguments of `mqtt-bridge dead-letters list`.
+#[derive(Debug, Args)]
+pub(crate) struct ListArgs {
+    #[command(flatten)]
+    source: SourceArgs,
+    #[command(flatten)]
+    filter: FilterArgs,
+    /// Show at most this many
+    #[arg(long, value_name = "COUNT", default_value_t = 50)]
+    limit: usize,
+    /// Show all of them
+    #[arg(long, conflicts_with = "limit")]
+    all: bool,
+    /// Answer in JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// Lists dead letters page by page, the newest first.
+pub(super) fn run(args: &ListArgs) -> anyhow::Result<ExitCode> {
+    let query = args.filter.query(SystemClock::new().wall())?;
+    local::read_or_connect(&args.source, async |client| {
+        list(client, args, &query).await
+    })
+}
+
+async fn list(
+    client: &AdminClient,
+    args: &ListArgs,
+    query: &DeadLetterQuery,
+) -> anyhow::Result<ExitCode> {
+    let mut table = Table::new([
+        Column::Left("id"),
+        Column::Left("given up"),
+        Column::Left("reason"),
+        Column::Right("attempts"),
+        Column::Right("payload"),
+        Column::Left("topic"),
+    ]);
+    let limit = if args.all { usize::MAX } else { args.limit };
+    let (mut shown, mut unreadable, mut cursor) = (0, Vec::new(), None);
+    let mut total = DeadLetterTotal::default();
+    if args.json {
+        output::print("{\"dead_letters\":[")?;
+    } else if let Some(folder) = &client.folder {
+        output::print(folder.header())?;
+    }
+    loop {
+        let call = api::dead_letters(query, limit - shown, cursor.as_deref());
+        let mut page = client.call(call).await?;
+        page.items.truncate(limit - shown);
+        if shown == 0 || page.total_is_exact {
+            (total.total, total.total_is_exact) = (page.total, page.total_is_exact);
+        }
+        output::print(if args.json {
+            let lines = page.items.iter().zip(shown..).map(|(letter, index)| {
+                let comma = if index == 0 { "" } else { "," };
+                output::escape_json(&format!("{comma}\n{}", json!(letter)))
+            });
+            lines.collect()
+        } else {
+            table.render(page.items.iter().map(row))
+        })?;
+        shown += page.items.len();
+        unreadable.extend(page.unreadable);
+        cursor = page.next;
+        if cursor.is_none() || shown == limit {
+            break;
+        }
+    }
+    if client.folder.is_some() && !total.total_is_exact {
+        // A longer search in a folder delays no bridge.
+        total = client.call(api::dead_letter_total(query)).await?;
+    }
+    if !args.json {
+        return output::print(footer(shown, total, &unreadable));
+    }
+    let DeadLetterTotal {
+        total,
+        total_is_exact,
+    } = total;
+    let rest = match &client.folder {
+        None => {
+            json!({ "total": total, "total_is_exact": total_is_exact, "unreadable": unreadable })
+        }
+        Some(folder) => json!({
+            "bridge": folder.holder_json(),
+            "undamaged": folder.undamaged,
+            "total": total,
+            "total_is_exact": total_is_exact,
+            "unreadable": unreadable.len(),
+        }),
+    };
+    // These fields continue the object that began before the first page.
+    output::print(output::escape_json(
+        &format!("\n]{rest}\n").replacen('{', ",", 1),
+    ))
+}
+
+fn row(letter: &DeadLetterView) -> [String; 6] {
+    [
+        letter.id.clone(),
+        letter.last_refusal.clone(),
+        letter.reason.clone(),
+        letter.attempts.to_string(),
+        format::size(letter.payload_bytes),
+        format::topics(&letter.topic, letter.destination_topic.as_ref()),
+    ]
+}
+
+/// The lines below a list.
+fn footer(shown: usize, total: DeadLetterTotal, unreadable: &[String]) -> Text {
+    let mut text = Text::default();
+    if shown == 0 && total.total == 0 {
+        text.line("no dead letters");
+    } else if total.total > shown as u64 {
+        let least = if total.total_is_exact {
+            ""
+        } else {
+            "at least "
+        };
+        text.line(format!(
+            "{shown} of {least}{}; more with --limit or --all",
+            total.total
+        ));
+    }
+    if !unreadable.is_empty() {
+        let (count, ids) = (unreadable.len(), unreadable.join(" "));
+        text.line(format!(
+            "{count} cannot be read because the disk has lost them; you can delete them: {ids}"
+        ));
+    }
+    text
+}

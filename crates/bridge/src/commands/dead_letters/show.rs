@@ -1,0 +1,170 @@
+//! `mqtt-bridge dead-letters show`.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use bridge_core::MessageId;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{DeadLetterDetail, DeadLetterQuery, DeadLetterView, PropertiesView};
+use bridge_runtime::EntryId;
+use clap::Args;
+use serde_json::json;
+
+use crate::args::SourceArgs;
+use crate::args::filter::DeadLetterId;
+use crate::client::{AdminClient, local};
+use crate::output::{self, FolderStatus, Text, format};
+
+/// The arguments of `mqtt-bridge dead-letters show`.
+#[derive(Debug, Args)]
+pub(crate) struct ShowArgs {
+    /// The id of the dead letter, as `list` shows it, or the id of its message
+    id: DeadLetterId,
+    #[command(flatten)]
+    source: SourceArgs,
+    /// Show the payload in hexadecimal, even if it is text
+    #[arg(long)]
+    hex: bool,
+    /// Print only the payload, unchanged, for a file or a pipe
+    #[arg(long, conflicts_with_all = ["hex", "json"])]
+    raw: bool,
+    /// Answer in JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// Shows one dead letter, or all dead letters of one message.
+pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
+    local::read_or_connect(&args.source, async |client| {
+        let letters = fetch(client, args).await?;
+        let Some(first) = letters.first() else {
+            let id = &args.id;
+            return output::fail(&output::escape(&match &args.source.data_dir {
+                Some(folder) => format!("there is no dead letter {id} in {}", folder.display()),
+                None => {
+                    format!("there is no dead letter {id}; it may have been redriven or deleted")
+                }
+            }));
+        };
+        let (payload, folder) = (STANDARD.decode(&first.payload)?, client.folder.as_ref());
+        if args.raw {
+            return output::print(payload);
+        }
+        if args.json {
+            let mut answer = BTreeMap::from([("dead_letters", json!(letters))]);
+            answer.extend(folder.map(|folder| ("bridge", folder.holder_json())));
+            return output::print_json(&answer);
+        }
+        let mut text = folder.map(FolderStatus::header).unwrap_or_default();
+        text.field("message", &first.summary.message_id);
+        if let Some(cause) = &first.summary.cause {
+            text.field("redriven from", &cause.message_id);
+            text.field("redrives", cause.redrives);
+        }
+        for letter in &letters {
+            add_refusal(&mut text, &letter.summary);
+        }
+        add_message(&mut text, &first.summary, &first.properties);
+        let body = match std::str::from_utf8(&payload) {
+            Ok(body) if !args.hex => output::escape_lines(body),
+            _ => format::hex(&payload),
+        };
+        for line in body.lines() {
+            text.raw(format!("    {line}\n"));
+        }
+        output::print(text)
+    })
+}
+
+async fn fetch(client: &AdminClient, args: &ShowArgs) -> anyhow::Result<Vec<DeadLetterDetail>> {
+    let ids = match &args.id {
+        DeadLetterId::Entry(id) => vec![id.clone()],
+        DeadLetterId::Message(id) => ids_of_message(client, *id).await?,
+    };
+    let mut letters = Vec::new();
+    for id in ids {
+        match client.call(api::dead_letter(&id)).await {
+            Err(failure) if failure.status() == Some(404) => continue,
+            letter => letters.push(letter?),
+        }
+        if args.raw {
+            // All dead letters of a message have the same payload, and the audit log has a line for
+            // each one that is read.
+            break;
+        }
+    }
+    Ok(letters)
+}
+
+/// The ids of all dead letters of one message. Each binding can have one.
+async fn ids_of_message(client: &AdminClient, id: MessageId) -> anyhow::Result<Vec<EntryId>> {
+    let query = DeadLetterQuery {
+        message_id: Some(id.to_string()),
+        ..DeadLetterQuery::default()
+    };
+    let (mut ids, mut cursor) = (Vec::new(), None);
+    loop {
+        let page = client
+            .call(api::dead_letters(&query, usize::MAX, cursor.as_deref()))
+            .await?;
+        for letter in page.items {
+            ids.push(letter.id.parse()?);
+        }
+        cursor = page.next;
+        if cursor.is_none() {
+            return Ok(ids);
+        }
+    }
+}
+
+/// Adds why one binding has given up the message.
+fn add_refusal(text: &mut Text, letter: &DeadLetterView) {
+    text.field("dead letter", &letter.id);
+    let note = match letter.configured {
+        Some(false) => " (not in the running configuration)",
+        _ => "",
+    };
+    text.field(
+        "  binding",
+        format!("{}/{}{note}", letter.route, letter.binding),
+    );
+    let code = letter.code.map(|code| format!(" (0x{code:02x})"));
+    text.field(
+        "  reason",
+        letter.reason.clone() + &code.unwrap_or_default(),
+    );
+    text.optional("  the broker said", letter.reason_string.as_ref());
+    text.field("  first refusal", &letter.first_refusal);
+    text.field("  last refusal", &letter.last_refusal);
+    text.field("  attempts", letter.attempts);
+    text.optional("  replica", letter.replica.as_ref());
+    text.optional("  topic there", letter.destination_topic.as_ref());
+}
+
+/// Adds everything about the message, up to the size of its payload.
+fn add_message(text: &mut Text, letter: &DeadLetterView, properties: &PropertiesView) {
+    text.field(
+        "received",
+        format!("{} from {}", letter.received, letter.session),
+    );
+    text.field("topic", &letter.topic);
+    text.field("QoS", letter.qos);
+    text.field("retain", if letter.retain { "yes" } else { "no" });
+    let expiry = |seconds| format!("{seconds}s after it was received");
+    text.optional("message expiry", properties.message_expiry.map(expiry));
+    let encoding = |format| if format == 1 { "UTF-8" } else { "bytes" };
+    text.optional("payload format", properties.payload_format.map(encoding));
+    text.optional("content type", properties.content_type.as_ref());
+    text.optional("response topic", properties.response_topic.as_ref());
+    if let Some(base64) = &properties.correlation_data {
+        let bytes = STANDARD.decode(base64).unwrap_or_default();
+        let digits: Vec<String> = bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+        text.field("correlation data", digits.join(" "));
+    }
+    for (name, value) in &properties.user_properties {
+        text.field("user property", format!("{name} = {value}"));
+    }
+    text.field("payload", format::size(letter.payload_bytes));
+}

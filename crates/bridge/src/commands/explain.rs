@@ -1,0 +1,434 @@
+//! `mqtt-bridge explain`: shows which routes take a topic, and where they send it.
+
+use std::fmt::Write as _;
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use bridge_config::{Config, Paint, is_credential_header, show_duration, show_size};
+use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter};
+use bridge_runtime::{
+    BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
+    RouteSpec,
+};
+use bridge_service::session_use;
+use bridge_transport_kit::SessionInfo;
+use clap::Args;
+use serde_json::{Value, json};
+
+use crate::args::ConfigArgs;
+use crate::{exit, output};
+
+/// The arguments of `mqtt-bridge explain`.
+#[derive(Debug, Args)]
+pub(super) struct ExplainArgs {
+    /// The topic of a message
+    topic: String,
+    #[command(flatten)]
+    config: ConfigArgs,
+    /// Only routes that read from this session
+    #[arg(long, value_name = "NAME")]
+    session: Option<Name>,
+    /// Answer in JSON
+    #[arg(long)]
+    json: bool,
+}
+
+/// Explains the topic. The exit status is 1 if no route takes it.
+pub(super) fn run(args: &ExplainArgs) -> anyhow::Result<ExitCode> {
+    let config = args.config.load()?;
+    let session = args.session.as_ref();
+    if let Some(session) = session
+        && !config.sessions.contains_key(session)
+    {
+        anyhow::bail!(
+            "there is no session `{session}` in {}",
+            args.config.path().display()
+        );
+    }
+    let topic = Topic::parse(&args.topic)
+        .with_context(|| format!("`{}` is not the topic of one message", args.topic))?;
+    let explanation = Explanation::of(&config, &topic, session);
+    if args.json {
+        output::print_json(&explanation.to_json())?;
+    } else {
+        output::print(explanation.render(output::paint_stdout()))?;
+    }
+    Ok(exit::status(!explanation.is_empty()))
+}
+
+/// The routes that take a message, and what each binding does with it.
+struct Explanation<'a> {
+    config: &'a Config,
+    topic: &'a Topic,
+    /// The value of `--session`.
+    session: Option<&'a Name>,
+    taken: Vec<RouteMatch<'a>>,
+}
+
+/// A route that takes the topic.
+struct RouteMatch<'a> {
+    route: &'a RouteSpec,
+    /// The topic filters of the route that match the topic.
+    filters: Vec<String>,
+    bindings: Vec<BindingMatch<'a>>,
+}
+
+/// A binding of a route that takes the topic.
+struct BindingMatch<'a> {
+    binding: &'a BindingSpec,
+    /// The topic at the destination, or why the topic template gives none.
+    topic: Result<Topic, String>,
+    /// The parameters and the headers, for a message that has no headers of its own.
+    parameters: Vec<(String, String)>,
+    headers: Vec<(String, String)>,
+}
+
+impl<'a> Explanation<'a> {
+    /// Explains `topic`. With `session`, only routes that read from this session count.
+    fn of(config: &'a Config, topic: &'a Topic, session: Option<&'a Name>) -> Self {
+        let taken = config
+            .routes
+            .iter()
+            .filter(|route| session.is_none_or(|session| route.source == *session))
+            .filter_map(|route| RouteMatch::of(route, topic))
+            .collect();
+        Self {
+            config,
+            topic,
+            session,
+            taken,
+        }
+    }
+
+    /// Whether no route takes the topic.
+    fn is_empty(&self) -> bool {
+        self.taken.is_empty()
+    }
+
+    fn info(&self, name: &Name) -> SessionInfo {
+        let roles = session_use(self.config, name).roles;
+        let session = self.config.sessions.get(name);
+        session
+            .map(|session| session.info(roles))
+            .unwrap_or_default()
+    }
+
+    fn broker(&self, session: &Name) -> String {
+        self.info(session).urls.join(", ")
+    }
+
+    /// The text for people.
+    fn render(&self, paint: Paint) -> String {
+        let mut out = String::new();
+        // Writing into a String cannot fail.
+        if self.is_empty() {
+            let _ = writeln!(out, "no route takes {}", self.topic);
+            let routes = self.config.routes.iter();
+            let asked = |route: &&RouteSpec| self.session.is_none_or(|s| route.source == *s);
+            for route in routes.filter(asked) {
+                let filters: Vec<_> = route
+                    .subscriptions
+                    .iter()
+                    .map(|s| s.filter.as_str())
+                    .collect();
+                let except: Vec<_> = route.except.iter().map(TopicFilter::as_str).collect();
+                let except = if except.is_empty() {
+                    String::new()
+                } else {
+                    format!(", except {}", except.join(", "))
+                };
+                let _ = writeln!(
+                    out,
+                    "  {} takes {} from {}{except}",
+                    route.name,
+                    filters.join(", "),
+                    route.source
+                );
+            }
+        }
+        for taken in &self.taken {
+            let route = taken.route;
+            let _ = writeln!(
+                out,
+                "{} {} from {} ({}), subscribed with {}; acknowledged {}",
+                paint.bold(&format!("{}:", route.name)),
+                self.topic,
+                route.source,
+                self.broker(&route.source),
+                taken.filters.join(" and "),
+                acknowledged(route.mode),
+            );
+            for BindingMatch {
+                binding,
+                topic,
+                parameters,
+                headers,
+            } in &taken.bindings
+            {
+                let sink = self.info(&binding.sink);
+                let published = match topic {
+                    Ok(topic) => paint.green(topic.as_str()),
+                    Err(why) => paint.red(&format!("cannot be published: {why}")),
+                };
+                let _ = writeln!(
+                    out,
+                    "  {} {published}",
+                    paint.bold(&format!("{} →", binding.name)),
+                );
+                let _ = writeln!(
+                    out,
+                    "      to {} ({}), {}, {}",
+                    binding.sink,
+                    self.broker(&binding.sink),
+                    if sink.has_qos {
+                        format!("{}, {}", qos(binding), retain(binding))
+                    } else {
+                        format!(
+                            "{}, up to {} attempts",
+                            sink.transport, binding.max_attempts
+                        )
+                    },
+                    match binding.max_in_flight.get() {
+                        1 => "one at a time".to_owned(),
+                        window => format!("up to {window} in flight"),
+                    },
+                );
+                for (name, value) in parameters {
+                    let _ = writeln!(out, "      {name}: {value}");
+                }
+                for (name, value) in headers {
+                    let _ = writeln!(out, "      header {name}: {value}");
+                }
+                if !matches!(route.mode, DeliveryMode::DirectHold { .. }) {
+                    let _ = writeln!(
+                        out,
+                        "      queue of up to {} messages or {}, then {}; {} {}",
+                        binding.queue.max_entries,
+                        show_size(binding.queue.max_bytes),
+                        on_full(binding).replace('_', " "),
+                        match binding.queue.max_age {
+                            Some(most) => format!(
+                                "a message that is older than {} or expired",
+                                show_duration(most)
+                            ),
+                            None => "an expired message".to_owned(),
+                        },
+                        match binding.on_expired {
+                            OnExpired::Drop => "is dropped",
+                            OnExpired::DeadLetter => "becomes a dead letter",
+                        },
+                    );
+                    let _ = writeln!(
+                        out,
+                        "      not authorized while queued: tried again every {} for {}, up to {} messages or {}",
+                        show_duration(binding.deferral.retry_interval),
+                        show_duration(binding.deferral.window),
+                        binding.deferral.max_entries,
+                        show_size(binding.deferral.max_bytes),
+                    );
+                }
+                if let Some(late) = catch_up(binding) {
+                    let _ = writeln!(out, "      after an outage: {late}");
+                }
+                if let Some(hops) = binding.max_hops {
+                    let _ = writeln!(out, "      becomes a dead letter after {hops} bridges");
+                }
+                let _ = writeln!(
+                    out,
+                    "      up to {} dead letters or {}, then {}",
+                    binding.dead_letters.max_entries,
+                    show_size(binding.dead_letters.max_bytes),
+                    on_dead_letters_full(binding).replace('_', " "),
+                );
+            }
+        }
+        out
+    }
+
+    /// The same as JSON.
+    fn to_json(&self) -> Value {
+        let routes: Vec<Value> = self.taken.iter().map(|taken| self.route(taken)).collect();
+        json!({ "topic": self.topic.as_str(), "routes": routes })
+    }
+
+    fn route(&self, taken: &RouteMatch<'_>) -> Value {
+        let route = taken.route;
+        let queued = !matches!(route.mode, DeliveryMode::DirectHold { .. });
+        let bindings: Vec<Value> = taken
+            .bindings
+            .iter()
+            .map(
+                |BindingMatch {
+                     binding,
+                     topic,
+                     parameters,
+                     headers,
+                 }| {
+                    json!({
+                        "binding": binding.name.as_str(),
+                        "session": binding.sink.as_str(),
+                        "broker": self.broker(&binding.sink),
+                        "topic": topic.as_ref().ok().map(Topic::as_str),
+                        "problem": topic.as_ref().err(),
+                        "qos": binding.qos.map_or(json!("keep"), |qos| json!(qos as u8)),
+                        "retain": match binding.retain {
+                            RetainPolicy::Keep => "keep",
+                            RetainPolicy::Always => "always",
+                            RetainPolicy::Never => "never",
+                        },
+                        "max_in_flight": binding.max_in_flight,
+                        "queue": queued.then(|| json!({
+                            "max_entries": binding.queue.max_entries,
+                            "max_bytes": binding.queue.max_bytes,
+                            "on_full": on_full(binding),
+                            "max_age": binding.queue.max_age.map(show_duration),
+                        })),
+                        "deferred": queued.then(|| json!({
+                            "window": show_duration(binding.deferral.window),
+                            "retry_interval": show_duration(binding.deferral.retry_interval),
+                            "max_entries": binding.deferral.max_entries,
+                            "max_bytes": binding.deferral.max_bytes,
+                        })),
+                        "dead_letters": {
+                            "max_entries": binding.dead_letters.max_entries,
+                            "max_bytes": binding.dead_letters.max_bytes,
+                            "on_full": on_dead_letters_full(binding),
+                        },
+                        "catch_up": {
+                            "rate": binding.catch_up.rate.map(|rate| format!("{rate}/s")),
+                            "order": match binding.catch_up.order {
+                                CatchUpOrder::OldestFirst => "oldest_first",
+                                CatchUpOrder::LiveFirst => "live_first",
+                            },
+                        },
+                        "max_hops": binding.max_hops,
+                        "max_attempts": binding.max_attempts,
+                        "parameters": parameters.iter().cloned().collect::<Value>(),
+                        "headers": headers.iter().cloned().collect::<Value>(),
+                        "on_expired": match binding.on_expired {
+                            OnExpired::Drop => "drop",
+                            OnExpired::DeadLetter => "dead_letter",
+                        },
+                    })
+                },
+            )
+            .collect();
+        json!({
+            "route": route.name.as_str(),
+            "session": route.source.as_str(),
+            "broker": self.broker(&route.source),
+            "filters": taken.filters,
+            "delivery": match route.mode {
+                DeliveryMode::StoreAndForward => "store_and_forward",
+                DeliveryMode::Outbox => "outbox",
+                DeliveryMode::DirectHold { .. } => "direct_hold",
+            },
+            "bindings": bindings,
+        })
+    }
+}
+
+/// How a binding sends its waiting messages after an outage. `None` if `catch_up` is not
+/// configured.
+fn catch_up(binding: &BindingSpec) -> Option<String> {
+    let rate = binding.catch_up.rate;
+    let rate = rate.map(|rate| format!("at most {rate} waiting messages per second"));
+    let live = binding.catch_up.order == CatchUpOrder::LiveFirst;
+    let order = live.then(|| "new messages go first".to_owned());
+    let both: Vec<_> = rate.into_iter().chain(order).collect();
+    (!both.is_empty()).then(|| both.join(", "))
+}
+
+impl<'a> RouteMatch<'a> {
+    fn of(route: &'a RouteSpec, topic: &Topic) -> Option<Self> {
+        if !route.takes(topic) {
+            return None;
+        }
+        let filters: Vec<String> = route
+            .subscriptions
+            .iter()
+            .filter(|subscription| subscription.filter.matches(topic))
+            .map(|subscription| subscription.filter.to_string())
+            .collect();
+        let context = TemplateContext {
+            topic,
+            session: &route.source,
+            route: &route.name,
+        };
+        let render = |(name, template): &(String, TextTemplate)| {
+            let value = match template.render(&context, &[]) {
+                _ if is_credential_header(name) && template.constant().is_some() => {
+                    "•••".to_owned()
+                }
+                Ok(value) => value,
+                Err(why) => format!("cannot be filled in: {why}"),
+            };
+            (name.clone(), value)
+        };
+        let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
+        let bindings = route
+            .bindings
+            .iter()
+            .map(|binding| BindingMatch {
+                binding,
+                topic: binding.topic.render(&context).map_err(|e| e.to_string()),
+                parameters: binding.envelope.parameters.iter().map(render).collect(),
+                headers: binding
+                    .envelope
+                    .headers
+                    .iter()
+                    .map(render)
+                    .chain(binding.envelope.id_header.iter().map(id))
+                    .collect(),
+            })
+            .collect();
+        Some(Self {
+            route,
+            filters,
+            bindings,
+        })
+    }
+}
+
+fn acknowledged(mode: DeliveryMode) -> String {
+    match mode {
+        DeliveryMode::StoreAndForward => {
+            "when each destination has accepted it, or it is on disk".to_owned()
+        }
+        DeliveryMode::Outbox => "when it is on disk".to_owned(),
+        DeliveryMode::DirectHold { send_retry_budget } => format!(
+            "when each destination has accepted it; without success it stays at the source after {}",
+            show_duration(send_retry_budget)
+        ),
+    }
+}
+
+fn qos(binding: &BindingSpec) -> String {
+    match binding.qos {
+        None => "QoS unchanged".to_owned(),
+        Some(qos) => format!("QoS {qos}"),
+    }
+}
+
+fn retain(binding: &BindingSpec) -> &'static str {
+    match binding.retain {
+        RetainPolicy::Keep => "retain flag unchanged",
+        RetainPolicy::Always => "retained",
+        RetainPolicy::Never => "not retained",
+    }
+}
+
+fn on_dead_letters_full(binding: &BindingSpec) -> &'static str {
+    match binding.dead_letters.on_full {
+        OnDeadLettersFull::DiscardNewest => "discard_newest",
+        OnDeadLettersFull::Hold => "hold",
+    }
+}
+
+fn on_full(binding: &BindingSpec) -> &'static str {
+    match binding.queue.on_full {
+        OnFull::Backpressure => "backpressure",
+        OnFull::DropOldest => "drop_oldest",
+        OnFull::DropNewest => "drop_newest",
+    }
+}

@@ -1,0 +1,110 @@
+//! `mqtt-bridge health`: asks the monitor listener of a running bridge. This is the health check for
+//! containers whose image has no HTTP client.
+
+mod exchange;
+
+use std::net::SocketAddr;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, bail};
+use bridge_config as config;
+use clap::{Args, ValueEnum};
+
+use self::exchange::Answer;
+use crate::args::{ConfigArgs, parse_timeout};
+use crate::output;
+use crate::place::Place;
+
+/// The arguments of `mqtt-bridge health`.
+#[derive(Debug, Args)]
+pub(crate) struct HealthArgs {
+    /// The address of the monitor listener, such as `http://127.0.0.1:9090`. The default is the
+    /// address of `monitor` in the configuration file
+    #[arg(long, value_name = "URL")]
+    url: Option<String>,
+    #[command(flatten)]
+    config: ConfigArgs,
+    /// What has to be ready
+    #[arg(long, value_enum, default_value = "subscribed")]
+    level: Level,
+    /// How long the answer may take, such as 500ms or 5s
+    #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_timeout)]
+    timeout: Duration,
+}
+
+/// The levels of `/readyz`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Level {
+    /// The service has started and is not stopping
+    Live,
+    /// Every source is connected
+    Connected,
+    /// Every source has granted every subscription
+    Subscribed,
+    /// Every destination is connected as well, and no queue is blocked
+    Full,
+}
+
+/// Asks the monitor. The exit status is 0 if the bridge is ready at that level, else 1.
+pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
+    let monitor = match &args.url {
+        Some(url) => of_url(url)?,
+        None => of_config(args, config::monitor(&args.config.path())?)?,
+    };
+    let level = args.level.to_possible_value().unwrap_or_default();
+    let path = format!("/readyz?level={}", level.get_name());
+    let host = monitor.authority();
+    let addresses = monitor
+        .addresses()
+        .with_context(|| format!("cannot find the address of {monitor}"))?;
+    let Answer { status, body } = exchange::get(&addresses, &host, &path, args.timeout)
+        .with_context(|| format!("no answer from the bridge at {host}"))?;
+    if status == 200 {
+        return output::print(format!("{body}\n"));
+    }
+    if status == 404 {
+        bail!("{monitor} is not the monitor of a bridge: it does not know /readyz");
+    }
+    output::print(format!("not ready (HTTP {status}): {body}\n"))?;
+    Ok(ExitCode::FAILURE)
+}
+
+fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<Place> {
+    let path = args.config.path();
+    let file = path.display();
+    let Some(listen) = listen else {
+        bail!("{file} has no `monitor`, so the bridge cannot be asked: add it, or use --url");
+    };
+    if listen.port() == 0 {
+        bail!("{file} lets the operating system choose the port of the monitor: use --url");
+    }
+    Ok(Place::of_listener(listen, false))
+}
+
+/// The monitor speaks HTTP without TLS.
+fn of_url(url: &str) -> anyhow::Result<Place> {
+    let place = Place::of_url(url).filter(|place| !place.encrypted);
+    place.ok_or_else(|| {
+        anyhow!("{url:?} is not the URL of a monitor: write it like http://127.0.0.1:9090")
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_monitor_is_not_encrypted() {
+        assert!(of_url("http://127.0.0.1:9090").is_ok());
+        assert!(of_url("https://127.0.0.1:9090").is_err());
+    }
+
+    #[test]
+    fn a_timeout_has_a_unit() {
+        assert_eq!(parse_timeout("500ms"), Ok(Duration::from_millis(500)));
+        for wrong in ["5", "0s", "", "soon"] {
+            assert!(parse_timeout(wrong).is_err(), "{wrong:?}");
+        }
+    }
+}

@@ -1,0 +1,79 @@
+//! The layout of `--help`: groups of commands, and examples.
+
+use std::fmt::Write as _;
+
+use clap::Command;
+
+/// The headings of `mqtt-bridge --help`, each with its commands.
+pub(super) const GROUPS: [(&str, &[&str]); 6] = [
+    ("Run a bridge", &["run", "demo"]),
+    (
+        "Configure it",
+        &["check", "explain", "plan", "reload", "schema"],
+    ),
+    ("Watch it", &["status", "health", "find", "tap"]),
+    (
+        "Act on messages",
+        &["queue", "dead-letters", "jobs", "bindings", "inject"],
+    ),
+    ("Inspect a data folder", &["journal", "trail"]),
+    ("Other commands", &["completions", "help"]),
+];
+
+pub(super) const EXAMPLES: &str = "Examples:
+  mqtt-bridge check --connect                  # check ./bridge.yaml and its brokers
+  mqtt-bridge run -c plant.yaml                # run with another configuration file
+  mqtt-bridge status --watch                   # show sessions and bindings
+  mqtt-bridge find 'sensors/#' --since 10m     # where are these messages?
+  mqtt-bridge dead-letters redrive --all       # send refused messages again";
+
+pub(super) const RUN: &str = "Examples:
+  mqtt-bridge run
+  mqtt-bridge run -c plant.yaml --log-format json";
+
+pub(super) const CHECK: &str = "Examples:
+  mqtt-bridge check --connect
+  mqtt-bridge check -c plant.yaml --deny-warnings --json";
+
+pub(super) const FIND: &str = "Examples:
+  mqtt-bridge find sensors/boiler-3 --since 10m
+  mqtt-bridge find --contains boiler --state dead_letter
+  mqtt-bridge find 'sensors/#' --data-dir /var/lib/bridge";
+
+pub(super) const TAP: &str = "Examples:
+  mqtt-bridge tap telemetry
+  mqtt-bridge tap 'sensors/#' --payload --count 10";
+
+pub(super) const INJECT: &str = "Examples:
+  mqtt-bridge inject telemetry sensors/boiler 21.5 --wait 10s";
+
+/// Lists the commands of `root` under the headings of [`GROUPS`]. clap has only one heading for
+/// commands, so it renders each group as the help of a command of its own.
+pub(super) fn with_groups(root: Command) -> Command {
+    let header = *root.get_styles().get_header();
+    let mut template = "{about}\n\n{usage-heading} {usage}\n\n".to_owned();
+    let help = Command::new("help").about("Show the help of a command");
+    for (heading, names) in GROUPS {
+        let commands = names.iter().filter_map(|name| match *name {
+            "help" => Some(&help),
+            name => root.find_subcommand(name),
+        });
+        let mut group = Command::new("group")
+            .disable_help_subcommand(true)
+            .help_template("{subcommands}");
+        for (order, command) in commands.enumerate() {
+            group = group.subcommand(command.clone().display_order(order));
+        }
+        // Writing into a String cannot fail.
+        let _ = writeln!(
+            template,
+            "{header}{heading}:{header:#}\n{}",
+            group.render_help().ansi()
+        );
+    }
+    let _ = write!(
+        template,
+        "{header}Options:{header:#}\n{{options}}{{after-help}}"
+    );
+    root.help_template(template)
+}

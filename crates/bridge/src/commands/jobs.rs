@@ -1,0 +1,299 @@
+//! `mqtt-bridge jobs`: shows and cancels jobs. A job redrives or deletes many dead letters, and
+//! continues when no command waits for it.
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Context as _;
+use bridge_core::MessageId;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{HeldUpView, JobView};
+use clap::{Args, Subcommand};
+use serde_json::json;
+use tokio::signal::unix::{SignalKind, signal};
+
+use crate::args::RemoteArgs;
+use crate::client::{AdminClient, Failure, remote};
+use crate::exit;
+use crate::output::{self, Column, Progress, Table, Text, format};
+
+/// How often a command asks for the progress of a job.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The commands of `mqtt-bridge jobs`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum JobsCommand {
+    /// List the latest jobs of a running bridge, the newest first
+    #[command(after_help = exit::HELP)]
+    List(RemoteArgs),
+    /// Show the progress of a job
+    #[command(after_help = exit::HELP)]
+    Show {
+        #[command(flatten)]
+        job: JobArgs,
+        /// Wait until the job ends, and show its progress on standard error
+        #[arg(long)]
+        follow: bool,
+    },
+    /// Stop a job; what it has already done is not undone
+    #[command(after_help = exit::HELP)]
+    Cancel(JobArgs),
+}
+
+/// The arguments that choose a job.
+#[derive(Debug, Args)]
+pub(crate) struct JobArgs {
+    /// The id of the job, as `list` shows it
+    #[arg(value_parser = parse_job_id)]
+    id: MessageId,
+    #[command(flatten)]
+    remote: RemoteArgs,
+}
+
+fn parse_job_id(text: &str) -> Result<MessageId, String> {
+    text.parse()
+        .map_err(|_| "this is not the id of a job: see `mqtt-bridge jobs list`".to_owned())
+}
+
+/// Runs the command.
+pub(super) fn run(command: &JobsCommand) -> anyhow::Result<ExitCode> {
+    match command {
+        JobsCommand::List(args) => remote::connect(&args.connection, async |client| {
+            list(client, args.json).await
+        }),
+        JobsCommand::Show { job: args, follow } => {
+            remote::connect(&args.remote.connection, async |client| {
+                let job = client.call(api::job(&args.id.to_string())).await?;
+                if *follow {
+                    return follow_to_end(client, job, args.remote.json).await;
+                }
+                print_details(&job, args.remote.json)?;
+                Ok(exit_status(&job))
+            })
+        }
+        JobsCommand::Cancel(args) => remote::connect(&args.remote.connection, async |client| {
+            let job = cancel(client, &args.id.to_string()).await?;
+            print_details(&job, args.remote.json)?;
+            // A job that had already ended was not cancelled.
+            Ok(exit::status(job.state == "cancelled"))
+        }),
+    }
+}
+
+async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
+    let jobs = client.call(api::jobs()).await?.items;
+    if json {
+        return output::print_json(&json!({ "jobs": jobs }));
+    }
+    if jobs.is_empty() {
+        return output::print("no jobs since the bridge was started\n");
+    }
+    let columns = [
+        Column::Left("id"),
+        Column::Left("kind"),
+        Column::Left("state"),
+        Column::Right("done"),
+        Column::Right("failed"),
+        Column::Left("started"),
+        Column::Left("about"),
+    ];
+    let rows = jobs.into_iter().map(|job| {
+        let done = format!("{} of {}", job.done, job.matched);
+        let failed = failures(&job).to_string();
+        [
+            job.id,
+            job.kind,
+            job.state,
+            done,
+            failed,
+            job.started,
+            job.about,
+        ]
+    });
+    output::print(Table::new(columns).render(rows))
+}
+
+/// Shows the progress of a job until it ends, and then its summary.
+pub(super) async fn follow_to_end(
+    client: &AdminClient,
+    mut job: JobView,
+    json: bool,
+) -> anyhow::Result<ExitCode> {
+    let id = output::escape(&job.id);
+    let mut progress = if client.is_local() {
+        Progress::without_bar()
+    } else {
+        Progress::new()
+    };
+    // Listen for Ctrl-C before the first progress is shown: the operator may press it at once.
+    let mut interrupted = signal(SignalKind::interrupt()).context("cannot listen for signals")?;
+    while is_running(&job) {
+        show_progress(&mut progress, &job);
+        tokio::select! {
+            _ = interrupted.recv() => {
+                if client.is_local() {
+                    job = cancel(client, &id).await?;
+                    break;
+                }
+                drop(progress);
+                // Ctrl-C ends only this display, not the job.
+                output::eprint(format!(
+                    "the job continues in the bridge: `mqtt-bridge jobs show {id}` shows its \
+                     progress, `mqtt-bridge jobs cancel {id}` stops it\n"
+                ))?;
+                return Ok(exit::status(false));
+            }
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
+        }
+        job = client.call(api::job(&id)).await.with_context(|| {
+            format!("cannot follow the job {id} any more; it continues if the bridge runs")
+        })?;
+    }
+    show_progress(&mut progress, &job);
+    drop(progress);
+    if json {
+        output::print_json(&job)?;
+    } else {
+        output::print(output::escape(&summary(&job)) + "\n")?;
+    }
+    Ok(exit_status(&job))
+}
+
+/// Cancels a job, waits until it has stopped, and returns its last state.
+async fn cancel(client: &AdminClient, id: &str) -> Result<JobView, Failure> {
+    let mut job = client.call(api::cancel_job(id)).await?;
+    while is_running(&job) {
+        tokio::time::sleep(POLL_INTERVAL / 10).await;
+        job = client.call(api::job(id)).await?;
+    }
+    Ok(job)
+}
+
+fn is_running(job: &JobView) -> bool {
+    job.state == "running"
+}
+
+fn failures(job: &JobView) -> u64 {
+    job.failed.values().sum()
+}
+
+fn exit_status(job: &JobView) -> ExitCode {
+    exit::status(is_running(job) || (job.state == "done" && job.failed.is_empty()))
+}
+
+fn show_progress(progress: &mut Progress, job: &JobView) {
+    let (checked, among, done) = (job.looked_at, job.among, job.done);
+    let mut text = format!(", {checked} of {among} looked at, {done} done");
+    text.extend((failures(job) > 0).then(|| format!(", {} not", failures(job))));
+    progress.update(Progress::percent(checked, among), &text, obstacle(job));
+}
+
+/// Where the job cannot continue now: `held up at telemetry/cloud by queue_full`.
+fn obstacle(job: &JobView) -> Option<String> {
+    let describe = |held: &HeldUpView| format!("{}/{} by {}", held.route, held.binding, held.by);
+    let bindings: Vec<_> = job.held_up.iter().map(describe).collect();
+    (!bindings.is_empty()).then(|| output::escape(&format!("held up at {}", bindings.join(", "))))
+}
+
+/// `redrive of all dead letters: done; 3 of 4 moved, 1 not: queue_full 1`.
+fn summary(job: &JobView) -> String {
+    let (kind, about, state) = (&job.kind, &job.about, &job.state);
+    let verb = if kind == "delete" { "deleted" } else { "moved" };
+    let text = format!(
+        "{kind} of {about}: {state}; {} of {} {verb}",
+        job.done, job.matched
+    );
+    if job.failed.is_empty() {
+        return text;
+    }
+    format!(
+        "{text}, {} not: {}",
+        failures(job),
+        format::counts(&job.failed)
+    )
+}
+
+fn print_details(job: &JobView, json: bool) -> anyhow::Result<ExitCode> {
+    if json {
+        output::print_json(job)
+    } else {
+        output::print(details(job))
+    }
+}
+
+/// All facts about the job, one on each line.
+fn details(job: &JobView) -> Text {
+    let mut text = Text::default();
+    text.field("id", &job.id);
+    text.field("looked at", format!("{} of {}", job.looked_at, job.among));
+    text.field("started", &job.started);
+    text.field("ended", format::or_dash(job.ended.as_ref()));
+    for held in &job.held_up {
+        let binding = format!("{}/{}", held.route, held.binding);
+        text.field(
+            "held up at",
+            format!("{binding} by {} since {}", held.by, held.since),
+        );
+    }
+    text.line(summary(job));
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_summary_of_a_job_shows_what_failed_and_why() {
+        let job = json!({
+            "id": "019ad4a2-5614-7707-8707-070707070707",
+            "kind": "redrive",
+            "about": "dead letters with binding=out",
+            "state": "done",
+            "among": 9,
+            "looked_at": 9,
+            "matched": 5,
+            "done": 2,
+            "failed": { "binding_not_found": 2, "store_failed": 1 },
+            "held_up": [],
+            "started": "2026-11-30T08:00:00.000Z",
+        });
+        let job = serde_json::from_value::<JobView>(job).unwrap();
+        assert_eq!(obstacle(&job), None);
+        assert_eq!(
+            summary(&job),
+            "redrive of dead letters with binding=out: done; 2 of 5 moved, 3 not: \
+             binding_not_found 2, store_failed 1"
+        );
+        assert_eq!(exit_status(&job), exit::status(false));
+    }
+
+    #[test]
+    fn a_job_that_is_held_up_names_the_binding_and_the_reason() {
+        let job = json!({
+            "id": "019ad4a2-5614-7707-8707-070707070707",
+            "kind": "redrive",
+            "about": "all dead letters",
+            "state": "running",
+            "among": 9,
+            "looked_at": 9,
+            "matched": 9,
+            "done": 2,
+            "failed": {},
+            "held_up": [
+                { "route": "r", "binding": "a", "by": "queue_full", "since": "2026-11-30T08:00:00.000Z" },
+                { "route": "r", "binding": "b", "by": "store_failed", "since": "2026-11-30T08:00:01.000Z" },
+            ],
+            "started": "2026-11-30T08:00:00.000Z",
+        });
+        let job = serde_json::from_value::<JobView>(job).unwrap();
+        assert_eq!(
+            obstacle(&job).as_deref(),
+            Some("held up at r/a by queue_full, r/b by store_failed")
+        );
+        let details = details(&job);
+        let details = details.as_str();
+        let line = "held up at:        r/b by store_failed since 2026-11-30T08:00:01.000Z\n";
+        assert!(details.contains(line), "{details}");
+    }
+}

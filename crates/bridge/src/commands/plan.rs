@@ -1,0 +1,107 @@
+//! `mqtt-bridge plan`: shows what a reload would change.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use bridge_config::ConfigErrors;
+use bridge_core::BindingKey;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::Planned;
+use bridge_queue::{BindingInfo, Snapshot};
+use bridge_service::Difference;
+use clap::Args;
+
+use super::reload;
+use crate::args::RemoteArgs;
+use crate::client::{Failure, remote};
+use crate::exit;
+use crate::output;
+use crate::registry::registry;
+
+/// The arguments of `mqtt-bridge plan`.
+#[derive(Debug, Args)]
+pub(crate) struct PlanArgs {
+    /// The new configuration file. The default is the file that the bridge uses, with its latest
+    /// changes
+    new: Option<PathBuf>,
+    #[command(flatten)]
+    remote: RemoteArgs,
+}
+
+/// Asks the running bridge. If none answers, compares the new file with the configuration file.
+pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
+    let connection = &args.remote.connection;
+    let new = || {
+        args.new
+            .clone()
+            .map_or_else(|| connection.config_file(), Ok)
+    };
+    let response = remote::connect(connection, async |client| {
+        let new = new()?;
+        let text = std::fs::read(&new).with_context(|| format!("cannot read {}", new.display()))?;
+        Ok(client.call(api::plan(text.into())).await?)
+    });
+    let mut plan = match response {
+        Ok(plan) => plan,
+        Err(error) => {
+            if let Some(problems) = error.downcast_ref().and_then(Failure::detail) {
+                // Check the file again here, to show the errors with their lines. If it is valid
+                // here, the errors come from the environment of the bridge.
+                let new = new()?;
+                return match registry().load_for(&new, &new) {
+                    Ok(_) => reload::refuse("this file cannot be used", problems),
+                    Err(errors) => report_invalid(&errors),
+                };
+            }
+            let Ok(current) = connection.config_file() else {
+                return Err(error);
+            };
+            output::eprint(format!(
+                "no running bridge was reached ({}); comparing with {} instead\n",
+                output::escape(&format!("{error:#}")),
+                current.display()
+            ))?;
+            match compare(&new()?, &current) {
+                Ok(plan) => plan,
+                Err(errors) => return report_invalid(&errors),
+            }
+        }
+    };
+    if args.remote.json {
+        return output::print_json(&plan);
+    }
+    if !plan.restart.is_empty() {
+        let fields = plan.restart.join(", ");
+        let more = if plan.changes.is_empty() {
+            ""
+        } else {
+            "; the changes are:"
+        };
+        let restart = format!("this file needs a restart, because it changes {fields}{more}");
+        plan.changes.insert(0, restart);
+    }
+    output::print(reload::render(&plan.changes, "nothing changes"))
+}
+
+fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCode> {
+    output::eprint(report.render(output::paint_stderr()))?;
+    Ok(exit::status(false))
+}
+
+/// The difference between two files. Relative paths in both files start at the folder of the old
+/// file.
+fn compare(new: &Path, old: &Path) -> Result<Planned, ConfigErrors> {
+    let load = |path| registry().load_for(path, old);
+    let (old, new) = (load(old)?, load(new)?);
+    // If there is no data folder yet, no messages wait.
+    let waiting = Snapshot::of(&old.data_dir).map(|snapshot| {
+        let bindings = snapshot.inspection().bindings.into_iter();
+        bindings.map(|info| (info.binding.clone(), info)).collect()
+    });
+    let waiting: BTreeMap<BindingKey, BindingInfo> = waiting.unwrap_or_default();
+    let count = |info: &BindingInfo| info.queue.quantity.entries + info.deferred.quantity.entries;
+    let difference = Difference::between(&old, &new);
+    Ok(difference.planned(&|key| waiting.get(key).map_or(0, count)))
+}

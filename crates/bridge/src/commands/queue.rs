@@ -1,0 +1,109 @@
+//! `mqtt-bridge queue`: shows how many messages wait, and shows, tries or gives up one of them. It also
+//! moves all of them to another store.
+
+mod migrate;
+mod status;
+
+use std::process::ExitCode;
+use std::time::Duration;
+
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{MessageDetail, TryResponse};
+use bridge_runtime::EntryId;
+use clap::{Args, Subcommand};
+use serde_json::json;
+
+use crate::args::{InspectArgs, RemoteArgs, parse_wait};
+use crate::client::remote;
+use crate::exit;
+use crate::output::{self, Text, format};
+
+/// The commands of `mqtt-bridge queue`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum QueueCommand {
+    /// Show how many messages wait at each binding and for how long, and how many dead letters it
+    /// has
+    #[command(after_help = exit::FOLDER_HELP)]
+    Status(InspectArgs),
+    /// Show a queued or deferred message, with its payload
+    #[command(after_help = exit::HELP)]
+    Show(EntryArgs),
+    /// Try to send a waiting message now. If it waits behind others, the bridge tries those first:
+    /// the first message of the queue, or the older deferred messages of its topic
+    #[command(after_help = exit::HELP)]
+    Try(TryArgs),
+    /// Give up a waiting message: it becomes a dead letter, and can be redriven later
+    #[command(after_help = exit::HELP)]
+    GiveUp(EntryArgs),
+    /// Move everything that waits, and the dead letters, from the journal to PostgreSQL or back,
+    /// while no bridge uses the old place
+    #[command(after_help = migrate::EXIT_HELP)]
+    Move(migrate::MoveArgs),
+}
+
+/// The arguments that choose a message.
+#[derive(Debug, Args)]
+pub(crate) struct EntryArgs {
+    /// The message: the `entry` that `mqtt-bridge find` shows, such as telemetry~cloud~4711
+    #[arg(value_name = "ENTRY")]
+    entry: EntryId,
+    #[command(flatten)]
+    remote: RemoteArgs,
+}
+
+/// The arguments of `mqtt-bridge queue try`.
+#[derive(Debug, Args)]
+pub(crate) struct TryArgs {
+    #[command(flatten)]
+    message: EntryArgs,
+    /// Wait at most this long for what becomes of the message. The limit is 60s
+    #[arg(long, value_name = "DURATION", value_parser = parse_wait, default_value = "5s")]
+    wait: Duration,
+}
+
+/// Runs the command.
+pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
+    match command {
+        QueueCommand::Status(args) => status::run(args),
+        QueueCommand::Show(args) => remote::connect(&args.remote.connection, async |client| {
+            client
+                .print(api::message(&args.entry), args.remote.json, |message| {
+                    render(&message)
+                })
+                .await
+        }),
+        QueueCommand::Try(TryArgs { message, wait }) => {
+            remote::connect(&message.remote.connection, async |client| {
+                let render = |response: TryResponse| {
+                    let verdict = response.whereabouts.unwrap_or(response.verdict);
+                    output::escape(&format::verdict(&verdict, response.reason.as_ref())) + "\n"
+                };
+                let call = api::try_message(&message.entry, *wait);
+                client.print(call, message.remote.json, render).await
+            })
+        }
+        QueueCommand::GiveUp(args) => remote::connect(&args.remote.connection, async |client| {
+            let render = |_| format!("{} is a dead letter now\n", args.entry);
+            client
+                .print(api::give_up(&args.entry), args.remote.json, render)
+                .await
+        }),
+        QueueCommand::Move(args) => migrate::run(args),
+    }
+}
+
+/// The text of a message: one line for each field, and then the payload.
+fn render(message: &MessageDetail) -> Text {
+    let mut text = Text::default();
+    for (name, value) in json!(message).as_object().into_iter().flatten() {
+        if !matches!(name.as_str(), "payload" | "payload_text") {
+            let value = value
+                .as_str()
+                .map_or_else(|| value.to_string(), str::to_owned);
+            text.line(format!("{name:<18} {value}"));
+        }
+    }
+    let payload = message.payload_text.as_ref().unwrap_or(&message.payload);
+    text.raw(format!("\n{}\n", output::escape_lines(payload)));
+    text
+}

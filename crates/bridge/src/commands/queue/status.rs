@@ -1,0 +1,85 @@
+//! `mqtt-bridge queue status`: shows how many messages wait at each binding of a data folder.
+
+use std::collections::BTreeMap;
+use std::process::ExitCode;
+
+use bridge_core::Clock as _;
+use bridge_core::SystemClock;
+use bridge_core::Timestamp;
+use bridge_queue::{BindingInfo, ViewInfo};
+use serde_json::{Value, json};
+
+use crate::args::InspectArgs;
+use crate::client::local;
+use crate::output::{self, Column, FolderStatus, format};
+
+/// Shows how many messages wait at each binding of a data folder.
+pub(super) fn run(args: &InspectArgs) -> anyhow::Result<ExitCode> {
+    let snapshot = local::snapshot(&args.folder)?;
+    let (folder, bindings) = (FolderStatus::of(&snapshot), snapshot.inspection().bindings);
+    let now = SystemClock::new().wall();
+    if args.json {
+        let bindings: Vec<_> = bindings.iter().map(|info| to_json(info, now)).collect();
+        return output::print_json(&json!({
+            "bridge": folder.holder_json(),
+            "undamaged": folder.undamaged,
+            "bindings": bindings,
+        }));
+    }
+    let columns = [
+        Column::Left("binding"),
+        Column::Right("queue"),
+        Column::Right("bytes"),
+        Column::Right("oldest"),
+        Column::Right("deferred"),
+        Column::Right("for"),
+        Column::Right("dead letters"),
+    ];
+    let mut text = folder.header();
+    text.table(columns, bindings.iter().map(|info| row(info, now)));
+    if bindings.is_empty() {
+        text.line("nothing waits at any binding");
+    }
+    text.raw(folder.damage_warning());
+    output::print(text)
+}
+
+fn row(info: &BindingInfo, now: Timestamp) -> [String; 7] {
+    let age =
+        |since: Option<Timestamp>| format::or_dash(since.map(|at| format::age(now.since(at))));
+    [
+        info.binding.to_string(),
+        info.queue.quantity.entries.to_string(),
+        format::size(info.queue.quantity.bytes),
+        age(info.queue.oldest),
+        info.deferred.quantity.entries.to_string(),
+        age(info.first_refusal),
+        info.dead_letters.quantity.entries.to_string(),
+    ]
+}
+
+fn to_json(info: &BindingInfo, now: Timestamp) -> Value {
+    let view = |view: &ViewInfo| {
+        BTreeMap::from([
+            ("entries", json!(view.quantity.entries)),
+            ("bytes", json!(view.quantity.bytes)),
+            ("oldest", json!(view.oldest.map(|at| at.to_string()))),
+            (
+                "oldest_age_seconds",
+                json!(view.oldest.map(|at| now.since(at).as_secs())),
+            ),
+        ])
+    };
+    let mut deferred = view(&info.deferred);
+    deferred.insert(
+        "first_refusal",
+        json!(info.first_refusal.map(|at| at.to_string())),
+    );
+    json!({
+        "route": info.binding.route.as_str(),
+        "binding": info.binding.binding.as_str(),
+        "queue": view(&info.queue),
+        "deferred": deferred,
+        "dead_letters": view(&info.dead_letters),
+    })
+}

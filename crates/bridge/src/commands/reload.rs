@@ -1,0 +1,47 @@
+//! `mqtt-bridge reload`: tells a running bridge to apply its changed configuration file.
+
+use std::process::ExitCode;
+
+use bridge_dlq_admin::client as api;
+
+use crate::args::RemoteArgs;
+use crate::client::{Failure, remote};
+use crate::output::{self, Text};
+
+/// Asks the bridge to read its configuration file again, and shows the changes.
+pub(super) fn run(args: &RemoteArgs) -> anyhow::Result<ExitCode> {
+    let result = remote::connect(&args.connection, async |client| {
+        let call = api::reload(args.connection.timeout);
+        client
+            .print(call, args.json, |response| {
+                render(&response.changes, "nothing has changed")
+            })
+            .await
+    });
+    result.or_else(|error| match error.downcast_ref::<Failure>() {
+        // The bridge has answered: something is wrong with the file.
+        Some(failure) if matches!(failure.status(), Some(409 | 422)) => {
+            let problems = failure.detail().unwrap_or_default();
+            refuse("the bridge keeps its current configuration", problems)
+        }
+        _ => Err(error),
+    })
+}
+
+/// One line for each change, or the line `if_none`.
+pub(super) fn render(changes: &[String], if_none: &str) -> Text {
+    let mut text = Text::default();
+    for change in changes {
+        text.line(change);
+    }
+    if changes.is_empty() {
+        text.line(if_none);
+    }
+    text
+}
+
+/// Reports the problems that the bridge has found in a file, one on each line.
+pub(super) fn refuse(summary: &str, problems: &str) -> anyhow::Result<ExitCode> {
+    let problems: Vec<_> = problems.lines().map(output::escape).collect();
+    output::fail(&format!("{summary}:\n  {}", problems.join("\n  ")))
+}

@@ -1,0 +1,214 @@
+//! `mqtt-bridge trail`: checks that nobody has changed the trail, and exports it.
+
+use std::fmt::Write as _;
+use std::io::{self, BufWriter, Write as _};
+use std::path::Path;
+use std::process::ExitCode;
+
+use anyhow::Context as _;
+use bridge_service::TRAIL;
+use bridge_trail::{Record, Verified, verify, visit};
+use clap::{Subcommand, ValueEnum};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::args::{DataDirArgs, InspectArgs};
+use crate::exit;
+use crate::output::{self, format};
+
+const VERIFY_HELP: &str = "Exit status: 0 if nothing was changed or removed, 1 if something was, 2 \
+if the command line is wrong, 3 if the folder could not be read.";
+const EXPORT_HELP: &str = "Exit status: 0 if all records were written, 1 if a part of the trail is \
+damaged and was left out, 2 if the command line is wrong, 3 if the folder could not be read.";
+
+/// The commands of `mqtt-bridge trail`.
+#[derive(Debug, Subcommand)]
+pub(crate) enum TrailCommand {
+    /// Check that no record was changed or removed since it was written
+    #[command(after_help = VERIFY_HELP)]
+    Verify {
+        #[command(flatten)]
+        args: InspectArgs,
+        /// Also check that the trail still has the block with this digest, which an earlier check
+        /// has printed
+        #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
+        contains: Option<String>,
+    },
+    /// Write all records to standard output, the oldest first
+    #[command(after_help = EXPORT_HELP)]
+    Export {
+        #[command(flatten)]
+        folder: DataDirArgs,
+        /// The format of the records
+        #[arg(long, value_enum, default_value = "ndjson")]
+        format: ExportFormat,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub(crate) enum ExportFormat {
+    /// One JSON object on each line
+    Ndjson,
+    /// Comma-separated values with a header
+    Csv,
+}
+
+fn parse_digest(text: &str) -> Result<String, String> {
+    let is_one = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let text = is_one.then(|| text.to_ascii_lowercase());
+    text.ok_or_else(|| {
+        "a digest has 64 hexadecimal digits: use one that an earlier check has printed".to_owned()
+    })
+}
+
+/// Runs the command.
+pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
+    match command {
+        TrailCommand::Verify { args, contains } => check(
+            &args.folder.path()?.join(TRAIL),
+            contains.as_deref(),
+            args.json,
+        ),
+        TrailCommand::Export { folder, format } => export(&folder.path()?.join(TRAIL), *format),
+    }
+}
+
+fn check(trail: &Path, asked: Option<&str>, json: bool) -> anyhow::Result<ExitCode> {
+    let verified = verify(trail, asked).with_context(|| format!("reading {}", trail.display()))?;
+    let found = asked.map(|_| verified.has_asked);
+    if json {
+        output::print_json(&to_json(&verified, found))?;
+    } else {
+        output::print(render(&verified, found))?;
+    }
+    Ok(exit::status(
+        verified.problems.is_empty() && found != Some(false),
+    ))
+}
+
+fn render(verified: &Verified, found: Option<bool>) -> String {
+    let mut out = String::new();
+    for problem in &verified.problems {
+        // Writing into a String cannot fail.
+        let _ = writeln!(out, "{problem}");
+    }
+    let records = format::count(verified.records, "record");
+    let span = verified
+        .span
+        .map_or_else(String::new, |(from, to)| format!(" from {from} to {to}"));
+    let _ = writeln!(out, "{records}{span}");
+    if verified.lost > 0 {
+        let lost = format::count(verified.lost, "record");
+        let _ = writeln!(
+            out,
+            "{lost} are missing, because the bridge could not write them"
+        );
+    }
+    if verified.unfinished > 0 {
+        let size = format::size(verified.unfinished);
+        let _ = writeln!(
+            out,
+            "{size} of unfinished blocks are left out: a kill or a power failure leaves at most one, with about one second of records"
+        );
+    }
+    out.push_str(match found {
+        Some(true) => "the block with that digest is in the trail\n",
+        Some(false) => "the block with that digest is not in the trail: it was changed, removed, or deleted because of its age\n",
+        None => "",
+    });
+    if verified.problems.is_empty() && found != Some(false) && verified.records > 0 {
+        let _ = writeln!(
+            out,
+            "nothing between the first record and the last was changed or removed; to check later that the last ones are \
+             still there, keep this digest in another place, and use it with --contains:\n{}",
+            verified.chain
+        );
+    }
+    out
+}
+
+fn to_json(verified: &Verified, found: Option<bool>) -> Value {
+    let problems: Vec<_> = verified.problems.iter().map(ToString::to_string).collect();
+    json!({
+        "records": verified.records,
+        "lost": verified.lost,
+        "unfinished_bytes": verified.unfinished,
+        "from": verified.span.map(|(from, _)| from.to_string()),
+        "to": verified.span.map(|(_, to)| to.to_string()),
+        "digest": verified.chain.to_string(),
+        "contains": found,
+        "problems": problems,
+    })
+}
+
+/// One record of an export. CSV has the columns in this order.
+#[derive(Serialize)]
+struct ExportRow<'a> {
+    received: String,
+    ended: String,
+    id: String,
+    redriven_from: Option<String>,
+    session: &'a str,
+    route: &'a str,
+    binding: &'a str,
+    topic: &'a str,
+    destination_topic: &'a str,
+    outcome: String,
+    took_microseconds: u64,
+    payload_bytes: u64,
+    payload_b3sum_start: String,
+}
+
+impl<'a> From<&'a Record> for ExportRow<'a> {
+    fn from(record: &'a Record) -> Self {
+        let way = &record.way;
+        Self {
+            received: record.received().to_string(),
+            ended: record.ended.to_string(),
+            id: record.id.to_string(),
+            redriven_from: record.cause.map(|id| id.to_string()),
+            session: way.session.as_str(),
+            route: way.binding.route.as_str(),
+            binding: way.binding.binding.as_str(),
+            topic: way.topic.as_str(),
+            destination_topic: way.sent_to.as_str(),
+            outcome: record.outcome.to_string(),
+            took_microseconds: u64::try_from(record.took.as_micros()).unwrap_or(u64::MAX),
+            payload_bytes: record.size,
+            payload_b3sum_start: record.digest.to_string(),
+        }
+    }
+}
+
+fn export(trail: &Path, format: ExportFormat) -> anyhow::Result<ExitCode> {
+    let mut json = BufWriter::new(io::stdout());
+    // RFC 4180 ends lines with CRLF.
+    let mut csv = csv::WriterBuilder::new()
+        .terminator(csv::Terminator::CRLF)
+        .from_writer(io::stdout());
+    let mut written = Ok(());
+    let damaged = visit(trail, |record| {
+        let row = ExportRow::from(&record);
+        written = match format {
+            ExportFormat::Ndjson => writeln!(json, "{}", json!(row)),
+            ExportFormat::Csv => csv.serialize(row).map_err(|error| match error.kind() {
+                csv::ErrorKind::Io(cause) => io::Error::new(cause.kind(), error),
+                _ => error.into(),
+            }),
+        };
+        written.is_ok()
+    })
+    .with_context(|| format!("reading {}", trail.display()))?;
+    output::ignore_closed_pipe(
+        written
+            .and_then(|()| json.flush())
+            .and_then(|()| csv.flush()),
+    )?;
+    if damaged == 0 {
+        return Ok(ExitCode::SUCCESS);
+    }
+    let blocks = format::count(damaged, "block");
+    output::fail(&format!(
+        "{blocks} of the trail could not be read, and the records in them are left out; `mqtt-bridge trail verify` names them"
+    ))
+}

@@ -1,0 +1,52 @@
+//! An answer for people, line by line.
+
+use super::escape::escape;
+use super::table::{Column, Table};
+
+/// Collects the lines of an answer, and escapes them.
+#[derive(Debug, Default)]
+pub(crate) struct Text(String);
+
+impl Text {
+    /// Adds a line.
+    pub(crate) fn line(&mut self, line: impl AsRef<str>) {
+        self.raw(escape(line.as_ref()) + "\n");
+    }
+
+    /// Adds a line with a name and its value. The values of all such lines are aligned.
+    pub(crate) fn field(&mut self, name: &str, value: impl std::fmt::Display) {
+        self.line(format!("{:<18} {value}", format!("{name}:")));
+    }
+
+    /// Like [`Self::field`], if there is a value.
+    pub(crate) fn optional(&mut self, name: &str, value: Option<impl std::fmt::Display>) {
+        if let Some(value) = value {
+            self.field(name, value);
+        }
+    }
+
+    /// Adds a table.
+    pub(crate) fn table<const N: usize>(
+        &mut self,
+        columns: [Column; N],
+        rows: impl IntoIterator<Item = [String; N]>,
+    ) {
+        self.raw(Table::new(columns).render(rows));
+    }
+
+    /// Adds text that is already escaped, or has colours.
+    pub(crate) fn raw(&mut self, text: impl AsRef<str>) {
+        self.0.push_str(text.as_ref());
+    }
+
+    #[cfg(test)]
+    pub(crate) fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl AsRef<[u8]> for Text {
+    fn as_ref(&self) -> &[u8] {
+        self.0.as_bytes()
+    }
+}
