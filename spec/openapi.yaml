@@ -138,7 +138,7 @@ paths:
           content:
             application/json:
               schema:
-                $ref: "#/components/schemas/Planned"
+                $ref: "#/components/schemas/ReloadPlan"
         default:
           description: Why the file cannot be used
           content:
@@ -2623,7 +2623,7 @@ components:
         route:
           type: string
           description: The name of the route.
-    Planned:
+    ReloadPlan:
       type: object
       description: What a reload of a configuration file would change.
       required:

@@ -16,11 +16,11 @@ use crate::api;
 use crate::api::replicas;
 use crate::app::{AppState, POLL_INTERVAL};
 use crate::auth::{Auth, TokenOrigin};
+use crate::bridge::ManagedBridge;
 use crate::error::StartError;
 use crate::files::Look;
 use crate::guard;
 use crate::listener::{Certificates, Limits, TlsFiles, bind, serve};
-use crate::observed::Observed;
 use crate::page;
 
 /// How long a stop waits for running requests.
@@ -93,11 +93,11 @@ impl Admin {
     /// Answers requests until `stop` is cancelled, and then until running requests have ended.
     pub async fn serve(
         self,
-        observed: Arc<dyn Observed>,
+        bridge: Arc<dyn ManagedBridge>,
         control: Control,
         stop: CancellationToken,
     ) {
-        let app = Arc::new(AppState::new(observed, control, self.auth, self.clock));
+        let app = Arc::new(AppState::new(bridge, control, self.auth, self.clock));
         let routes: Router = guard::with_login(api::routes().merge(page::routes()), &app);
         let watching = watch(app.clone(), self.certificates.clone());
         let meeting = replicas::synchronize(&app);
@@ -134,9 +134,9 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<Certificates>>) {
         let (app, certificates) = (app.clone(), certificates.clone());
         let polling = tokio::task::spawn_blocking(move || {
             let now = app.clock.monotonic();
-            let metrics = app.observed.metrics();
+            let metrics = app.bridge.metrics();
             let totals = app.rates().sample(now, &metrics);
-            if let Some(status) = app.observed.status() {
+            if let Some(status) = app.bridge.status() {
                 let now = (now, app.clock.wall());
                 app.history().record(now, totals, &status);
             }

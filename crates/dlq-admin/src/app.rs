@@ -11,8 +11,8 @@ use tokio_util::task::TaskTracker;
 use tracing::error;
 
 use crate::auth::Auth;
+use crate::bridge::ManagedBridge;
 use crate::history::History;
-use crate::observed::Observed;
 use crate::problem::Problem;
 use crate::rates::RateWindow;
 use crate::types::ReplicaView;
@@ -22,7 +22,7 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(2);
 
 /// What every call can use.
 pub(crate) struct AppState {
-    pub(crate) observed: Arc<dyn Observed>,
+    pub(crate) bridge: Arc<dyn ManagedBridge>,
     pub(crate) control: Control,
     pub(crate) auth: Arc<Auth>,
     pub(crate) clock: Arc<dyn Clock>,
@@ -37,13 +37,13 @@ pub(crate) struct AppState {
 
 impl AppState {
     pub(crate) fn new(
-        observed: Arc<dyn Observed>,
+        bridge: Arc<dyn ManagedBridge>,
         control: Control,
         auth: Arc<Auth>,
         clock: Arc<dyn Clock>,
     ) -> Self {
         Self {
-            observed,
+            bridge,
             control,
             auth,
             clock,

@@ -23,9 +23,9 @@ use serde_json::{Value, json};
 use crate::types::{
     BindingView, BridgeView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
     DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse,
-    JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse, Planned,
-    RedriveRequest, RedriveResponse, ReloadResponse, ReplicaView, RouteView, SessionView,
-    TryResponse,
+    JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse,
+    RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, RouteView,
+    SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -156,7 +156,7 @@ pub fn reload(within: Duration) -> Call<ReloadResponse> {
 }
 
 /// Shows what a reload with this configuration file would change.
-pub fn plan(file: Bytes) -> Call<Planned> {
+pub fn plan(file: Bytes) -> Call<ReloadPlan> {
     Call::new("config/plan", Body::Yaml(file))
 }
 

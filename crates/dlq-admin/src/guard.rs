@@ -115,7 +115,7 @@ async fn authenticate(
             Err(refusal) => return Problem::from(refusal).into_response(),
         }
     }
-    if app.observed.status().is_none() {
+    if app.bridge.status().is_none() {
         return Problem::stopping().into_response();
     }
     next.run(request).await

@@ -2,7 +2,7 @@
 //! probes and metrics, which needs none.
 //!
 //! This crate shows state and passes on commands; it decides nothing about a message. It reaches a
-//! running bridge through [`bridge_runtime`] and through an implementation of [`Observed`]. It
+//! running bridge through [`bridge_runtime`] and through an implementation of [`ManagedBridge`]. It
 //! never reads a configuration file, opens a store or uses MQTT.
 //!
 //! ```text
@@ -26,6 +26,7 @@ mod api;
 mod app;
 mod audit;
 mod auth;
+mod bridge;
 pub mod client;
 mod error;
 mod files;
@@ -34,7 +35,6 @@ mod history;
 mod listener;
 mod local;
 mod monitor;
-mod observed;
 mod openapi;
 mod page;
 mod problem;
@@ -44,13 +44,13 @@ pub mod types;
 
 pub use admin::{Admin, AdminOptions};
 pub use auth::{Token, TokenOrigin};
+pub use bridge::{
+    BridgeInfo, ConfigStatus, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError,
+    SessionSummary,
+};
 pub use error::{FileError, InvalidToken, StartError, TlsError};
 pub use listener::TlsFiles;
 pub use local::Offline;
 pub use monitor::Monitor;
-pub use observed::{
-    ConfigurationFacts, Described, LeaseFacts, LeaseHolder, LogEvent, NotReloaded, Observed,
-    SessionFacts,
-};
 pub use openapi::openapi;
-pub use types::{Planned, PlannedBinding, PlannedSession};
+pub use types::{PlannedBinding, PlannedSession, ReloadPlan};

@@ -12,9 +12,9 @@ use tokio_util::task::TaskTracker;
 use crate::api;
 use crate::app::AppState;
 use crate::auth::{Auth, Principal};
+use crate::bridge::{BridgeInfo, LeaseStatus, ManagedBridge};
 use crate::guard;
 use crate::listener::answer;
-use crate::observed::{Described, LeaseFacts, Observed};
 
 /// The size of the buffer between the client and the API, in bytes.
 const PIPE: usize = 64 << 10;
@@ -31,11 +31,16 @@ pub struct Offline {
 impl Offline {
     /// `control` works on the data folder. `who` is the name of the client in the audit log.
     /// `described` has no routes if the configuration of the folder is not known.
-    pub fn new(who: String, described: Described, control: Control, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(
+        who: String,
+        described: BridgeInfo,
+        control: Control,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
         let auth = Arc::new(Auth::closed(clock.clone()));
         let has_configuration = !described.routes.is_empty();
-        let observed = Arc::new(StoppedBridge(Arc::new(described)));
-        let mut app = AppState::new(observed, control, auth, clock);
+        let bridge = Arc::new(StoppedBridge(Arc::new(described)));
+        let mut app = AppState::new(bridge, control, auth, clock);
         app.has_configuration = has_configuration;
         let app = Arc::new(app);
         let routes = guard::without_login(api::offline(), &app, Principal::local(who));
@@ -68,9 +73,9 @@ impl std::fmt::Debug for Offline {
 }
 
 /// What the admin API shows of a bridge that does not run: only its configuration.
-struct StoppedBridge(Arc<Described>);
+struct StoppedBridge(Arc<BridgeInfo>);
 
-impl Observed for StoppedBridge {
+impl ManagedBridge for StoppedBridge {
     fn status(&self) -> Option<Status> {
         Some(Status::default())
     }
@@ -79,11 +84,11 @@ impl Observed for StoppedBridge {
         Vec::new()
     }
 
-    fn described(&self) -> Arc<Described> {
+    fn described(&self) -> Arc<BridgeInfo> {
         self.0.clone()
     }
 
-    fn lease(&self) -> Option<LeaseFacts> {
+    fn lease(&self) -> Option<LeaseStatus> {
         None
     }
 }

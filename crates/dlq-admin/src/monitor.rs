@@ -18,9 +18,9 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use crate::bridge::{LeaseStatus, ManagedBridge};
 use crate::error::StartError;
 use crate::listener::{Limits, bind, serve};
-use crate::observed::{LeaseFacts, Observed};
 
 /// How long a stop waits for running probes.
 const GRACE: Duration = Duration::from_secs(1);
@@ -62,7 +62,7 @@ impl Monitor {
     /// Answers requests until `stop` is cancelled, and then until running requests have ended.
     pub async fn serve(
         self,
-        observed: Arc<dyn Observed>,
+        bridge: Arc<dyn ManagedBridge>,
         messages: Handle,
         stop: CancellationToken,
     ) {
@@ -71,7 +71,7 @@ impl Monitor {
             .route("/readyz", get(readyz))
             .route("/metrics", get(metrics))
             .fallback(|| async { (StatusCode::NOT_FOUND, PATHS) })
-            .with_state(observed);
+            .with_state(bridge);
         serve(self.0, None, routes, LIMITS, stop, GRACE).await;
     }
 }
@@ -199,16 +199,19 @@ fn readiness(missing: &str, role: Option<&str>, configuration: &[String]) -> (bo
     (ready, text)
 }
 
-async fn readyz(State(observed): State<Arc<dyn Observed>>, RawQuery(query): RawQuery) -> Response {
+async fn readyz(
+    State(bridge): State<Arc<dyn ManagedBridge>>,
+    RawQuery(query): RawQuery,
+) -> Response {
     let level = match Level::of(query.as_deref()) {
         Ok(level) => level,
         Err(problem) => return (StatusCode::BAD_REQUEST, problem).into_response(),
     };
-    let Some(status) = observed.status() else {
+    let Some(status) = bridge.status() else {
         return (StatusCode::SERVICE_UNAVAILABLE, "stopping\n").into_response();
     };
-    let role = observed.lease().as_ref().map(LeaseFacts::role);
-    let configuration = observed.configuration();
+    let role = bridge.lease().as_ref().map(LeaseStatus::role);
+    let configuration = bridge.configuration();
     let problems = configuration.map(|facts| facts.problems);
     let missing = missing(&status, level);
     let (ready, text) = readiness(&missing, role, &problems.unwrap_or_default());
@@ -220,10 +223,10 @@ async fn readyz(State(observed): State<Arc<dyn Observed>>, RawQuery(query): RawQ
     (code, text).into_response()
 }
 
-async fn metrics(State(observed): State<Arc<dyn Observed>>) -> Response {
+async fn metrics(State(bridge): State<Arc<dyn ManagedBridge>>) -> Response {
     let encoder = TextEncoder::new();
     let mut text = Vec::new();
-    match encoder.encode(&observed.metrics(), &mut text) {
+    match encoder.encode(&bridge.metrics(), &mut text) {
         Ok(()) => (
             [(header::CONTENT_TYPE, encoder.format_type().to_owned())],
             text,

@@ -11,7 +11,7 @@ const LOOKS: usize = 6;
 
 /// What a binding has done so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Counts {
+pub(crate) struct BindingCounts {
     /// Messages that it has received.
     pub(crate) received: u64,
     /// Messages that its destination has accepted.
@@ -34,7 +34,7 @@ pub(crate) struct PerSecond {
     pub(crate) dropped: f64,
 }
 
-type Sample = BTreeMap<BindingKey, Counts>;
+type Sample = BTreeMap<BindingKey, BindingCounts>;
 
 /// The latest readings of the counters.
 #[derive(Debug, Default)]
@@ -47,7 +47,7 @@ impl RateWindow {
             self.0.pop_front();
         }
         let sample = counts(metrics);
-        let sum = |pick: fn(&Counts) -> u64| sample.values().map(pick).sum();
+        let sum = |pick: fn(&BindingCounts) -> u64| sample.values().map(pick).sum();
         let totals = (
             sum(|counts| counts.received),
             sum(|counts| counts.delivered),
@@ -70,7 +70,7 @@ impl RateWindow {
             clippy::cast_precision_loss,
             reason = "a difference within seconds is far below 2^52"
         )]
-        let slope = |pick: fn(&Counts) -> u64| {
+        let slope = |pick: fn(&BindingCounts) -> u64| {
             let difference = pick(last).saturating_sub(pick(&first));
             (difference as f64 / seconds * 10.0).round() / 10.0
         };
@@ -84,7 +84,7 @@ impl RateWindow {
     }
 
     /// The counters of `binding` at the latest reading.
-    pub(crate) fn totals(&self, binding: &BindingKey) -> Option<Counts> {
+    pub(crate) fn totals(&self, binding: &BindingKey) -> Option<BindingCounts> {
         self.0.back()?.1.get(binding).copied()
     }
 }
@@ -92,7 +92,7 @@ impl RateWindow {
 fn counts(metrics: &[MetricFamily]) -> Sample {
     let mut sample = Sample::new();
     for family in metrics {
-        let pick: fn(&mut Counts) -> &mut u64 = match family.name() {
+        let pick: fn(&mut BindingCounts) -> &mut u64 = match family.name() {
             "bridge_received_total" => |counts| &mut counts.received,
             "bridge_delivered_total" => |counts| &mut counts.delivered,
             "bridge_queue_replayed_total" => |counts| &mut counts.replayed,

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use bridge_config::{Config, ConfigErrors, Warning};
 use bridge_core::{Clock as _, SystemClock};
-use bridge_dlq_admin::{ConfigurationFacts, NotReloaded};
+use bridge_dlq_admin::{ConfigStatus, ReloadError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{error, info, warn};
@@ -31,7 +31,7 @@ const MAX_BYTES: u64 = 2 << 20;
 const MAX_REQUESTS: usize = 64;
 
 /// The changes that were applied, one line each, or why there are none.
-pub(crate) type Reloaded = Result<Vec<String>, NotReloaded>;
+pub(crate) type Reloaded = Result<Vec<String>, ReloadError>;
 
 /// The callers that wait for a reload, in the order of their calls.
 pub(crate) type Requests = mpsc::Receiver<oneshot::Sender<Reloaded>>;
@@ -43,7 +43,7 @@ pub struct ConfigFile {
     registry: Registry,
     ask: mpsc::Sender<oneshot::Sender<Reloaded>>,
     requests: Arc<Mutex<Option<Requests>>>,
-    facts: Arc<Mutex<ConfigurationFacts>>,
+    facts: Arc<Mutex<ConfigStatus>>,
     /// The content of the file when it was last read.
     read: Arc<Mutex<Option<FileContent>>>,
 }
@@ -52,7 +52,7 @@ impl ConfigFile {
     /// The file at `path`, for the transports of `registry`. It is not read yet.
     pub fn new(path: PathBuf, registry: Registry) -> Self {
         let (ask, requests) = mpsc::channel(MAX_REQUESTS);
-        let facts = ConfigurationFacts {
+        let facts = ConfigStatus {
             since: SystemClock::new().wall(),
             problems: Vec::new(),
         };
@@ -133,22 +133,22 @@ impl ConfigFile {
         );
     }
 
-    fn lock(&self) -> MutexGuard<'_, ConfigurationFacts> {
+    fn lock(&self) -> MutexGuard<'_, ConfigStatus> {
         self.facts.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether the file is in use, and why not.
-    pub(crate) fn facts(&self) -> ConfigurationFacts {
+    pub(crate) fn facts(&self) -> ConfigStatus {
         self.lock().clone()
     }
 
     /// Checks a text as if it were the content of the configuration file.
-    pub(crate) async fn parse(&self, text: Vec<u8>) -> Result<Config, NotReloaded> {
+    pub(crate) async fn parse(&self, text: Vec<u8>) -> Result<Config, ReloadError> {
         let (path, registry) = (self.path.clone(), self.registry.clone());
         let parsing = tokio::task::spawn_blocking(move || registry.parse_for(text, &path)).await;
         parsing
             .unwrap_or_else(|failure| Err(vec![failure.to_string()]))
-            .map_err(NotReloaded::Invalid)
+            .map_err(ReloadError::Invalid)
     }
 
     /// Asks [`Service::run_until`](crate::Service::run_until) for a reload, and does not wait for it.
@@ -161,8 +161,8 @@ impl ConfigFile {
     pub(crate) async fn reload(&self) -> Reloaded {
         let (tell, told) = oneshot::channel();
         let asked = self.ask.send(tell).await;
-        asked.map_err(|_| NotReloaded::Stopping)?;
-        told.await.unwrap_or(Err(NotReloaded::Stopping))
+        asked.map_err(|_| ReloadError::Stopping)?;
+        told.await.unwrap_or(Err(ReloadError::Stopping))
     }
 
     /// The content of the file when it was last read.

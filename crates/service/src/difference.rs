@@ -5,7 +5,7 @@ use std::fmt;
 
 use bridge_config::Config;
 use bridge_core::{BindingKey, Name};
-use bridge_dlq_admin::{Planned, PlannedBinding, PlannedSession};
+use bridge_dlq_admin::{PlannedBinding, PlannedSession, ReloadPlan};
 use bridge_runtime::{BindingSpec, OnRemoved, RouteSpec};
 use bridge_transport_kit::Side;
 
@@ -112,7 +112,7 @@ impl Difference {
 
     /// The differences as text and as fields for programs. `waiting` returns how many messages wait
     /// at a binding.
-    pub fn planned(&self, waiting: &dyn Fn(&BindingKey) -> u64) -> Planned {
+    pub fn planned(&self, waiting: &dyn Fn(&BindingKey) -> u64) -> ReloadPlan {
         let settings = self.settings.iter();
         let settings = settings.map(|field| format!("{field}: changes"));
         let sessions = self.sessions.iter();
@@ -126,7 +126,7 @@ impl Difference {
             format!("binding {key}: {change}{waits}")
         });
         let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
-        Planned {
+        ReloadPlan {
             restart: texts(&self.restart),
             changes: settings.chain(sessions).chain(bindings).collect(),
             sessions: self

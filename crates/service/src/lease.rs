@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 
 use bridge_config::{Config, LeaseStore as Configured};
 use bridge_core::{Clock, Name, Permit};
-use bridge_dlq_admin::{LeaseFacts, LeaseHolder};
+use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_lease::{
     FileLease, InvalidOwner, Keeper, LeaseSettings, LeaseStats, LeaseStore, Owner, PostgresLease,
     Role,
@@ -93,17 +93,17 @@ impl Lease {
     }
 
     /// The state of the lease for the monitor and the admin API.
-    pub(crate) fn facts(&self) -> LeaseFacts {
+    pub(crate) fn facts(&self) -> LeaseStatus {
         let held = |owner: &Owner, token| LeaseHolder {
             owner: owner.instance().to_owned(),
             token,
         };
         match self.keeper().role() {
-            Role::Active { token } => LeaseFacts {
+            Role::Active { token } => LeaseStatus {
                 active: true,
                 holder: Some(held(&self.owner, token)),
             },
-            Role::Standby { holder } => LeaseFacts {
+            Role::Standby { holder } => LeaseStatus {
                 active: false,
                 holder: holder.map(|holder| held(&holder.owner, holder.token)),
             },

@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use bridge_config::Config;
 use bridge_core::{BoxFuture, Name, Replicas, Timestamp};
 use bridge_dlq_admin::{
-    ConfigurationFacts, Described, LeaseFacts, LogEvent, NotReloaded, Observed, Planned,
-    SessionFacts,
+    BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, ReloadError, ReloadPlan,
+    SessionSummary,
 };
 use bridge_runtime::{Obstacle, Overview, Status};
 use bridge_transport_kit::{SessionReader, SessionWriter};
@@ -44,7 +44,7 @@ pub struct Observer {
 /// The configuration that is in use, and its connections.
 struct Applied {
     config: Arc<Config>,
-    described: Arc<Described>,
+    described: Arc<BridgeInfo>,
     /// The source session of each route.
     sources: BTreeMap<Name, Name>,
     readers: BTreeMap<Name, Arc<dyn SessionReader>>,
@@ -137,7 +137,7 @@ impl Observer {
     }
 
     /// The differences, with the number of messages that wait at each binding.
-    pub(crate) fn planned(&self, difference: &Difference) -> Planned {
+    pub(crate) fn planned(&self, difference: &Difference) -> ReloadPlan {
         let store = self.storage.store();
         difference.planned(&|binding| {
             let usage = store.usage(binding);
@@ -167,7 +167,7 @@ impl fmt::Debug for Observer {
     }
 }
 
-impl Observed for Observer {
+impl ManagedBridge for Observer {
     fn status(&self) -> Option<Status> {
         if self.stopping.load(Ordering::SeqCst) {
             return None;
@@ -197,11 +197,11 @@ impl Observed for Observer {
         Self::metrics(self)
     }
 
-    fn described(&self) -> Arc<Described> {
+    fn described(&self) -> Arc<BridgeInfo> {
         self.applied().described.clone()
     }
 
-    fn lease(&self) -> Option<LeaseFacts> {
+    fn lease(&self) -> Option<LeaseStatus> {
         self.lease.as_ref().map(|lease| lease.facts())
     }
 
@@ -214,13 +214,13 @@ impl Observed for Observer {
         log.map(|log| log.latest_events()).unwrap_or_default()
     }
 
-    fn configuration(&self) -> Option<ConfigurationFacts> {
+    fn configuration(&self) -> Option<ConfigStatus> {
         self.file.as_ref().map(ConfigFile::facts)
     }
 
-    fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<Planned, NotReloaded>> {
+    fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         Box::pin(async {
-            let file = self.file.as_ref().ok_or(NotReloaded::Stopping)?;
+            let file = self.file.as_ref().ok_or(ReloadError::Stopping)?;
             let new = file.parse(text).await?;
             Ok(self.planned(&Difference::between(&self.config(), &new)))
         })
@@ -230,7 +230,7 @@ impl Observed for Observer {
         Box::pin(async {
             self.file
                 .as_ref()
-                .ok_or(NotReloaded::Stopping)?
+                .ok_or(ReloadError::Stopping)?
                 .reload()
                 .await
         })
@@ -238,12 +238,12 @@ impl Observed for Observer {
 }
 
 /// The facts about the configuration that the admin API shows. They contain no secrets.
-pub fn describe(config: &Config) -> Described {
+pub fn describe(config: &Config) -> BridgeInfo {
     let sessions = config.sessions.iter().map(|(name, session)| {
         let roles = roles(config, name);
         let info = session.info(roles);
         let reader = info.reader_id.or(info.group).unwrap_or_default();
-        SessionFacts {
+        SessionSummary {
             name: name.clone(),
             brokers: info.urls,
             transport: info.transport,
@@ -255,7 +255,7 @@ pub fn describe(config: &Config) -> Described {
             mode: info.mode.unwrap_or_default().to_owned(),
         }
     });
-    Described {
+    BridgeInfo {
         bridge: config.bridge_id.clone(),
         version: env!("CARGO_PKG_VERSION"),
         routes: config.routes.clone(),

@@ -3,7 +3,7 @@
 use std::pin::pin;
 
 use bridge_config::ConfigErrors;
-use bridge_dlq_admin::NotReloaded;
+use bridge_dlq_admin::ReloadError;
 use bridge_runtime::Stopped;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::error;
@@ -71,16 +71,16 @@ impl Service {
         let (config, warnings) = match tokio::task::spawn_blocking(move || file.load()).await {
             Ok(Ok(loaded)) => loaded,
             Ok(Err(ConfigErrors(report))) => {
-                return Err(NotReloaded::Invalid(report.error_lines()));
+                return Err(ReloadError::Invalid(report.error_lines()));
             }
-            Err(defect) => return Err(NotReloaded::Invalid(vec![defect.to_string()])),
+            Err(defect) => return Err(ReloadError::Invalid(vec![defect.to_string()])),
         };
         let level = config.log_level;
         let difference = self.reload(config).await;
         let difference =
-            difference.map_err(|failure| NotReloaded::Invalid(vec![failure.with_sources()]))?;
+            difference.map_err(|failure| ReloadError::Invalid(vec![failure.with_sources()]))?;
         if !difference.restart.is_empty() {
-            return Err(NotReloaded::NeedsRestart(difference.restart));
+            return Err(ReloadError::NeedsRestart(difference.restart));
         }
         if !difference.is_empty() {
             log_warnings(&warnings);

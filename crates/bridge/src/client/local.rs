@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_config::Config;
 use bridge_core::{Clock, Name, Store, SystemClock};
-use bridge_dlq_admin::{Described, Offline};
+use bridge_dlq_admin::{BridgeInfo, Offline};
 use bridge_queue::{Holder, Journal, OpenError, ReadOnlyStore, Snapshot};
 use bridge_runtime::{AtRest, Trail};
 use bridge_service::{TRAIL, TrackedClock};
@@ -28,7 +28,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(600);
 /// The admin API on a data folder, before it starts.
 struct LocalServer<'a> {
     folder: &'a Path,
-    described: Described,
+    described: BridgeInfo,
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
     timeout: Duration,
@@ -63,7 +63,7 @@ pub(crate) fn read<T>(
     output::eprint(status.damage_warning())?;
     let described = match config {
         Some(config) => bridge_service::describe(config),
-        None => Described {
+        None => BridgeInfo {
             bridge: Name::parse("offline")?,
             version: env!("CARGO_PKG_VERSION"),
             routes: Vec::new(),

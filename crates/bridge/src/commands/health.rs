@@ -27,7 +27,7 @@ pub(crate) struct HealthArgs {
     config: ConfigArgs,
     /// What has to be ready
     #[arg(long, value_enum, default_value = "subscribed")]
-    level: Level,
+    level: ReadinessLevel,
     /// How long the answer may take, such as 500ms or 5s
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = parse_timeout)]
     timeout: Duration,
@@ -35,7 +35,7 @@ pub(crate) struct HealthArgs {
 
 /// The levels of `/readyz`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-enum Level {
+enum ReadinessLevel {
     /// The service has started and is not stopping
     Live,
     /// Every source is connected

@@ -8,7 +8,7 @@ use anyhow::Context as _;
 use bridge_config::ConfigErrors;
 use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::Planned;
+use bridge_dlq_admin::types::ReloadPlan;
 use bridge_queue::{BindingInfo, Snapshot};
 use bridge_service::Difference;
 use clap::Args;
@@ -92,7 +92,7 @@ fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCod
 
 /// The difference between two files. Relative paths in both files start at the folder of the old
 /// file.
-fn compare(new: &Path, old: &Path) -> Result<Planned, ConfigErrors> {
+fn compare(new: &Path, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
     let load = |path| registry().load_for(path, old);
     let (old, new) = (load(old)?, load(new)?);
     // If there is no data folder yet, no messages wait.

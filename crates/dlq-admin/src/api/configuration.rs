@@ -7,19 +7,19 @@ use axum::extract::{Request, State};
 use crate::app::AppState;
 use crate::audit::AuditRecord;
 use crate::auth::Principal;
-use crate::observed::NotReloaded;
+use crate::bridge::ReloadError;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query};
-use crate::types::{Planned, ReloadResponse};
+use crate::types::{ReloadPlan, ReloadResponse};
 
 /// The largest configuration file.
 const BODY: usize = 1 << 20;
 
-fn problem(why: &NotReloaded) -> Problem {
+fn problem(why: &ReloadError) -> Problem {
     match why {
-        NotReloaded::Invalid(_) => Problem::new(ProblemKind::ConfigurationInvalid, why.to_string()),
-        NotReloaded::NeedsRestart(_) => Problem::new(ProblemKind::RestartNeeded, why.to_string()),
-        NotReloaded::Stopping => Problem::stopping(),
+        ReloadError::Invalid(_) => Problem::new(ProblemKind::ConfigurationInvalid, why.to_string()),
+        ReloadError::NeedsRestart(_) => Problem::new(ProblemKind::RestartNeeded, why.to_string()),
+        ReloadError::Stopping => Problem::stopping(),
     }
 }
 
@@ -40,9 +40,9 @@ pub(crate) async fn reload(
 ) -> Result<Json<ReloadResponse>, Problem> {
     query.end()?;
     let mut begun = AuditRecord::new(&who, "reload", "configuration").begin();
-    let observed = app.observed.clone();
+    let bridge = app.bridge.clone();
     let reloading = async move {
-        let reloaded = observed.reload().await;
+        let reloaded = bridge.reload().await;
         begun.ended(match &reloaded {
             Ok(changes) => format!("changes={}", changes.len()),
             Err(why) => why.to_string().replace('\n', "; "),
@@ -61,7 +61,7 @@ pub(crate) async fn reload(
     request_body(content = String, content_type = "application/yaml",
                  description = "The configuration file, at most 1 MiB"),
     responses(
-        (status = 200, description = "What would change", body = Planned),
+        (status = 200, description = "What would change", body = ReloadPlan),
         (status = "default", description = "Why the file cannot be used", body = ProblemDetails,
          content_type = "application/problem+json"),
     ),
@@ -71,7 +71,7 @@ pub(crate) async fn plan(
     _: Principal,
     query: Query,
     request: Request,
-) -> Result<Json<Planned>, Problem> {
+) -> Result<Json<ReloadPlan>, Problem> {
     query.end()?;
     if !request::is_media(request.headers(), "application/yaml") {
         return Err(Problem::new(
@@ -80,6 +80,6 @@ pub(crate) async fn plan(
         ));
     }
     let text = request::body(request, BODY).await?;
-    let planned = app.observed.plan(text.to_vec()).await;
+    let planned = app.bridge.plan(text.to_vec()).await;
     planned.map(Json).map_err(|why| problem(&why))
 }

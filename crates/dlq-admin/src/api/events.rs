@@ -8,8 +8,8 @@ use utoipa::ToSchema;
 
 use crate::app::AppState;
 use crate::auth::Principal;
+use crate::bridge::LogEvent;
 use crate::history::{Point, STEP};
-use crate::observed::LogEvent;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Query};
 use crate::types::List;
@@ -91,7 +91,7 @@ pub(crate) async fn events(
     query: Query,
 ) -> Result<Json<List<EventView>>, Problem> {
     query.end()?;
-    let events = app.observed.events().into_iter().rev();
+    let events = app.bridge.events().into_iter().rev();
     Ok(Json(List {
         items: events.map(Into::into).collect(),
     }))

@@ -99,7 +99,7 @@ pub(crate) async fn list(
     let page = app.control.find(&filter, limit, cursor.as_ref()).await;
     let page = page?;
     let hints = if page.messages.is_empty() {
-        hints::hints(&page, &filter, &*app.observed)
+        hints::hints(&page, &filter, &*app.bridge)
     } else {
         Vec::new()
     };

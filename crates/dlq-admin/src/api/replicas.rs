@@ -20,7 +20,7 @@ use crate::types::{List, ReplicaView};
 pub(crate) fn pause(app: &AppState, key: &BindingKey, paused: bool) -> Result<bool, ControlError> {
     let mut news = app.others.news();
     let changed = set(app, key, paused)?;
-    if app.observed.replicas().is_some() {
+    if app.bridge.replicas().is_some() {
         news.insert(key.clone(), paused);
         app.others.wake.notify_one();
     }
@@ -37,7 +37,7 @@ fn set(app: &AppState, key: &BindingKey, paused: bool) -> Result<bool, ControlEr
 
 /// Shows the bindings of this replica to the others, and learns from them, at regular intervals.
 pub(crate) async fn synchronize(app: &AppState) {
-    let Some(replicas) = app.observed.replicas() else {
+    let Some(replicas) = app.bridge.replicas() else {
         return std::future::pending().await;
     };
     let mut ticks = interval(POLL_INTERVAL);
@@ -53,7 +53,7 @@ pub(crate) async fn synchronize(app: &AppState) {
 }
 
 async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(), StoreError> {
-    let Some(status) = app.observed.status() else {
+    let Some(status) = app.bridge.status() else {
         return Ok(());
     };
     let news = app.others.news().clone();

@@ -9,7 +9,7 @@ use bridge_runtime::{BindingSpec, BindingStatus, DeliveryMode, Status};
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
-use crate::rates::{Counts, PerSecond};
+use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
     BindingView, BridgeView, ConnectionView, HeadView, List, MessageRates, MessageTotals,
@@ -43,16 +43,16 @@ pub(crate) async fn bridge(
     query: Query,
 ) -> Result<Json<BridgeView>, Problem> {
     query.end()?;
-    let (described, status) = (app.observed.described(), status(&app)?);
+    let (described, status) = (app.bridge.described(), status(&app)?);
     let bindings = status.bindings.iter();
     let sum = |pick: fn(&BindingStatus) -> u64| bindings.clone().map(pick).sum();
     let down = |name: &Name| {
         status.sources.get(name) == Some(&SourceState::Down)
             || status.sinks.get(name) == Some(&Link::Down)
     };
-    let lease = app.observed.lease();
-    let configuration = app.observed.configuration();
-    let replicas = app.observed.replicas();
+    let lease = app.bridge.lease();
+    let configuration = app.bridge.configuration();
+    let replicas = app.bridge.replicas();
     let holder = lease.as_ref().and_then(|lease| lease.holder.as_ref());
     Ok(Json(BridgeView {
         id: described.bridge.to_string(),
@@ -102,7 +102,7 @@ pub(crate) async fn sessions(
     query: Query,
 ) -> Result<Json<List<SessionView>>, Problem> {
     query.end()?;
-    let (described, status) = (app.observed.described(), status(&app)?);
+    let (described, status) = (app.bridge.described(), status(&app)?);
     let connection = |client_id: &Option<String>, state: Option<&'static str>, outage| {
         Some(ConnectionView {
             client_id: client_id.clone()?,
@@ -159,7 +159,7 @@ pub(crate) async fn routes(
     query: Query,
 ) -> Result<Json<List<RouteView>>, Problem> {
     query.end()?;
-    let (described, status) = (app.observed.described(), status(&app)?);
+    let (described, status) = (app.bridge.described(), status(&app)?);
     let routes = described.routes.iter().map(|route| {
         let refused = status
             .refused
@@ -205,7 +205,7 @@ pub(crate) async fn bindings(
 
 /// Every binding of the configuration.
 pub(crate) fn views(app: &AppState, status: &Status) -> Vec<BindingView> {
-    let described = app.observed.described();
+    let described = app.bridge.described();
     let specs = described.routes.iter().flat_map(|route| {
         let bindings = route.bindings.iter();
         bindings.map(move |binding| (&route.name, binding))
@@ -219,7 +219,7 @@ pub(crate) fn views(app: &AppState, status: &Status) -> Vec<BindingView> {
 }
 
 fn status(app: &AppState) -> Result<Status, Problem> {
-    app.observed.status().ok_or_else(Problem::stopping)
+    app.bridge.status().ok_or_else(Problem::stopping)
 }
 
 fn view(app: &AppState, spec: &BindingSpec, binding: &BindingStatus) -> BindingView {
@@ -288,8 +288,8 @@ impl From<PerSecond> for MessageRates {
     }
 }
 
-impl From<Counts> for MessageTotals {
-    fn from(counts: Counts) -> Self {
+impl From<BindingCounts> for MessageTotals {
+    fn from(counts: BindingCounts) -> Self {
         Self {
             received: counts.received,
             delivered: counts.delivered,

@@ -13,7 +13,7 @@ pub struct ReloadResponse {
 
 /// What a reload of a configuration file would change.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Planned {
+pub struct ReloadPlan {
     /// Changed fields that need a restart. If there are any, a reload changes nothing.
     pub restart: Vec<String>,
     /// Every change in words.

@@ -11,7 +11,7 @@ use bridge_core::{
     Backoff, Clock, Name, QoS, Sink, Source, Subscription, SystemClock, TopicTemplate,
 };
 use bridge_dlq_admin::{
-    Admin, AdminOptions, Described, LeaseFacts, Observed, SessionFacts, TlsFiles, Token,
+    Admin, AdminOptions, BridgeInfo, LeaseStatus, ManagedBridge, SessionSummary, TlsFiles, Token,
     TokenOrigin,
 };
 use bridge_runtime::{
@@ -95,14 +95,14 @@ pub(crate) fn audited(text: &str) -> Vec<String> {
 struct Behind {
     overview: Overview,
     registry: Registry,
-    described: Arc<Described>,
+    described: Arc<BridgeInfo>,
     stopping: AtomicBool,
     /// Makes the next call of `status` panic, like a defect.
     defect: AtomicBool,
-    lease: Option<LeaseFacts>,
+    lease: Option<LeaseStatus>,
 }
 
-impl Observed for Behind {
+impl ManagedBridge for Behind {
     fn status(&self) -> Option<Status> {
         assert!(!self.defect.load(Ordering::SeqCst), "a defect on purpose");
         (!self.stopping.load(Ordering::SeqCst)).then(|| self.overview.status())
@@ -111,10 +111,10 @@ impl Observed for Behind {
         self.overview.refresh_metrics(&|_| false);
         self.registry.gather()
     }
-    fn described(&self) -> Arc<Described> {
+    fn described(&self) -> Arc<BridgeInfo> {
         self.described.clone()
     }
-    fn lease(&self) -> Option<LeaseFacts> {
+    fn lease(&self) -> Option<LeaseStatus> {
         self.lease.clone()
     }
 }
@@ -123,7 +123,7 @@ impl Observed for Behind {
 pub(crate) struct Setup {
     pub(crate) token: TokenOrigin,
     pub(crate) tls: Option<TlsFiles>,
-    pub(crate) lease: Option<LeaseFacts>,
+    pub(crate) lease: Option<LeaseStatus>,
     /// The template for the topic at the binding `one`.
     pub(crate) topic: &'static str,
 }
@@ -184,8 +184,8 @@ fn binding(name_of: &str) -> BindingSpec {
     }
 }
 
-fn facts(name_of: &str, reads: bool) -> SessionFacts {
-    SessionFacts {
+fn facts(name_of: &str, reads: bool) -> SessionSummary {
+    SessionSummary {
         name: name(name_of),
         brokers: vec![format!("mqtt://{name_of}:1883")],
         transport: "MQTT",
@@ -248,7 +248,7 @@ impl Fixture {
         let behind = Arc::new(Behind {
             overview: runtime.overview(),
             registry,
-            described: Arc::new(Described {
+            described: Arc::new(BridgeInfo {
                 bridge: name("test"),
                 version: "0.0.0",
                 routes: vec![route],

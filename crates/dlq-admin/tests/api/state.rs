@@ -1,6 +1,6 @@
 //! The state of the bridge in the API.
 
-use bridge_dlq_admin::{LeaseFacts, LeaseHolder};
+use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_testkit::{Authority, wait_for};
 use serde_json::json;
 
@@ -100,7 +100,7 @@ async fn an_instance_tells_its_role_and_who_holds_the_lease() {
         (false, None, json!(["standby", null, null])),
     ] {
         let fixture = Fixture::with(Setup {
-            lease: Some(LeaseFacts { active, holder }),
+            lease: Some(LeaseStatus { active, holder }),
             ..Setup::default()
         })
         .await;

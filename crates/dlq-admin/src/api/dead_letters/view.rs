@@ -58,7 +58,7 @@ impl From<Cause> for CauseView {
 
 impl DeadLetterDetail {
     pub(crate) fn of(letter: &DeadLetter, app: &AppState) -> Self {
-        let described = app.observed.described();
+        let described = app.bridge.described();
         let binding = described.binding(&letter.id.binding);
         let message = &letter.stored.message;
         let text = std::str::from_utf8(&message.payload);

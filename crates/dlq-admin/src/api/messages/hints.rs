@@ -4,7 +4,7 @@
 use bridge_core::Topic;
 use bridge_runtime::{FoundPage, MessageFilter, TrailGap as Gap};
 
-use crate::observed::Observed;
+use crate::bridge::ManagedBridge;
 
 /// Why messages may be missing in this page.
 pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
@@ -39,7 +39,7 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
 pub(super) fn hints(
     page: &FoundPage,
     filter: &MessageFilter,
-    bridge: &dyn Observed,
+    bridge: &dyn ManagedBridge,
 ) -> Vec<String> {
     let described = bridge.described();
     let routes = &described.routes;

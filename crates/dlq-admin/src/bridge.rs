@@ -7,25 +7,25 @@ use bridge_core::{BindingKey, BoxFuture, Name, Replicas, Timestamp};
 use bridge_runtime::{BindingSpec, RouteSpec, Status};
 use prometheus::proto::MetricFamily;
 
-use crate::types::Planned;
+use crate::types::ReloadPlan;
 
 /// What the listeners need to know about the bridge.
-pub trait Observed: Send + Sync + 'static {
+pub trait ManagedBridge: Send + Sync + 'static {
     /// The status of the bridge; `None` when it is stopping. It leaves out the sessions that a
     /// replica on standby does not connect.
     fn status(&self) -> Option<Status>;
     /// The current values of all metrics.
     fn metrics(&self) -> Vec<MetricFamily>;
     /// The parts of the bridge: its routes and its sessions.
-    fn described(&self) -> Arc<Described>;
+    fn described(&self) -> Arc<BridgeInfo>;
     /// The state of the lease; `None` if no session is exclusive.
-    fn lease(&self) -> Option<LeaseFacts>;
+    fn lease(&self) -> Option<LeaseStatus>;
     /// The replicas that share their store with this one.
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
         None
     }
     /// Whether the configuration file is in use. `None` without a file.
-    fn configuration(&self) -> Option<ConfigurationFacts> {
+    fn configuration(&self) -> Option<ConfigStatus> {
         None
     }
     /// The latest events of the log, the oldest first.
@@ -37,16 +37,16 @@ pub trait Observed: Send + Sync + 'static {
     ///
     /// # Errors
     /// If the file is invalid or needs a restart, or if the bridge is stopping.
-    fn reload(&self) -> BoxFuture<'_, Result<Vec<String>, NotReloaded>> {
-        Box::pin(ready(Err(NotReloaded::Stopping)))
+    fn reload(&self) -> BoxFuture<'_, Result<Vec<String>, ReloadError>> {
+        Box::pin(ready(Err(ReloadError::Stopping)))
     }
     /// Says what a reload would change if the configuration file contained this text.
     ///
     /// # Errors
     /// If the text is not a valid configuration, or if the bridge is stopping.
-    fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<Planned, NotReloaded>> {
+    fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         let _ = text;
-        Box::pin(ready(Err(NotReloaded::Stopping)))
+        Box::pin(ready(Err(ReloadError::Stopping)))
     }
 }
 
@@ -65,7 +65,7 @@ pub struct LogEvent {
 
 /// Whether the configuration file is in use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ConfigurationFacts {
+pub struct ConfigStatus {
     /// When the configuration that is in use was read.
     pub since: Timestamp,
     /// Why the current file is not in use, one line for each reason. Empty while it is in use.
@@ -74,7 +74,7 @@ pub struct ConfigurationFacts {
 
 /// Why a reload has changed nothing.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotReloaded {
+pub enum ReloadError {
     /// The file cannot be used: a line for each reason.
     #[error("{}", .0.join("\n"))]
     Invalid(Vec<String>),
@@ -88,14 +88,14 @@ pub enum NotReloaded {
 
 /// The state of the lease, as this replica knows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct LeaseFacts {
+pub struct LeaseStatus {
     /// Whether this replica holds the lease. If not, it is on standby.
     pub active: bool,
     /// The replica that holds the lease, if it is known.
     pub holder: Option<LeaseHolder>,
 }
 
-impl LeaseFacts {
+impl LeaseStatus {
     /// The role of this replica in one word.
     pub(crate) const fn role(&self) -> &'static str {
         if self.active { "active" } else { "standby" }
@@ -113,7 +113,7 @@ pub struct LeaseHolder {
 
 /// The parts of a bridge, without their current state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Described {
+pub struct BridgeInfo {
     /// Its name.
     pub bridge: Name,
     /// The version of the program.
@@ -121,10 +121,10 @@ pub struct Described {
     /// Its routes, in the order of the configuration.
     pub routes: Vec<RouteSpec>,
     /// Its sessions.
-    pub sessions: Vec<SessionFacts>,
+    pub sessions: Vec<SessionSummary>,
 }
 
-impl Described {
+impl BridgeInfo {
     /// The binding with this key.
     pub(crate) fn binding(&self, key: &BindingKey) -> Option<&BindingSpec> {
         let route = self.routes.iter().find(|route| route.name == key.route)?;
@@ -137,7 +137,7 @@ impl Described {
 
 /// The facts about a session, without secrets.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SessionFacts {
+pub struct SessionSummary {
     /// Its name.
     pub name: Name,
     /// The URLs of its brokers.
