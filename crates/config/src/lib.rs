@@ -4,7 +4,7 @@
 //! A file goes through four steps, and each step keeps the positions in the file: `source` reads
 //! the file, `yaml` makes a tree of it, `reader` takes the fields out of the tree as `fields`
 //! describes them, and `check` makes sessions and routes of them. Problems are collected, so that
-//! `bridge check` shows all of them at once.
+//! `mqtt-bridge check` shows all of them at once.
 
 mod check;
 mod env;
@@ -17,7 +17,6 @@ mod machine;
 mod nearest;
 mod nonce;
 mod problem;
-mod quantity;
 mod reader;
 mod report;
 mod scalar;
@@ -39,11 +38,11 @@ use bridge_runtime::RouteSpec;
 use bridge_transport::Secret;
 use bridge_transport_kit::{Session, Transport};
 
+pub use bridge_core::quantity::{show_duration, show_size};
 use env::Host;
 pub use identity::{Identity, Mode, Suffix};
 pub use lease::{Lease, LeaseStore, SharedQueue};
 use machine::{Machine, WatchedMachine};
-pub use quantity::{show_duration, show_size};
 use report::Diagnostic;
 pub use report::{ConfigErrors, Paint, Report, Warning};
 pub use secrets::is_credential_header;
@@ -153,7 +152,7 @@ pub enum AdminSecret {
 }
 
 /// Reads only the section `name` of the file at `path`. This also works if the YAML around the
-/// section is broken: `bridge status` has to find the running bridge while somebody edits the file.
+/// section is broken: `mqtt-bridge status` has to find the running bridge while somebody edits the file.
 fn read_section<T>(
     path: &Path,
     name: &str,
@@ -180,11 +179,6 @@ fn tree(mut source: source::Source) -> Result<(yaml::Node, source::Source), Repo
         }
         Err((span, problem)) => Err(Report::single(source.masking_words(), &span, problem)),
     }
-}
-
-/// Parses a duration with its unit, such as `30s`.
-pub fn duration(text: &str) -> Option<Duration> {
-    quantity::duration(text).ok()
 }
 
 impl Config {

@@ -11,7 +11,7 @@ const LOOKS: usize = 6;
 
 /// What a binding has done so far.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Counts {
+pub(crate) struct BindingCounts {
     /// Messages that it has received.
     pub(crate) received: u64,
     /// Messages that its destination has accepted.
@@ -34,20 +34,20 @@ pub(crate) struct PerSecond {
     pub(crate) dropped: f64,
 }
 
-type Sample = BTreeMap<BindingKey, Counts>;
+type Sample = BTreeMap<BindingKey, BindingCounts>;
 
 /// The latest readings of the counters.
 #[derive(Debug, Default)]
-pub(crate) struct Rates(VecDeque<(Duration, Sample)>);
+pub(crate) struct RateWindow(VecDeque<(Duration, Sample)>);
 
-impl Rates {
+impl RateWindow {
     /// Adds a reading. Returns how many messages all bindings together have received and delivered.
-    pub(crate) fn look(&mut self, now: Duration, metrics: &[MetricFamily]) -> (u64, u64) {
+    pub(crate) fn sample(&mut self, now: Duration, metrics: &[MetricFamily]) -> (u64, u64) {
         if self.0.len() >= LOOKS {
             self.0.pop_front();
         }
         let sample = counts(metrics);
-        let sum = |pick: fn(&Counts) -> u64| sample.values().map(pick).sum();
+        let sum = |pick: fn(&BindingCounts) -> u64| sample.values().map(pick).sum();
         let totals = (
             sum(|counts| counts.received),
             sum(|counts| counts.delivered),
@@ -70,7 +70,7 @@ impl Rates {
             clippy::cast_precision_loss,
             reason = "a difference within seconds is far below 2^52"
         )]
-        let slope = |pick: fn(&Counts) -> u64| {
+        let slope = |pick: fn(&BindingCounts) -> u64| {
             let difference = pick(last).saturating_sub(pick(&first));
             (difference as f64 / seconds * 10.0).round() / 10.0
         };
@@ -84,7 +84,7 @@ impl Rates {
     }
 
     /// The counters of `binding` at the latest reading.
-    pub(crate) fn totals(&self, binding: &BindingKey) -> Option<Counts> {
+    pub(crate) fn totals(&self, binding: &BindingKey) -> Option<BindingCounts> {
         self.0.back()?.1.get(binding).copied()
     }
 }
@@ -92,7 +92,7 @@ impl Rates {
 fn counts(metrics: &[MetricFamily]) -> Sample {
     let mut sample = Sample::new();
     for family in metrics {
-        let pick: fn(&mut Counts) -> &mut u64 = match family.name() {
+        let pick: fn(&mut BindingCounts) -> &mut u64 = match family.name() {
             "bridge_received_total" => |counts| &mut counts.received,
             "bridge_delivered_total" => |counts| &mut counts.delivered,
             "bridge_queue_replayed_total" => |counts| &mut counts.replayed,
@@ -142,13 +142,13 @@ mod tests {
         let received = counter("bridge_received_total", &["route", "binding"]);
         let dropped = counter("bridge_dropped_total", &["route", "binding", "policy"]);
         let key: BindingKey = "all/out".parse().unwrap();
-        let mut rates = Rates::default();
+        let mut rates = RateWindow::default();
         assert_eq!(rates.of(&key), None);
         for second in 0..20 {
             received.with_label_values(&["all", "out"]).inc_by(3);
             dropped.with_label_values(&["all", "out", "a"]).inc_by(1);
             dropped.with_label_values(&["all", "out", "b"]).inc_by(1);
-            rates.look(Duration::from_secs(second), &registry.gather());
+            rates.sample(Duration::from_secs(second), &registry.gather());
         }
         let rate = rates.of(&key).unwrap();
         assert_eq!(
@@ -157,7 +157,7 @@ mod tests {
         );
         assert_eq!(rates.totals(&key).unwrap().received, 60);
         for second in 20..30 {
-            rates.look(Duration::from_secs(second), &registry.gather());
+            rates.sample(Duration::from_secs(second), &registry.gather());
         }
         assert_eq!(rates.of(&key), Some(PerSecond::default()));
         assert_eq!(rates.of(&"all/other".parse().unwrap()), None);

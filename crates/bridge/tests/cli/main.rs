@@ -36,7 +36,7 @@ routes:
 "#;
 
 fn bridge(folder: &Path, args: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_bridge"))
+    Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(args)
         .current_dir(folder)
         .env_clear()
@@ -107,7 +107,7 @@ fn a_warning_fails_the_check_with_deny_warnings() {
         vec!["check", "bridge.yaml", "--deny-warnings", "--json"],
     ] {
         let answer = said(&bridge(folder.path(), &args));
-        writeln!(all, "### bridge {}\n{answer}", args.join(" ")).unwrap();
+        writeln!(all, "### mqtt-bridge {}\n{answer}", args.join(" ")).unwrap();
     }
     insta::assert_snapshot!("check_deny_warnings", all);
     let folder = folder_with(TWO_ROUTES);
@@ -134,7 +134,7 @@ fn explain_says_what_becomes_of_a_topic() {
         let asked = args.join(" ");
         let args = [args, vec!["--config", "bridge.yaml"]].concat();
         let answer = said(&bridge(folder.path(), &args));
-        writeln!(all, "### bridge {asked}\n{answer}").unwrap();
+        writeln!(all, "### mqtt-bridge {asked}\n{answer}").unwrap();
     }
     insta::assert_snapshot!("explain", all);
 }
@@ -225,11 +225,12 @@ fn the_file_comes_from_argument_option_or_environment() {
     for args in [
         vec!["check", "bridge.yaml"],
         vec!["check", "--config", "bridge.yaml"],
+        vec!["check", "-c", "bridge.yaml"],
     ] {
         let output = bridge(folder.path(), &args);
         assert!(output.status.success(), "{}", said(&output));
     }
-    let output = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .arg("check")
         .current_dir(folder.path())
         .env_clear()
@@ -238,7 +239,7 @@ fn the_file_comes_from_argument_option_or_environment() {
         .unwrap();
     assert!(output.status.success(), "{}", said(&output));
     // An argument comes before the environment.
-    let output = Command::new(env!("CARGO_BIN_EXE_bridge"))
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
         .args(["check", "missing.yaml"])
         .current_dir(folder.path())
         .env_clear()
@@ -246,7 +247,7 @@ fn the_file_comes_from_argument_option_or_environment() {
         .output()
         .unwrap();
     assert!(said(&output).contains("missing.yaml"), "{}", said(&output));
-    let output = bridge(folder.path(), &["check"]);
+    let output = bridge(Path::new("/"), &["check"]);
     let answer = said(&output);
     assert!(answer.contains("/etc/bridge/bridge.yaml"), "{answer}");
 }
@@ -285,10 +286,41 @@ fn completions_are_printed_for_every_shell() {
 }
 
 #[test]
+fn the_file_in_the_current_folder_is_used_if_no_other_one_is_named() {
+    let folder = folder_with(TWO_ROUTES);
+    for args in [&["check"][..], &["explain", "sensors/1"]] {
+        let output = bridge(folder.path(), args);
+        assert!(output.status.success(), "{}", said(&output));
+    }
+    let answer = said(&bridge(folder.path(), &["status"]));
+    assert!(answer.contains("bridge.yaml has no `admin`"), "{answer}");
+    let answer = said(&bridge(folder.path(), &["check", "-c", "option.yaml"]));
+    assert!(answer.contains("option.yaml"), "{answer}");
+    let output = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"))
+        .arg("check")
+        .current_dir(folder.path())
+        .env("BRIDGE_CONFIG", "variable.yaml")
+        .output();
+    let answer = said(&output.unwrap());
+    assert!(answer.contains("variable.yaml"), "{answer}");
+}
+
+#[test]
+fn the_help_groups_the_commands_and_has_examples() {
+    let help = said(&bridge(Path::new("/"), &["--help"]));
+    // The demo is a feature, and its line is the only one that depends on the build.
+    let lines = help.lines().filter(|line| !line.starts_with("  demo"));
+    insta::assert_snapshot!("help", lines.collect::<Vec<_>>().join("\n"));
+}
+
+#[test]
 fn the_version_is_the_crates() {
     let output = bridge(Path::new("/"), &["--version"]);
     let version = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(version, format!("bridge {}\n", env!("CARGO_PKG_VERSION")));
+    assert_eq!(
+        version,
+        format!("mqtt-bridge {}\n", env!("CARGO_PKG_VERSION"))
+    );
 }
 
 #[test]
@@ -307,7 +339,7 @@ fn only_commands_that_log_have_log_options() {
     }
     let folder = folder_with(TWO_ROUTES);
     let ran = |args: &[&str]| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_bridge"));
+        let mut command = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
         command.args(args).env("BRIDGE_LOG", "bridge=loud");
         command.current_dir(folder.path()).output().unwrap()
     };

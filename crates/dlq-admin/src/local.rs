@@ -1,0 +1,94 @@
+//! The calls that work without a running bridge, for a program that has opened the data folder.
+
+use std::sync::Arc;
+
+use axum::Router;
+use bridge_core::Clock;
+use bridge_runtime::{Control, Status};
+use prometheus::proto::MetricFamily;
+use tokio::io::DuplexStream;
+use tokio_util::task::TaskTracker;
+
+use crate::api;
+use crate::app::AppState;
+use crate::auth::{Auth, Principal};
+use crate::bridge::{BridgeInfo, LeaseStatus, ManagedBridge};
+use crate::guard;
+use crate::listener::answer;
+
+/// The size of the buffer between the client and the API, in bytes.
+const PIPE: usize = 64 << 10;
+
+/// Answers the same calls as the listener, but only to its own process. There is no login, because
+/// the operating system has already decided who may open the data folder. The audit log has all
+/// changes as usual.
+pub struct Offline {
+    app: Arc<AppState>,
+    routes: Router,
+    connections: TaskTracker,
+}
+
+impl Offline {
+    /// `control` works on the data folder. `who` is the name of the client in the audit log.
+    /// `described` has no routes if the configuration of the folder is not known.
+    pub fn new(
+        who: String,
+        described: BridgeInfo,
+        control: Control,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
+        let auth = Arc::new(Auth::closed(clock.clone()));
+        let has_configuration = !described.routes.is_empty();
+        let bridge = Arc::new(StoppedBridge(Arc::new(described)));
+        let mut app = AppState::new(bridge, control, auth, clock);
+        app.has_configuration = has_configuration;
+        let app = Arc::new(app);
+        let routes = guard::without_login(api::offline(), &app, Principal::local(who));
+        Self {
+            app,
+            routes,
+            connections: TaskTracker::new(),
+        }
+    }
+
+    /// Opens a connection for HTTP/1.1.
+    pub fn connect(&self) -> DuplexStream {
+        let (ours, theirs) = tokio::io::duplex(PIPE);
+        self.connections.spawn(answer(theirs, self.routes.clone()));
+        ours
+    }
+
+    /// Waits until all connections and all changes have ended.
+    pub async fn end(&self) {
+        self.connections.close();
+        self.connections.wait().await;
+        self.app.end().await;
+    }
+}
+
+impl std::fmt::Debug for Offline {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Offline").finish_non_exhaustive()
+    }
+}
+
+/// What the admin API shows of a bridge that does not run: only its configuration.
+struct StoppedBridge(Arc<BridgeInfo>);
+
+impl ManagedBridge for StoppedBridge {
+    fn status(&self) -> Option<Status> {
+        Some(Status::default())
+    }
+
+    fn metrics(&self) -> Vec<MetricFamily> {
+        Vec::new()
+    }
+
+    fn described(&self) -> Arc<BridgeInfo> {
+        self.0.clone()
+    }
+
+    fn lease(&self) -> Option<LeaseStatus> {
+        None
+    }
+}
