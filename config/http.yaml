@@ -20,6 +20,7 @@ sessions:
     #   scope: telemetry.write
     #   audience: https://ingest.example.com
     # headers: { X-Api-Key: "${API_KEY}" }
+    # proxy: { url: "http://proxy.example.com:3128" }
   # A route reads from this session, so the bridge listens here.
   hooks:
     url: http://127.0.0.1:8088/in

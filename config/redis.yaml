@@ -9,6 +9,7 @@ sessions:
     url: redis://localhost:6379/0       # rediss:// is TLS
     # username: plant-7
     # password_file: /run/secrets/redis     # or password
+    # proxy: { url: "http://proxy.example.com:3128" }
     # payload_field: payload
     # group: plant-7.redis
     # start: earliest

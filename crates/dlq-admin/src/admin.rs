@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use axum::Router;
 use bridge_core::{BindingKey, BoxFuture, Clock, Name, Replicas, Timestamp};
+use bridge_net::http::ServerLimits;
+use bridge_net::keys::{Reload, ServerCertificate};
 use bridge_runtime::{BindingSpec, Control, RouteSpec, Status};
 use prometheus::proto::MetricFamily;
 use tokio::net::TcpListener;
@@ -19,10 +21,10 @@ use crate::api;
 use crate::api::configuration::Planned;
 use crate::api::replicas::{self, Others};
 use crate::auth::{Auth, TokenOrigin};
-use crate::files::{FileError, Look};
+use crate::files::FileError;
 use crate::guard;
 use crate::history::History;
-use crate::listener::{Certificates, Limits, TlsFiles, bind, serve};
+use crate::listener::{TlsFiles, bind, serve};
 use crate::page;
 use crate::problem::Problem;
 use crate::rates::Rates;
@@ -36,12 +38,15 @@ const GRACE: Duration = Duration::from_secs(10);
 const LAST_ACTS: Duration = Duration::from_secs(1);
 /// The limits of the connections. A long export is one request, and so is a redrive that waits for
 /// its results.
-const LIMITS: Limits = Limits {
+const LIMITS: ServerLimits = ServerLimits {
     connections: 128,
     head: Duration::from_secs(10),
     stall: Duration::from_secs(30),
     lifetime: Duration::from_secs(10 * 60),
     last_request: Duration::from_secs(60 * 60),
+    grace: GRACE,
+    head_size: 32 << 10,
+    half_close: false,
 };
 
 /// The settings of the admin API.
@@ -280,7 +285,7 @@ impl App {
 pub struct Admin {
     listener: TcpListener,
     auth: Arc<Auth>,
-    certificates: Option<Arc<Certificates>>,
+    certificates: Option<Arc<ServerCertificate>>,
     clock: Arc<dyn Clock>,
 }
 
@@ -292,7 +297,7 @@ impl Admin {
             options.read_only_token.as_ref(),
             clock.clone(),
         )?;
-        let certificates = options.tls.as_ref().map(Certificates::open_pair);
+        let certificates = options.tls.as_ref().map(TlsFiles::open);
         let certificates = certificates.transpose()?.map(Arc::new);
         Ok(Self {
             listener: bind(options.listen, "admin.listen").await?,
@@ -318,14 +323,7 @@ impl Admin {
         let routes: Router = guard::around(api::routes().merge(page::routes()), &app);
         let watching = watch(app.clone(), self.certificates.clone());
         let meeting = replicas::meet(&app);
-        let serving = serve(
-            self.listener,
-            self.certificates,
-            routes,
-            LIMITS,
-            stop,
-            GRACE,
-        );
+        let serving = serve(self.listener, self.certificates, routes, LIMITS, stop);
         tokio::select! {
             () = serving => {}
             () = watching => {}
@@ -342,7 +340,7 @@ impl Admin {
 }
 
 /// Reads the counters and the files at regular intervals.
-async fn watch(app: Arc<App>, certificates: Option<Arc<Certificates>>) {
+async fn watch(app: Arc<App>, certificates: Option<Arc<ServerCertificate>>) {
     let mut ticks = interval(PACE);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -367,14 +365,14 @@ async fn watch(app: Arc<App>, certificates: Option<Arc<Certificates>>) {
     }
 }
 
-fn look_at(certificates: &Certificates) {
-    match certificates.look() {
-        Look::Same => {}
-        Look::Renewed => info!(
+fn look_at(certificates: &ServerCertificate) {
+    match certificates.reload() {
+        Reload::Unchanged => {}
+        Reload::Renewed => info!(
             event = "admin_certificate_renewed",
             "new connections use the new certificate"
         ),
-        Look::Unusable(why) => error!(
+        Reload::Unusable(why) => error!(
             event = "admin_certificate_unusable",
             error = %why,
             "the old certificate stays in use: correct the files of admin.tls"

@@ -12,11 +12,12 @@ use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use bridge_core::Clock;
+use bridge_net::keys::{Reload, Reloading};
 use tracing::{error, info, warn};
 
 use self::logins::{LoginId, Logins};
 use self::throttle::Throttle;
-use crate::files::{FileError, Look, Renewed};
+use crate::files::FileError;
 use crate::listener::Peer;
 
 pub use self::token::{InvalidToken, Token, TokenOrigin};
@@ -104,13 +105,13 @@ pub(crate) struct Auth {
 /// A token, and the page sessions that were opened with it.
 #[derive(Debug)]
 struct Key {
-    token: Renewed<Token>,
+    token: Reloading<Token, FileError>,
     may_change: bool,
     logins: Mutex<Logins>,
 }
 
 impl Key {
-    fn new(token: Renewed<Token>, may_change: bool) -> Self {
+    fn new(token: Reloading<Token, FileError>, may_change: bool) -> Self {
         Self {
             token,
             may_change,
@@ -210,15 +211,15 @@ impl Auth {
     /// slow.
     pub(crate) fn look(&self) {
         for key in &self.keys {
-            match key.token.look() {
-                Look::Same => {}
-                Look::Renewed => info!(
+            match key.token.reload() {
+                Reload::Unchanged => {}
+                Reload::Renewed => info!(
                     event = "admin_token_renewed",
                     token = %key.token.current().fingerprint(),
                     read_only = !key.may_change,
                     "the old token and its page sessions are not valid any more"
                 ),
-                Look::Unusable(why) => error!(
+                Reload::Unusable(why) => error!(
                     event = "admin_token_unusable",
                     error = %why,
                     read_only = !key.may_change,

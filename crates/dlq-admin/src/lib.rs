@@ -43,7 +43,7 @@ pub use admin::{
 pub use api::configuration::{Planned, PlannedBinding, PlannedSession};
 pub use auth::{InvalidToken, Token, TokenOrigin};
 pub use files::FileError;
-pub use listener::{TlsError, TlsFiles};
+pub use listener::TlsFiles;
 pub use monitor::Monitor;
 pub use offline::Offline;
 pub use openapi::{openapi, openapi_yaml};

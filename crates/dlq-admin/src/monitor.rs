@@ -11,6 +11,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use bridge_core::{Link, Outage, SourceState};
+use bridge_net::http::ServerLimits;
 use bridge_runtime::Status;
 use prometheus::{Encoder, TextEncoder};
 use tokio::net::TcpListener;
@@ -19,18 +20,21 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use crate::admin::{LeaseFacts, Observed, StartError};
-use crate::listener::{Limits, bind, serve};
+use crate::listener::{bind, serve};
 
 /// How long a stop waits for running probes.
 const GRACE: Duration = Duration::from_secs(1);
 /// The limits of the connections. A probe or a scrape needs much less than these ten seconds, and
 /// the clients here have not logged in.
-const LIMITS: Limits = Limits {
+const LIMITS: ServerLimits = ServerLimits {
     connections: 64,
     head: Duration::from_secs(5),
     stall: Duration::from_secs(5),
     lifetime: Duration::from_secs(5),
     last_request: Duration::from_secs(5),
+    grace: GRACE,
+    head_size: 32 << 10,
+    half_close: false,
 };
 /// If the threads that carry messages do not react for this time, they are stuck.
 const STUCK: Duration = Duration::from_secs(4);
@@ -65,7 +69,7 @@ impl Monitor {
             .route("/metrics", get(metrics))
             .fallback(|| async { (StatusCode::NOT_FOUND, PATHS) })
             .with_state(observed);
-        serve(self.0, None, routes, LIMITS, stop, GRACE).await;
+        serve(self.0, None, routes, LIMITS, stop).await;
     }
 }
 

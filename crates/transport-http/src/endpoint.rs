@@ -4,11 +4,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Message, Topic, TopicFilter};
+use bridge_net::http::RequestBody;
 use bridge_transport_kit::fields::USERNAME;
 use bridge_transport_kit::{SessionSettings, SettleState, SourceInbox, headers};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
-use hyper::body::{Body as _, Incoming};
+use hyper::body::Body as _;
 use hyper::header::{ACCEPT, ALLOW, AUTHORIZATION, CONTENT_TYPE, RETRY_AFTER, WWW_AUTHENTICATE};
 use hyper::http::request::Parts;
 use hyper::{Method, Request, Response, StatusCode};
@@ -48,7 +49,7 @@ const TOO_LARGE: Declined = (
 pub(crate) struct HttpEndpoint {
     settings: Arc<SessionSettings>,
     filters: Vec<TopicFilter>,
-    pub(crate) inbox: SourceInbox,
+    inbox: SourceInbox,
     authorization: Authorization,
     keys: Mutex<KnownKeys>,
     bodies: Semaphore,
@@ -72,7 +73,7 @@ impl HttpEndpoint {
 
     pub(crate) async fn answer(
         &self,
-        request: Request<Incoming>,
+        request: Request<RequestBody>,
     ) -> hyper::http::Result<Response<Full<Bytes>>> {
         let accepted = tokio::select! {
             biased;
@@ -100,7 +101,7 @@ impl HttpEndpoint {
         response.body(format!("{problem}\n").into())
     }
 
-    async fn accept(&self, request: Request<Incoming>) -> Result<(), Declined> {
+    async fn accept(&self, request: Request<RequestBody>) -> Result<(), Declined> {
         let (head, body) = request.into_parts();
         self.check_login(&head).await?;
         if head.method != Method::POST && head.method != Method::PUT {
@@ -175,7 +176,7 @@ impl HttpEndpoint {
     }
 
     /// Reads a body. Also returns its part of the memory for all bodies.
-    async fn read(&self, mut body: Incoming) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
+    async fn read(&self, mut body: RequestBody) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
         let limit = self.settings.number(&MAX_BODY_SIZE).unwrap_or(4 << 20);
         let reserve = |bytes: usize| {
             u32::try_from(bytes)

@@ -1,13 +1,16 @@
 //! The fields of HTTP sessions and bindings, and the rules between them.
 
+use bridge_net::url::HttpUrl;
 use bridge_transport_kit::fields::Kind::{self, Choice, Pairs, Secret, Text};
 use bridge_transport_kit::fields::Presence::{Default, Optional, Required};
-use bridge_transport_kit::fields::{Field, PASSWORD, PASSWORD_FILE, Section, USERNAME, field};
+use bridge_transport_kit::fields::{
+    Field, PASSWORD, PASSWORD_FILE, PROXY, Section, USERNAME, field,
+};
 use bridge_transport_kit::keys::Trust;
 use bridge_transport_kit::{Batching, Description, Mistake, Roles, SessionSettings, UrlScheme};
 use hyper::header::{HeaderName, HeaderValue};
 
-use crate::{login, request};
+use crate::request;
 
 pub(crate) static DESCRIPTION: Description = Description {
     name: "HTTP",
@@ -32,6 +35,7 @@ pub(crate) static DESCRIPTION: Description = Description {
         &TOKEN_FILE,
         &OAUTH2,
         &HEADERS,
+        &PROXY,
         &MAX_BODY_SIZE,
         &SETTLE_TIMEOUT,
     ],
@@ -181,14 +185,15 @@ pub(crate) fn check(settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
         "a password needs a user name",
         "add `username`, or use `token`",
     );
-    if let Some(url) = settings.text(&TOKEN_URL).map(login::parse_url) {
+    if let Some(url) = settings.text(&TOKEN_URL).map(HttpUrl::parse) {
         rule(
-            url.is_none(),
+            url.is_err(),
             "oauth2",
             "`token_url` is not an HTTP URL without credentials",
             "write it like https://login.example.com/token",
         );
-        let exposed = url.is_some_and(|url| !url.scheme.encrypted && !url.address.is_loopback());
+        let exposed =
+            url.is_ok_and(|url| url.tls.is_none() && settings.crosses_network(&url.address));
         rule(
             exposed && !settings.allow_plaintext_credentials,
             "oauth2",
@@ -217,6 +222,12 @@ pub(crate) fn check(settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
         return mistakes;
     }
     let tls = settings.tls.as_ref();
+    rule(
+        settings.proxy.is_some(),
+        "proxy",
+        "a source listens, so it uses no proxy",
+        "remove `proxy`",
+    );
     rule(
         has(&TOKEN_URL),
         "oauth2",

@@ -2,23 +2,25 @@
 
 use std::time::Duration;
 
+use bridge_net::dial::DialTarget;
+use bridge_net::url::HttpUrl;
 use bridge_transport_kit::fields::{PASSWORD, USERNAME};
 use bridge_transport_kit::keys::{Secret, Tls};
-use bridge_transport_kit::{Address, LinkFault, SessionSettings, Url};
+use bridge_transport_kit::{LinkFault, SessionSettings};
 use bytes::Bytes;
 use data_encoding::BASE64;
+use hyper::Request;
 use hyper::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
-use hyper::{Request, Uri};
 use serde_json::Value;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::connection::HttpConnection;
+use crate::connection::PooledConnection;
 use crate::fields::{
-    AUDIENCE, CLIENT_AUTHENTICATION, CLIENT_ID, CLIENT_SECRET, DESCRIPTION, SCOPE, TOKEN, TOKEN_URL,
+    AUDIENCE, CLIENT_AUTHENTICATION, CLIENT_ID, CLIENT_SECRET, SCOPE, TOKEN, TOKEN_URL,
 };
 
-/// After this time, files with secrets and certificates are read again.
+/// After this time, files with secrets are read again.
 pub(crate) const READ_AGAIN: Duration = Duration::from_secs(10);
 /// For how many seconds a token is used at most, also if its server names no lifetime.
 const LONGEST_LIFETIME: u64 = 3_600;
@@ -54,7 +56,7 @@ impl Authorization {
 }
 
 async fn obtain(settings: &SessionSettings) -> Result<(Option<String>, Duration), LinkFault> {
-    if let Some(url) = settings.text(&TOKEN_URL).and_then(parse_url) {
+    if let Some(Ok(url)) = settings.text(&TOKEN_URL).map(HttpUrl::parse) {
         let token = fetch_token(settings, &url).await;
         let (token, lifetime) = token
             .map_err(|fault| LinkFault::Away(format!("no OAuth 2 token from {url}: {fault}")))?;
@@ -87,16 +89,21 @@ fn basic(user: &str, password: &str) -> String {
 /// Asks for a token. Returns it with the time after which it should be renewed.
 async fn fetch_token(
     settings: &SessionSettings,
-    url: &Url,
+    url: &HttpUrl,
 ) -> Result<(String, Duration), LinkFault> {
     let secret = settings.secret(&CLIENT_SECRET).await?;
     let request = token_request(settings, url, secret.as_ref().map_or("", Secret::expose))
         .map_err(LinkFault::away)?;
-    let tls = url.scheme.encrypted.then(|| Tls {
+    let tls = url.tls.is_some().then(|| Tls {
         server_name: None,
         ..settings.tls.clone().unwrap_or_default()
     });
-    let mut connection = HttpConnection::open(settings, url, tls.as_ref()).await?;
+    let target = DialTarget {
+        address: &url.address,
+        tls: tls.as_ref(),
+        ..settings.dial_target()
+    };
+    let mut connection = PooledConnection::open(settings, target).await?;
     let response = connection.exchange(settings, request).await?;
     let body: Value = serde_json::from_slice(response.body()).unwrap_or_default();
     let text = |name| body.get(name).and_then(Value::as_str);
@@ -122,7 +129,7 @@ async fn fetch_token(
 /// RFC 6749 §4.4.2 and §2.3.1.
 fn token_request(
     settings: &SessionSettings,
-    url: &Url,
+    url: &HttpUrl,
     secret: &str,
 ) -> hyper::http::Result<Request<Bytes>> {
     let id = settings.text(&CLIENT_ID).unwrap_or_default();
@@ -142,24 +149,4 @@ fn token_request(
         request = request.header(AUTHORIZATION, basic(&encoded(id), &encoded(secret)));
     }
     request.body(form.finish().into())
-}
-
-/// Parses `token_url`.
-pub(crate) fn parse_url(text: &str) -> Option<Url> {
-    let uri: Uri = text.parse().ok()?;
-    let scheme = DESCRIPTION
-        .schemes
-        .iter()
-        .find(|scheme| uri.scheme_str() == Some(scheme.name))?;
-    let authority = uri
-        .authority()
-        .filter(|authority| !authority.as_str().contains('@'))?;
-    Some(Url {
-        scheme,
-        address: Address {
-            host: authority.host().trim_matches(['[', ']']).to_owned(),
-            port: authority.port_u16().unwrap_or(scheme.port),
-        },
-        path: Secret::new(uri.path_and_query()?.to_string()),
-    })
 }

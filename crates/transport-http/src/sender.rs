@@ -12,7 +12,7 @@ use hyper::{Method, StatusCode};
 use jiff::Timestamp;
 use tokio::time::Instant;
 
-use crate::connection::HttpConnection;
+use crate::connection::PooledConnection;
 use crate::login::{Authorization, READ_AGAIN};
 use crate::{request, response};
 
@@ -24,7 +24,7 @@ pub(crate) struct HttpSender {
     authorization: Authorization,
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
-    idle: Mutex<Vec<HttpConnection>>,
+    idle: Mutex<Vec<PooledConnection>>,
     /// The digests of the messages whose latest request got no response. An outage ends the sender,
     /// and with it this list.
     unanswered: Mutex<HashSet<u64>>,
@@ -45,14 +45,13 @@ impl HttpSender {
         Ok(sender)
     }
 
-    async fn open(&self) -> Result<HttpConnection, LinkFault> {
-        let settings = &self.settings;
-        HttpConnection::open(settings, &settings.url, settings.tls.as_ref()).await
+    async fn open(&self) -> Result<PooledConnection, LinkFault> {
+        PooledConnection::open(&self.settings, self.settings.dial_target()).await
     }
 
-    fn idle(&self) -> MutexGuard<'_, Vec<HttpConnection>> {
+    fn idle(&self) -> MutexGuard<'_, Vec<PooledConnection>> {
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        idle.retain(HttpConnection::is_reusable);
+        idle.retain(PooledConnection::is_reusable);
         idle
     }
 

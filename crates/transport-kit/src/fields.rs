@@ -155,3 +155,48 @@ pub static START: Field = field(
     Presence::Default("earliest"),
     "where a new consumer group begins to read",
 );
+/// The HTTP proxy of a session: see [`SessionSettings::proxy`](crate::SessionSettings::proxy).
+pub static PROXY: Field = field(
+    "proxy",
+    Kind::Section(&PROXY_SECTION),
+    Presence::Optional,
+    "the HTTP proxy to the server; without this section there is none: the bridge ignores HTTPS_PROXY",
+);
+/// The URL of the proxy.
+pub static PROXY_URL: Field = field(
+    "url",
+    Kind::Text,
+    Presence::Required,
+    "the URL of the proxy, for example http://proxy.example.com:3128",
+);
+/// The user name for the proxy.
+pub static PROXY_USERNAME: Field = field(
+    "username",
+    Kind::Text,
+    Presence::Optional,
+    "the user name for the proxy",
+);
+/// The password for the proxy.
+pub static PROXY_PASSWORD: Field = field(
+    "password",
+    Kind::Secret,
+    Presence::Optional,
+    "the password for the proxy, preferably from the environment: `${NAME}`",
+);
+/// The file with the password for the proxy.
+pub static PROXY_PASSWORD_FILE: Field = field(
+    "password_file",
+    Kind::Text,
+    Presence::Optional,
+    "a file that contains the password for the proxy; the bridge reads it again when it changes",
+);
+
+static PROXY_SECTION: Section = Section {
+    doc: "An HTTP proxy that supports `CONNECT`.",
+    fields: &[
+        &PROXY_URL,
+        &PROXY_USERNAME,
+        &PROXY_PASSWORD,
+        &PROXY_PASSWORD_FILE,
+    ],
+};

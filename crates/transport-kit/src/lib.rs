@@ -16,14 +16,11 @@
 
 pub mod fields;
 pub mod headers;
-pub mod keys;
 
 mod batch_session;
-mod dial;
 mod health;
 mod inbox;
 mod probe;
-mod progress;
 mod session;
 mod settings;
 mod sink;
@@ -33,10 +30,9 @@ mod transport;
 mod wanted;
 
 pub use batch_session::BatchSession;
-pub use dial::{Address, configure_socket};
+pub use bridge_net::{Activity, Address, MonitoredStream, keys};
 pub use inbox::{SettleState, SourceInbox};
 pub use probe::{BrokerLimits, ProbeReport};
-pub use progress::{Activity, MonitoredStream};
 pub use session::{Roles, Session, SessionInfo, SessionReader, SessionUse, SessionWriter, Side};
 pub use settings::{SessionSettings, Setting, Url};
 pub use sink::BatchSink;

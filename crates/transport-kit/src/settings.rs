@@ -5,6 +5,8 @@ use std::fmt;
 use std::time::Duration;
 
 use bridge_core::{Backoff, Name};
+use bridge_net::IdleTimeout;
+use bridge_net::dial::{DialTarget, HttpProxy, MaybeTlsStream, TcpDialer};
 use tokio::time::timeout;
 
 use crate::fields::{Field, GROUP};
@@ -26,6 +28,10 @@ pub struct SessionSettings {
     pub more_urls: Vec<Url>,
     /// The encryption, if the scheme means TLS.
     pub tls: Option<Tls>,
+    /// The HTTP proxy, if the transport has the field [`PROXY`](crate::fields::PROXY) and it is set.
+    pub proxy: Option<HttpProxy>,
+    /// Opens the connections of the session.
+    pub dialer: TcpDialer,
     /// Whether credentials may cross a network unencrypted.
     pub allow_plaintext_credentials: bool,
     /// How long it may take to connect and log in.
@@ -92,6 +98,8 @@ impl SessionSettings {
             },
             more_urls: Vec::new(),
             tls: scheme.encrypted.then(Tls::default),
+            proxy: None,
+            dialer: TcpDialer::default(),
             allow_plaintext_credentials: false,
             connect_timeout: Duration::from_secs(10),
             answer_timeout: Duration::from_secs(20),
@@ -104,6 +112,27 @@ impl SessionSettings {
     /// All URLs.
     pub fn urls(&self) -> impl Iterator<Item = &Url> {
         std::iter::once(&self.url).chain(&self.more_urls)
+    }
+
+    /// The server of the URL, and how to connect to it.
+    pub const fn dial_target(&self) -> DialTarget<'_> {
+        DialTarget {
+            address: &self.url.address,
+            tls: self.tls.as_ref(),
+            proxy: self.proxy.as_ref(),
+            timeout: self.connect_timeout,
+        }
+    }
+
+    /// Connects to the server of the URL, within `connect_timeout`.
+    pub async fn dial(&self) -> Result<MaybeTlsStream, LinkFault> {
+        Ok(self.dialer.dial(self.dial_target()).await?)
+    }
+
+    /// Whether a connection to `address` leaves this machine, also if only to the proxy.
+    pub fn crosses_network(&self, address: &Address) -> bool {
+        let proxy = self.proxy.as_ref();
+        !address.is_loopback() || proxy.is_some_and(|proxy| !proxy.address.is_loopback())
     }
 
     /// Whether the field has a value.
@@ -175,7 +204,7 @@ impl SessionSettings {
         let limit = self.answer_timeout;
         timeout(limit, answer)
             .await
-            .map_err(|_| LinkFault::Away(format!("no answer within {limit:?} (answer_timeout)")))
+            .map_err(|_| IdleTimeout(limit).into())
     }
 
     /// How long the answer to a request of this size may take. Buffers on the way hide how far the

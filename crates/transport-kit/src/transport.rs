@@ -6,6 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Topic, TopicFilter};
+use bridge_net::IdleTimeout;
+use bridge_net::dial::DialError;
+use bridge_net::http::HttpError;
 
 use crate::fields::Field;
 use crate::keys::KeyError;
@@ -205,5 +208,27 @@ impl From<std::io::Error> for LinkFault {
 impl From<KeyError> for LinkFault {
     fn from(error: KeyError) -> Self {
         Self::away(error)
+    }
+}
+
+impl From<DialError> for LinkFault {
+    fn from(error: DialError) -> Self {
+        Self::Away(error.with_remedy())
+    }
+}
+
+impl From<IdleTimeout> for LinkFault {
+    fn from(error: IdleTimeout) -> Self {
+        Self::Away(format!("{error} (answer_timeout)"))
+    }
+}
+
+impl From<HttpError> for LinkFault {
+    fn from(error: HttpError) -> Self {
+        match error {
+            HttpError::Dial(error) => error.into(),
+            HttpError::Timeout(error) => error.into(),
+            error => Self::away(error),
+        }
     }
 }

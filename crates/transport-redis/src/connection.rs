@@ -24,10 +24,7 @@ pub(crate) struct RedisConnection {
 impl RedisConnection {
     /// Connects, logs in and selects the database.
     pub(crate) async fn open(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
-        let stream = settings
-            .connect_in_time(settings.url.address.dial(settings.tls.as_ref()))
-            .await?;
-        let (activity, stream) = Activity::watch(stream);
+        let (activity, stream) = Activity::watch(settings.dial().await?);
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use bridge_core::{BoxFuture, TopicFilter};
 use bridge_transport_kit::fields::Presence::{Default, Optional};
 use bridge_transport_kit::fields::{
-    Field, GROUP, Kind, PASSWORD, PASSWORD_FILE, START, USERNAME, field,
+    Field, GROUP, Kind, PASSWORD, PASSWORD_FILE, PROXY, START, USERNAME, field,
 };
 use bridge_transport_kit::{
     Batching, Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
@@ -46,6 +46,7 @@ static DESCRIPTION: Description = Description {
         &USERNAME,
         &PASSWORD,
         &PASSWORD_FILE,
+        &PROXY,
         &PAYLOAD_FIELD,
         &GROUP,
         &START,

@@ -10,9 +10,10 @@ use std::time::Duration;
 use bridge_core::{Backoff, Name, Topic};
 use bridge_mqtt::Protocol;
 
-pub use bridge_transport_kit::Address;
-pub use bridge_transport_kit::keys::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
-pub use endpoint::{Brokers, Endpoint, HttpProxy, Place, WebSocket};
+pub use bridge_net::Address;
+pub use bridge_net::dial::HttpProxy;
+pub use bridge_net::keys::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
+pub use endpoint::{Brokers, Endpoint, Place, WebSocket};
 pub use network::{Dialer, Duplex, Network};
 
 /// The settings of one session: its client id and its broker.

@@ -2,31 +2,24 @@
 //!
 //! The connection that uses the stream only sees MQTT bytes, whatever the layers below are.
 
-mod deadline;
 mod fault;
-mod proxy;
-mod resolver;
 mod socket;
 mod stream;
-mod tcp;
-mod tls;
 mod websocket;
 
 use std::time::Duration;
+
+use bridge_net::dial::{self, Deadline, DialError, Resolver, Steps};
 
 use crate::keys::Keys;
 use crate::session::gate::Pass;
 use crate::{Endpoint, Network, Place};
 
-use deadline::Deadline;
-pub(crate) use deadline::Steps;
 use socket::Socket;
 
-pub(crate) use fault::{DialError, Fault};
-pub(crate) use resolver::Resolver;
+pub(crate) use fault::{EndpointError, Fault};
 pub(crate) use socket::SocketHandle;
 pub(crate) use stream::Stream;
-pub(crate) use tls::closed;
 
 /// The options for opening a connection.
 #[derive(Debug, Clone)]
@@ -47,18 +40,18 @@ pub(crate) struct DialOptions {
 pub(crate) async fn connect(
     endpoint: &Endpoint,
     keys: &Keys,
-    resolver: &mut Resolver,
+    resolver: &Resolver,
     terms: DialOptions,
-) -> Result<Stream, DialError> {
+) -> Result<Stream, EndpointError> {
     open(endpoint, keys, resolver, &terms)
         .await
-        .map_err(|fault| DialError::new(endpoint, fault))
+        .map_err(|fault| EndpointError::new(endpoint, fault))
 }
 
 async fn open(
     endpoint: &Endpoint,
     keys: &Keys,
-    resolver: &mut Resolver,
+    resolver: &Resolver,
     terms: &DialOptions,
 ) -> Result<Stream, Fault> {
     let deadline = Deadline::after(terms.within, &terms.steps);
@@ -66,9 +59,8 @@ async fn open(
     let stream = match (&endpoint.tls, &keys.tls) {
         (None, _) => Stream::plain(socket),
         (Some(tls), Some(config)) => {
-            let name = tls::server_name(endpoint, tls)?;
-            let shaking = tls::encrypt(socket, name, config.clone());
-            Stream::encrypted(deadline.run("doing the TLS handshake", shaking).await?)
+            let host = host(&endpoint.place);
+            Stream::encrypted(dial::encrypt(socket, host, tls, config.clone(), &deadline).await?)
         }
         // This cannot happen: the keys were built for the same endpoint.
         (Some(_), None) => return Err(Fault::NoTlsKeys),
@@ -85,41 +77,39 @@ async fn open(
 async fn reach(
     endpoint: &Endpoint,
     keys: &Keys,
-    resolver: &mut Resolver,
+    resolver: &Resolver,
     terms: &DialOptions,
     deadline: &Deadline,
 ) -> Result<Socket, Fault> {
     if let Network::Embedded(dialer) = &terms.network {
-        let dialing = async { dialer.dial(&endpoint.place).await.map_err(Fault::Socket) };
+        let dialing = async {
+            dialer
+                .dial(&endpoint.place)
+                .await
+                .map_err(DialError::Socket)
+        };
         let line = deadline.run("connecting", dialing).await?;
         return Ok(Socket::embedded(line, terms.pass.clone()));
     }
-    let resolve = async |host: &str, port| resolver.resolve(host, port).await;
-    match (&endpoint.place, &endpoint.proxy) {
-        (Place::Tcp(address), None) => {
-            let stream = tcp::connect(address, deadline, resolve).await?;
-            Ok(Socket::tcp(stream, terms.pass.clone()))
+    match &endpoint.place {
+        Place::Tcp(address) => {
+            let proxy = endpoint.proxy.as_ref();
+            let proxy = proxy.map(|proxy| (proxy, keys.proxy_password.as_ref()));
+            let fenced = |stream| Socket::tcp(stream, terms.pass.clone());
+            Ok(dial::connect(address, proxy, resolver, deadline, fenced).await?)
         }
-        (Place::Tcp(address), Some(proxy)) => {
-            let stream = tcp::connect(&proxy.address, deadline, resolve)
-                .await
-                .map_err(|fault| Fault::ProxyUnreachable(Box::new(fault)))?;
-            let mut socket = Socket::tcp(stream, terms.pass.clone());
-            let credentials = proxy.credentials.as_ref().map(|(name, _)| {
-                let password = keys.proxy_password.as_ref();
-                (
-                    name.as_str(),
-                    password.map_or("", |password| password.expose()),
-                )
-            });
-            let tunnel = proxy::tunnel(&mut socket, address, credentials);
-            deadline.run("waiting for the proxy", tunnel).await?;
-            Ok(socket)
-        }
-        (Place::Unix(path), _) => {
+        Place::Unix(path) => {
             let connecting = Socket::unix(path, terms.pass.clone());
             deadline.run("connecting", connecting).await
         }
+    }
+}
+
+/// The host of a broker. A Unix socket always belongs to this machine.
+fn host(place: &Place) -> &str {
+    match place {
+        Place::Tcp(address) => &address.host,
+        Place::Unix(_) => "localhost",
     }
 }
 

@@ -11,8 +11,8 @@ use tokio_rustls::rustls::ClientConfig;
 
 use crate::{Credentials, Endpoint, Password, Secret, Tls};
 
-pub(crate) use bridge_transport_kit::keys::KeyError;
-use bridge_transport_kit::keys::{Contents, client_config};
+pub(crate) use bridge_net::keys::KeyError;
+use bridge_net::keys::{Contents, client_config};
 
 pub(crate) use ring::{KeyRing, Unconfirmed};
 

@@ -17,7 +17,7 @@
 //! |---|---|
 //! | the settings of a session | [`SessionConfig`], `config` |
 //! | how the service starts and tests a session | `adapter`, `probe` |
-//! | opening a connection: TCP, TLS, WebSocket, proxy | `dial` |
+//! | opening a connection: the fence and WebSocket | `dial`; TCP, proxy and TLS are in `bridge_net` |
 //! | passwords, certificates, and their renewal | `keys` |
 //! | the life of a session: back-off, collisions, failover, lease | `session` |
 //! | one connection: reading, writing, keep-alive | `connection` |
@@ -59,7 +59,7 @@ mod trial;
 mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
-pub use bridge_transport_kit::keys::certificate_unusable;
+pub use bridge_net::keys::certificate_unusable;
 pub use bridge_transport_kit::{BrokerLimits, SessionStats, Wanted};
 pub use config::{
     Address, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint, HttpProxy, Network,

@@ -5,7 +5,9 @@ use std::time::{Duration, Instant};
 
 use bridge_testkit::systems::{Arrival, HttpApp, Nginx};
 use bridge_testkit::transport_conformance::{PATIENCE, Site};
-use bridge_testkit::{Authority, PortLease, Property, Publish, http};
+use bridge_testkit::{
+    Authority, HttpProxy, PortLease, Property, Publish, TlsFront, http, wait_until,
+};
 
 use crate::{PROGRAM, command, receiving};
 
@@ -300,4 +302,119 @@ async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
         letters.contains("more than 1000 headers") && letters.contains("Bearer •••"),
         "{letters}"
     );
+}
+
+#[tokio::test]
+async fn i35_requests_and_tokens_go_through_the_proxy_and_its_refusal_is_no_verdict() {
+    let (app, issuer, authority) = (
+        HttpApp::start().await,
+        HttpApp::start().await,
+        Authority::new(),
+    );
+    issuer.answer(|_, _| "200 OK\n\n{\"access_token\":\"t\"}".to_owned());
+    let proxy = HttpProxy::start().await;
+    let mut fronts = Vec::new();
+    for (name, port) in [
+        ("app.example", app.port()),
+        ("login.example", issuer.port()),
+    ] {
+        let front = TlsFront::start(authority.server_named(&[name]), port).await;
+        proxy.lead(&format!("{name}:443"), front.port());
+        fronts.push(front);
+    }
+    proxy.require("Basic another");
+    let session = format!(
+        "url: 'https://app.example', tls: {{ ca_file: {} }}, \
+         oauth2: {{ token_url: 'https://login.example', client_id: me, client_secret: pw }}, \
+         proxy: {{ url: 'http://127.0.0.1:{}', username: u, password: p }}",
+        authority.certificate().display(),
+        proxy.port()
+    );
+    let site = Site::sending(PROGRAM, &session, "max_attempts: 1").await;
+    site.publish([Publish::new("t", "1")]).await;
+    wait_until("the log has the refusal", PATIENCE, || {
+        site.bridge
+            .output()
+            .contains("the proxy refuses the user name or the password")
+    })
+    .await;
+    proxy.require("Basic dTpw");
+    site.until(|ledger| ledger.delivered == 1).await;
+    let (head, _) = &app.accepted()[0];
+    assert_eq!(
+        ["host", "authorization", "proxy-authorization"].map(|name| head.header(name)),
+        [Some("app.example"), Some("Bearer t"), None]
+    );
+}
+
+#[test]
+fn a_proxy_is_refused_at_a_source_and_where_it_would_expose_credentials() {
+    let from = "from: { session: web, topics: [t] }, bindings: { out: { session: mqtt } }";
+    let to = "from: { session: mqtt, topics: [t] }, bindings: { out: { session: web } }";
+    for (session, route, expected) in [
+        (
+            "url: 'http://127.0.0.1:1', proxy: { url: 'http://p:1' }",
+            from,
+            "a source listens, so it uses no proxy",
+        ),
+        (
+            "url: 'https://a', proxy: { url: 'http://p:1', username: u, password: x }",
+            to,
+            "the proxy `p:1`",
+        ),
+        (
+            "url: 'http://localhost', token: x, proxy: { url: 'http://p:1' }",
+            to,
+            "`localhost:80`",
+        ),
+    ] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let text = format!(
+            "sessions: {{ mqtt: {{ url: 'mqtt://localhost', client_id: c }}, web: {{ {session} }} }}\n\
+             routes: {{ all: {{ {route} }} }}"
+        );
+        std::fs::write(&file, text).unwrap();
+        let output = std::process::Command::new(PROGRAM)
+            .arg("check")
+            .arg(file.path())
+            .output()
+            .unwrap();
+        let report = String::from_utf8_lossy(&output.stdout);
+        assert!(
+            !output.status.success() && report.contains(expected),
+            "{report}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn an_expired_certificate_of_a_source_is_explained_and_a_renewed_one_is_used() {
+    let (authority, port) = (Authority::new(), PortLease::take());
+    let (own, url) = (
+        authority.expired_server(),
+        format!("url: 'https://localhost:{}'", port.port()),
+    );
+    let session = format!(
+        "{url}, tls: {{ certificate_file: {}, key_file: {} }}",
+        own.certificate.display(),
+        own.key.display()
+    );
+    let far = receiving(&session, "['#']", "outbox").await;
+    far.subscribed().await;
+    let session = format!(
+        "{url}, tls: {{ ca_file: {} }}",
+        authority.certificate().display()
+    );
+    let near = Site::sending(PROGRAM, &session, "path: '{topic}', max_attempts: 1").await;
+    near.publish([Publish::new("t", "1")]).await;
+    wait_until("the log has the reason", PATIENCE, || {
+        near.bridge
+            .output()
+            .contains("the server's certificate has expired")
+    })
+    .await;
+    let renewed = authority.server();
+    own.replace_certificate_with(&renewed);
+    own.replace_key_with(&renewed);
+    far.until(|ledger| ledger.delivered == 1).await;
 }

@@ -2,7 +2,7 @@
 
 use bridge_testkit::systems::{RedisServer, System as _};
 use bridge_testkit::transport_conformance::{PATIENCE, Site};
-use bridge_testkit::{Authority, Publish, TlsFront, wait_for, wait_until};
+use bridge_testkit::{Authority, HttpProxy, Publish, TlsFront, wait_for, wait_until};
 
 use crate::{PROGRAM, command, receiving};
 
@@ -129,4 +129,29 @@ async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() 
         .await;
     site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 1)
         .await;
+}
+
+#[tokio::test]
+async fn redis_is_reached_through_a_proxy_and_with_a_client_certificate() {
+    let (redis, authority) = (RedisServer::start().await, Authority::new());
+    let front = TlsFront::builder(authority.server_named(&["redis.example"]));
+    let front = front
+        .clients_of(authority.certificate())
+        .start(redis.port())
+        .await;
+    let (proxy, own) = (HttpProxy::start().await, authority.client("plant-7"));
+    proxy.lead("redis.example:6379", front.port());
+    let session = format!(
+        "url: 'rediss://redis.example', proxy: {{ url: 'http://127.0.0.1:{}' }}, \
+         tls: {{ ca_file: {}, certificate_file: {}, key_file: {} }}",
+        proxy.port(),
+        authority.certificate().display(),
+        own.certificate.display(),
+        own.key.display()
+    );
+    let site = Site::sending(PROGRAM, &session, RedisServer::BINDING).await;
+    site.publish([Publish::new("numbers", "1")]).await;
+    site.until(|ledger| ledger.delivered == 1).await;
+    assert_eq!(redis.call("XLEN numbers").await, 1);
+    assert_eq!(front.handshakes()[0].client, Some(own.der()));
 }

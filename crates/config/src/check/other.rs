@@ -5,12 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::Name;
+use bridge_net::dial::TcpDialer;
 use bridge_transport::{Password, Secret, Tls};
 use bridge_transport_kit::{
     BatchSession, Mistake, Roles, SessionSettings, Setting, Transport, Url, UrlScheme,
 };
 
-use super::{credentials, session, tls, url};
+use super::{credentials, reach, session, tls, url};
 use crate::fields::{self, Field, Kind};
 use crate::problem::{Doubt, Exposed, Problem, UrlProblem};
 use crate::reader::{Map, Reader};
@@ -45,12 +46,16 @@ pub(super) fn check(
     let answer_timeout = reader.duration(map, &fields::OTHER_ANSWER_TIMEOUT);
     let receive_maximum = reader.count(map, &fields::OTHER_RECEIVE_MAXIMUM);
     let backoff = session::backoff(reader, map);
-    let values = values(
-        reader,
-        map,
-        transport.description().session_fields,
-        around.folder,
-    );
+    let mut own_fields = transport.description().session_fields.to_vec();
+    let mut proxy = None;
+    if let Some(at) = own_fields
+        .iter()
+        .position(|field| std::ptr::eq(*field, &raw const fields::PROXY))
+    {
+        own_fields.remove(at);
+        proxy = reach::proxy(reader, map, around.folder).ok().flatten();
+    }
+    let values = values(reader, map, &own_fields, around.folder);
     if reader.errors() > errors_before {
         // The transport would take a wrong field for a missing one.
         return None;
@@ -62,6 +67,8 @@ pub(super) fn check(
         url: urls.next()?,
         more_urls: urls.collect(),
         tls,
+        proxy,
+        dialer: TcpDialer::default(),
         allow_plaintext_credentials: allow_plaintext?.value,
         connect_timeout: connect_timeout?.value,
         answer_timeout: answer_timeout?.value,
@@ -255,17 +262,21 @@ fn plaintext(reader: &mut Reader<'_>, map: &Map<'_>, settings: &SessionSettings)
     });
     let open = settings
         .urls()
-        .find(|url| !url.scheme.encrypted && !url.address.is_loopback());
-    let Some(url) = open.filter(|_| has_credentials) else {
-        return;
-    };
-    let to = Exposed::Server(url.address.to_string());
-    if settings.allow_plaintext_credentials {
-        reader.report(
-            &map.key(&fields::ALLOW_PLAINTEXT),
-            Problem::Doubt(Doubt::PlaintextAllowed(to)),
-        );
-    } else {
-        reader.report(&map.key(&fields::URL), Problem::PlaintextCredentials(to));
+        .find(|url| {
+            has_credentials && !url.scheme.encrypted && settings.crosses_network(&url.address)
+        })
+        .map(|url| (&fields::URL, Exposed::Server(url.address.to_string())));
+    // Basic authentication is not encrypted, even if the connection through the proxy is.
+    let proxy = settings.proxy.as_ref();
+    let proxy = proxy
+        .filter(|proxy| proxy.credentials.is_some() && !proxy.address.is_loopback())
+        .map(|proxy| (&fields::PROXY, Exposed::Proxy(proxy.address.to_string())));
+    for (field, to) in open.into_iter().chain(proxy) {
+        if settings.allow_plaintext_credentials {
+            let at = map.key(&fields::ALLOW_PLAINTEXT);
+            reader.report(&at, Problem::Doubt(Doubt::PlaintextAllowed(to)));
+        } else {
+            reader.report(&map.key(field), Problem::PlaintextCredentials(to));
+        }
     }
 }

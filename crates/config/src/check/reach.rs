@@ -31,9 +31,7 @@ pub(super) fn check(reader: &mut Reader<'_>, map: &Map<'_>, folder: &Path) -> Op
     let headers = section(reader, map, &fields::WEBSOCKET, |reader, map| {
         headers(reader, map, folder)
     });
-    let proxy = section(reader, map, &fields::PROXY, |reader, map| {
-        proxy(reader, map, folder)
-    });
+    let proxy = proxy(reader, map, folder);
     let fail_back = reader.duration(map, &fields::FAIL_BACK);
     if !complete {
         return None;
@@ -245,7 +243,18 @@ fn is_field_value(value: &str) -> bool {
     inner && value.trim() == value
 }
 
-fn proxy(reader: &mut Reader<'_>, map: &Map<'_>, folder: &Path) -> Option<HttpProxy> {
+/// Checks the section `proxy` of a session; `None` if it has none.
+pub(super) fn proxy(
+    reader: &mut Reader<'_>,
+    map: &Map<'_>,
+    folder: &Path,
+) -> Result<Option<HttpProxy>, Reported> {
+    section(reader, map, &fields::PROXY, |reader, map| {
+        proxy_fields(reader, map, folder)
+    })
+}
+
+fn proxy_fields(reader: &mut Reader<'_>, map: &Map<'_>, folder: &Path) -> Option<HttpProxy> {
     let address = reader.text(map, &fields::PROXY_URL).and_then(|text| {
         url::proxy(&text.value.value)
             .map_err(|problem| report_url(reader, &text, problem))

@@ -8,9 +8,9 @@
 //!   mqtt+unix:///path                  a Unix socket
 //! ```
 
-use std::net::{Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
 
+use bridge_net::url::UrlParts;
 use bridge_transport::{Address, Place, Secret};
 use bridge_transport_kit::{Url, UrlScheme};
 
@@ -32,33 +32,32 @@ pub(super) struct Location {
 
 /// Parses the URL of a broker.
 pub(super) fn parse(text: &str) -> Result<Location, UrlProblem> {
-    let (scheme, rest) = text.split_once("://").ok_or(UrlProblem::NoScheme)?;
-    let scheme = scheme.to_ascii_lowercase();
-    if scheme == "mqtt+unix" && rest.starts_with('/') {
+    if let Some((scheme, path)) = text.split_once("://")
+        && scheme.eq_ignore_ascii_case("mqtt+unix")
+        && path.starts_with('/')
+    {
         return Ok(Location {
-            place: Place::Unix(unix(rest)?),
+            place: Place::Unix(unix(path)?),
             encrypted: false,
             websocket: None,
         });
     }
-    no_user_info(rest)?;
-    let (encrypted, websocket, port) = match scheme.as_str() {
+    let parts = split(text)?;
+    let (encrypted, websocket, port) = match parts.scheme.as_str() {
         "mqtt" => (false, false, 1883),
         "mqtts" => (true, false, 8883),
         "ws" => (false, true, 80),
         "wss" => (true, true, 443),
         "mqtt+unix" => return Err(UrlProblem::UnixPath),
-        _ => return Err(UrlProblem::Scheme(scheme)),
+        _ => return Err(UrlProblem::Scheme(parts.scheme)),
     };
-    let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
-    let (authority, path) = rest.split_at_checked(end).unwrap_or((rest, ""));
-    let websocket = match (websocket, path) {
-        (true, path) => Some(request_path(path)?),
+    let websocket = match (websocket, parts.rest) {
+        (true, _) => Some(parts.request_path()?),
         (false, "" | "/") => None,
         (false, _) => return Err(UrlProblem::Path),
     };
     Ok(Location {
-        place: Place::Tcp(address(authority, Some(port))?),
+        place: Place::Tcp(parts.address(Some(port))?),
         encrypted,
         websocket,
     })
@@ -66,39 +65,34 @@ pub(super) fn parse(text: &str) -> Result<Location, UrlProblem> {
 
 /// Parses a URL of a transport other than MQTT. Its scheme is already known.
 pub(super) fn other(text: &str, scheme: &'static UrlScheme) -> Result<Url, UrlProblem> {
-    let (_, rest) = text.split_once("://").ok_or(UrlProblem::NoScheme)?;
-    no_user_info(rest)?;
-    let end = rest.find(['/', '?', '#']).unwrap_or(rest.len());
-    let (authority, path) = rest.split_at_checked(end).unwrap_or((rest, ""));
+    let parts = split(text)?;
     Ok(Url {
         scheme,
-        address: address(authority, Some(scheme.port))?,
-        path: Secret::new(request_path(path)?),
+        address: parts.address(Some(scheme.port))?,
+        path: Secret::new(parts.request_path()?),
     })
 }
 
 /// Parses the URL of an HTTP proxy.
 pub(super) fn proxy(text: &str) -> Result<Address, UrlProblem> {
-    let (scheme, rest) = text.split_once("://").ok_or(UrlProblem::ProxyScheme)?;
-    no_user_info(rest)?;
-    if !scheme.eq_ignore_ascii_case("http") {
-        return Err(UrlProblem::ProxyScheme);
+    match split(text) {
+        Err(UrlProblem::UserInfo) => Err(UrlProblem::UserInfo),
+        Ok(parts) if parts.scheme == "http" => match parts.rest {
+            "" | "/" => Ok(parts.address(None)?),
+            _ => Err(UrlProblem::ProxyPath),
+        },
+        _ => Err(UrlProblem::ProxyScheme),
     }
-    let authority = rest.strip_suffix('/').unwrap_or(rest);
-    if authority.contains(['/', '?', '#']) {
-        return Err(UrlProblem::ProxyPath);
-    }
-    address(authority, None)
 }
 
-/// Refuses a user name or a password in a URL. This is the first check, so that no later error can
-/// contain a part of a password.
-fn no_user_info(rest: &str) -> Result<(), UrlProblem> {
-    if rest.contains('@') {
-        Err(UrlProblem::UserInfo)
-    } else {
-        Ok(())
+/// Refuses an `@` anywhere in the URL, because a password may contain a slash. This is the first
+/// check, so that no later error can contain a part of a password.
+fn split(text: &str) -> Result<UrlParts<'_>, UrlProblem> {
+    let parts = UrlParts::split(text)?;
+    if parts.rest.contains('@') {
+        return Err(UrlProblem::UserInfo);
     }
+    Ok(parts)
 }
 
 /// The path of a socket. Nothing in it is decoded.
@@ -111,91 +105,6 @@ fn unix(path: &str) -> Result<PathBuf, UrlProblem> {
     }
     // Removes repeated slashes, so that one socket always has the same path.
     Ok(Path::new(path).components().collect())
-}
-
-/// The text after the port, as the path of an HTTP request (RFC 9112 §3.2.1).
-fn request_path(path: &str) -> Result<String, UrlProblem> {
-    if path.bytes().any(|b| !b.is_ascii_graphic() || b == b'#') {
-        return Err(UrlProblem::RequestPath);
-    }
-    Ok(if path.starts_with('/') {
-        path.to_owned()
-    } else {
-        format!("/{path}")
-    })
-}
-
-/// Parses `host[:port]`. Without a default, the port is required.
-fn address(authority: &str, default: Option<u16>) -> Result<Address, UrlProblem> {
-    let (host, port) = if let Some(inner) = authority.strip_prefix('[') {
-        let (inner, after) = inner.split_once(']').ok_or(UrlProblem::Brackets)?;
-        let port = match after.strip_prefix(':') {
-            Some(port) => Some(port),
-            None if after.is_empty() => None,
-            None => return Err(UrlProblem::Port(after.to_owned())),
-        };
-        (ipv6(inner)?, port)
-    } else {
-        match authority.rsplit_once(':') {
-            Some((host, _)) if host.contains(':') => return Err(UrlProblem::Brackets),
-            Some((host, port)) => (name(host)?, Some(port)),
-            None => (name(authority)?, None),
-        }
-    };
-    let port = match port {
-        None => default.ok_or(UrlProblem::ProxyPort)?,
-        Some(text) => number(text).ok_or_else(|| UrlProblem::Port(text.to_owned()))?,
-    };
-    Ok(Address { host, port })
-}
-
-fn number(text: &str) -> Option<u16> {
-    let digits = !text.is_empty() && text.bytes().all(|b| b.is_ascii_digit());
-    text.parse().ok().filter(|port| digits && *port > 0)
-}
-
-/// An IPv6 address, its scope behind `%25` (RFC 6874) or a bare `%`.
-fn ipv6(inner: &str) -> Result<String, UrlProblem> {
-    let wrong = || UrlProblem::Host(inner.to_owned());
-    let (address, scope) = match inner.split_once('%') {
-        Some((address, scope)) => (address, Some(scope.strip_prefix("25").unwrap_or(scope))),
-        None => (inner, None),
-    };
-    let address: Ipv6Addr = address.parse().map_err(|_| wrong())?;
-    match scope {
-        None => Ok(address.to_string()),
-        Some(scope) => {
-            let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-            if scope.is_empty() || !scope.chars().all(plain) {
-                return Err(wrong());
-            }
-            Ok(format!("{address}%{scope}"))
-        }
-    }
-}
-
-/// A host name or an IPv4 address.
-pub(super) fn name(host: &str) -> Result<String, UrlProblem> {
-    let wrong = || UrlProblem::Host(host.to_owned());
-    if host.is_empty() {
-        return Err(UrlProblem::NoHost);
-    }
-    let labels = host.strip_suffix('.').unwrap_or(host);
-    let valid = labels.split('.').all(|label| {
-        !label.is_empty()
-            && label.len() <= 63
-            && !label.starts_with('-')
-            && !label.ends_with('-')
-            && label
-                .chars()
-                .all(|c| c.is_ascii_alphanumeric() || matches!(c, '-' | '_'))
-    });
-    let last = labels.rsplit('.').next().unwrap_or_default();
-    let numeric = last.bytes().all(|b| b.is_ascii_digit());
-    if !valid || host.len() > 253 || (numeric && host.parse::<Ipv4Addr>().is_err()) {
-        return Err(wrong());
-    }
-    Ok(host.to_owned())
 }
 
 #[cfg(test)]

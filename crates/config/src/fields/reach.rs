@@ -2,8 +2,11 @@
 //! status of the session.
 
 use bridge_transport::TlsVersion;
+pub(crate) use bridge_transport_kit::fields::{
+    PROXY, PROXY_PASSWORD, PROXY_PASSWORD_FILE, PROXY_URL, PROXY_USERNAME,
+};
 
-use super::Kind::{Flag, Secret, Text};
+use super::Kind::{Flag, Text};
 use super::Presence::{Default, Optional, Required};
 use super::{Choice, Field, Kind, Section, choice, field};
 
@@ -104,45 +107,6 @@ pub(crate) static HEADER_FILES: Field = field(
 static WEBSOCKET_SECTION: Section = Section {
     doc: "The HTTP request that opens a WebSocket.",
     fields: &[&HEADERS, &HEADER_FILES],
-};
-
-// === proxy ===
-
-pub(crate) static PROXY: Field = field(
-    "proxy",
-    Kind::Section(&PROXY_SECTION),
-    Optional,
-    "the HTTP proxy to the broker; without this section there is none: the bridge ignores HTTPS_PROXY",
-);
-pub(crate) static PROXY_URL: Field = field(
-    "url",
-    Text,
-    Required,
-    "the URL of the proxy, for example http://proxy.example.com:3128",
-);
-pub(crate) static PROXY_USERNAME: Field =
-    field("username", Text, Optional, "the user name for the proxy");
-pub(crate) static PROXY_PASSWORD: Field = field(
-    "password",
-    Secret,
-    Optional,
-    "the password for the proxy, preferably from the environment: `${NAME}`",
-);
-pub(crate) static PROXY_PASSWORD_FILE: Field = field(
-    "password_file",
-    Text,
-    Optional,
-    "a file that contains the password for the proxy; the bridge reads it again when it changes",
-);
-
-static PROXY_SECTION: Section = Section {
-    doc: "An HTTP proxy that supports `CONNECT`.",
-    fields: &[
-        &PROXY_URL,
-        &PROXY_USERNAME,
-        &PROXY_PASSWORD,
-        &PROXY_PASSWORD_FILE,
-    ],
 };
 
 // === status ===

@@ -1,5 +1,7 @@
 //! Problems with the URL of a broker or a proxy, and with the headers of a WebSocket.
 
+use bridge_net::url::UrlError;
+
 /// What is wrong with a URL. It never contains a part of a user name or password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum UrlProblem {
@@ -31,6 +33,21 @@ pub(crate) enum UrlProblem {
     ProxyPort,
     #[error("the URL of a proxy must end after the port")]
     ProxyPath,
+}
+
+impl From<UrlError> for UrlProblem {
+    fn from(error: UrlError) -> Self {
+        match error {
+            UrlError::NoScheme | UrlError::NotHttp => Self::NoScheme,
+            UrlError::UserInfo => Self::UserInfo,
+            UrlError::NoHost => Self::NoHost,
+            UrlError::Host(host) => Self::Host(host),
+            UrlError::Brackets => Self::Brackets,
+            UrlError::NoPort => Self::ProxyPort,
+            UrlError::Port(port) => Self::Port(port),
+            UrlError::RequestPath => Self::RequestPath,
+        }
+    }
 }
 
 impl UrlProblem {

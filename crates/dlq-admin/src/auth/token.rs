@@ -3,10 +3,11 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
+use bridge_net::keys::Reloading;
 use ring::digest::{Context, SHA256, digest};
 use subtle::ConstantTimeEq as _;
 
-use crate::files::{FileError, Renewed};
+use crate::files::FileError;
 
 /// A shorter token could be guessed.
 const AT_LEAST: usize = 16;
@@ -103,12 +104,11 @@ impl fmt::Debug for Token {
 }
 
 impl TokenOrigin {
-    pub(crate) fn open(&self) -> Result<Renewed<Token>, FileError> {
-        match self {
-            Self::Text(token) => Ok(Renewed::fixed(token.clone())),
-            Self::File(path) => Renewed::open(vec![path.clone()], |contents| {
-                let bytes = contents.first().map_or(&[][..], Vec::as_slice);
-                let text = std::str::from_utf8(bytes);
+    pub(crate) fn open(&self) -> Result<Reloading<Token, FileError>, FileError> {
+        match self.clone() {
+            Self::Text(token) => Reloading::open(Vec::new(), move |_| Ok(token.clone())),
+            Self::File(path) => Reloading::open(vec![path.clone()], move |contents| {
+                let text = std::str::from_utf8(contents.of(&path)?);
                 let text = text.map_err(|_| FileError::Token(InvalidToken::Character))?;
                 let text = text.strip_suffix('\n').unwrap_or(text);
                 let text = text.strip_suffix('\r').unwrap_or(text);

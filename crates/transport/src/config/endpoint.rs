@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{Address, Password, Tls};
+use super::{Address, HttpProxy, Tls};
 
 /// The brokers of a session: one, or several of which the session uses one at a time.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,13 +109,4 @@ pub struct WebSocket {
     pub path: String,
     /// Additional headers of the request; their values may be secret.
     pub headers: Vec<(String, super::Secret)>,
-}
-
-/// An HTTP proxy that forwards connections with `CONNECT` (RFC 9110 §9.3.6).
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HttpProxy {
-    /// The address of the proxy.
-    pub address: Address,
-    /// User name and password for the proxy (Basic, RFC 7617).
-    pub credentials: Option<(String, Password)>,
 }

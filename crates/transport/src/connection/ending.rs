@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use bridge_core::{Closing, ReasonCode};
 use bridge_mqtt::{ConnAck, Disconnect, Violation};
+use bridge_net::dial::is_closed;
 
-use crate::dial::{DialError, closed};
+use crate::dial::EndpointError;
 use crate::keys::KeyError;
 
 /// A reason code with the reason string of the broker, if it sent one.
@@ -37,7 +38,7 @@ pub(crate) enum Ending {
     },
     /// The broker cannot be reached.
     #[error(transparent)]
-    Unreachable(#[from] DialError),
+    Unreachable(#[from] EndpointError),
     /// The password or the TLS files cannot be used.
     #[error(transparent)]
     Keys(#[from] KeyError),
@@ -100,7 +101,7 @@ impl Ending {
     pub(super) fn before_an_answer(self) -> Self {
         match self {
             Self::ClosedByPeer => Self::ClosedUnanswered,
-            Self::Failed(error) if error.get_ref().is_none() && closed(&error) => {
+            Self::Failed(error) if error.get_ref().is_none() && is_closed(&error) => {
                 Self::ClosedUnanswered
             }
             other => other,
@@ -111,7 +112,7 @@ impl Ending {
     pub(crate) fn is_wordless(&self) -> bool {
         match self {
             Self::ClosedByPeer => true,
-            Self::Failed(error) => closed(error),
+            Self::Failed(error) => is_closed(error),
             _ => false,
         }
     }

@@ -4,13 +4,14 @@ use std::io::{self, IoSlice};
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
 
+use bridge_net::dial::DialError;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 use tokio_tungstenite::tungstenite::handshake::client::Request;
 
+use super::Fault;
 use super::socket::{Socket, SocketHandle};
 use super::websocket::Framed;
-use super::{Fault, tls};
 use crate::Duplex;
 
 /// A connection to a broker.
@@ -193,8 +194,8 @@ fn begins(first: &[u8], other: &[u8]) -> bool {
 
 /// Replaces a TLS error by a text that says what to do. Other errors stay as they are.
 fn explained(error: io::Error) -> io::Error {
-    match tls::fault(&error) {
-        Some(fault) => invalid(fault),
+    match DialError::of_tls(&error) {
+        Some(explained) => invalid(explained.into()),
         None => error,
     }
 }

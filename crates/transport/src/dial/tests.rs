@@ -63,11 +63,11 @@ fn proving(authority: &Authority, client: &Identity) -> Tls {
     }
 }
 
-async fn dial(endpoint: &Endpoint) -> Result<Stream, DialError> {
+async fn dial(endpoint: &Endpoint) -> Result<Stream, EndpointError> {
     dial_with(Pass::default(), endpoint).await
 }
 
-async fn dial_with(pass: Pass, endpoint: &Endpoint) -> Result<Stream, DialError> {
+async fn dial_with(pass: Pass, endpoint: &Endpoint) -> Result<Stream, EndpointError> {
     let keys = KeyRing::new(Origin::new(endpoint, None))
         .take(|_| ())
         .await
@@ -79,7 +79,7 @@ async fn dial_with(pass: Pass, endpoint: &Endpoint) -> Result<Stream, DialError>
         network: Network::System,
         steps: Steps::default(),
     };
-    connect(endpoint, &keys, &mut Resolver::default(), terms).await
+    connect(endpoint, &keys, &Resolver::default(), terms).await
 }
 
 /// Sends a CONNECT, and returns the first byte of the answer.
@@ -456,6 +456,11 @@ async fn a_proxy_that_is_not_there_is_told_as_the_proxy() {
 
 // === other places ===
 
+#[test]
+fn a_unix_socket_belongs_to_this_machine() {
+    assert_eq!(host(&Place::Unix("/run/broker".into())), "localhost");
+}
+
 #[tokio::test]
 async fn case_23_a_broker_is_reached_by_ipv6_and_by_unix_socket() {
     let broker = Mosquitto::builder().ipv6().unix_socket().start().await;
@@ -499,8 +504,8 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             network: Network::System,
             steps: Steps::default(),
         };
-        let mut resolver = Resolver::default();
-        let dialled = connect(&endpoint, &keys, &mut resolver, terms).await;
+        let resolver = Resolver::default();
+        let dialled = connect(&endpoint, &keys, &resolver, terms).await;
         let error = dialled.unwrap_err();
         assert_says(&error.to_string(), "timed out after 100ms");
     }

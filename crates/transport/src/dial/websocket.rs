@@ -6,6 +6,7 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, ready};
 
+use bridge_net::dial::{DialError, bare_host, is_closed};
 use bytes::{Buf, Bytes};
 use futures_util::{Sink, Stream};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -16,7 +17,7 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::{Fault, tls};
+use super::Fault;
 use crate::{Address, Endpoint, Place, WebSocket};
 
 /// The longest frame that the session sends. A broker may answer nothing until a frame is complete,
@@ -37,7 +38,7 @@ pub(super) fn request(endpoint: &Endpoint, websocket: &WebSocket) -> Result<Requ
     let authority = match &endpoint.place {
         Place::Unix(_) => "localhost".to_owned(),
         Place::Tcp(address) => {
-            let host = tls::bare(&address.host).to_owned();
+            let host = bare_host(&address.host).to_owned();
             let port = address.port;
             let address = Address { host, port }.to_string();
             let suffix = format!(":{default}");
@@ -59,7 +60,7 @@ pub(super) fn request(endpoint: &Endpoint, websocket: &WebSocket) -> Result<Requ
         let value = HeaderValue::from_str(value);
         let value = value.map_err(|_| Fault::WebSocketHeader { name: name_of_it })?;
         headers.insert(name, value);
-        Ok(())
+        Ok::<_, Fault>(())
     };
     fixed(header::HOST, &authority)?;
     fixed(header::CONNECTION, "Upgrade")?;
@@ -158,8 +159,8 @@ fn refusal(error: Error) -> Fault {
 fn from_below(error: io::Error) -> Fault {
     match error.downcast::<Fault>() {
         Ok(fault) => fault,
-        Err(error) if tls::closed(&error) => Fault::ClosedInUpgrade,
-        Err(error) => Fault::Socket(error),
+        Err(error) if is_closed(&error) => Fault::ClosedInUpgrade,
+        Err(error) => DialError::Socket(error).into(),
     }
 }
 

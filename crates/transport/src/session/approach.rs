@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::Clock;
+use bridge_net::dial::{Resolver, Steps};
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
@@ -12,7 +13,7 @@ use super::failover::Failover;
 use super::gate::Pass;
 use super::reconnect::{Clue, LASTING_AFTER};
 use crate::connection::Ending;
-use crate::dial::{self, DialOptions, Resolver, Steps, Stream};
+use crate::dial::{self, DialOptions, Stream};
 use crate::keys::{KeyError, KeyRing, Keys, Origin, Unconfirmed};
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Endpoint, SessionConfig, Trust};

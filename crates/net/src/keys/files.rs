@@ -22,7 +22,10 @@ impl Contents {
     }
 
     /// The content of one file.
-    pub(super) fn of(&self, path: &Path) -> Result<&[u8], KeyError> {
+    ///
+    /// # Errors
+    /// If the file was unreadable, or larger than 1 MiB.
+    pub fn of(&self, path: &Path) -> Result<&[u8], KeyError> {
         let found = self.0.iter().find(|(read, _)| read == path);
         match found {
             Some((_, Ok(bytes))) => Ok(bytes),

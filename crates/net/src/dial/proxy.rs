@@ -5,18 +5,28 @@ use std::str;
 use data_encoding::BASE64;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use super::Fault;
+use super::DialError;
 use crate::Address;
+use crate::keys::Password;
 
 /// The longest response header that is read.
 const LONGEST_HEAD: usize = 16 * 1024;
+
+/// An HTTP proxy that forwards connections with `CONNECT` (RFC 9110 §9.3.6).
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpProxy {
+    /// The address of the proxy.
+    pub address: Address,
+    /// User name and password for the proxy (Basic, RFC 7617).
+    pub credentials: Option<(String, Password)>,
+}
 
 /// Asks the proxy to connect to `target`. After that, all bytes go to and come from the target.
 pub(super) async fn tunnel(
     proxy: &mut (impl AsyncRead + AsyncWrite + Unpin),
     target: &Address,
     credentials: Option<(&str, &str)>,
-) -> Result<(), Fault> {
+) -> Result<(), DialError> {
     let mut request = format!("CONNECT {target} HTTP/1.1\r\nHost: {target}\r\n");
     if let Some((name, password)) = credentials {
         let encoded = BASE64.encode(format!("{name}:{password}").as_bytes());
@@ -28,26 +38,26 @@ pub(super) async fn tunnel(
     proxy
         .write_all(request.as_bytes())
         .await
-        .map_err(Fault::ProxyLost)?;
+        .map_err(DialError::ProxyLost)?;
     let head = head(proxy).await?;
-    match status(&head).ok_or(Fault::ProxyNotHttp)? {
+    match status(&head).ok_or(DialError::ProxyNotHttp)? {
         200..300 => Ok(()),
-        407 if credentials.is_some() => Err(Fault::ProxyCredentialsRefused),
-        407 => Err(Fault::ProxyCredentialsWanted),
-        status => Err(Fault::ProxyRefused { status }),
+        407 if credentials.is_some() => Err(DialError::ProxyCredentialsRefused),
+        407 => Err(DialError::ProxyCredentialsWanted),
+        status => Err(DialError::ProxyRefused { status }),
     }
 }
 
-/// Reads up to and including the empty line. All bytes after it belong to the broker.
-async fn head(proxy: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>, Fault> {
+/// Reads up to and including the empty line. All bytes after it belong to the server.
+async fn head(proxy: &mut (impl AsyncRead + Unpin)) -> Result<Vec<u8>, DialError> {
     let mut head = Vec::with_capacity(256);
     while !head.ends_with(b"\r\n\r\n") {
         if head.len() >= LONGEST_HEAD {
-            return Err(Fault::ProxyNotHttp);
+            return Err(DialError::ProxyNotHttp);
         }
-        head.push(proxy.read_u8().await.map_err(Fault::ProxyLost)?);
+        head.push(proxy.read_u8().await.map_err(DialError::ProxyLost)?);
         if !b"HTTP/1.".starts_with(head.get(..7).unwrap_or(&head)) {
-            return Err(Fault::ProxyNotHttp);
+            return Err(DialError::ProxyNotHttp);
         }
     }
     Ok(head)
@@ -77,7 +87,7 @@ mod tests {
     async fn asked(
         answer: &[u8],
         credentials: Option<(&str, &str)>,
-    ) -> (String, Result<(), Fault>, Vec<u8>) {
+    ) -> (String, Result<(), DialError>, Vec<u8>) {
         let (mut near, mut far) = tokio::io::duplex(64 * 1024);
         far.write_all(answer).await.unwrap();
         let target = target();
@@ -113,11 +123,14 @@ mod tests {
     async fn missing_and_refused_credentials_are_different_errors() {
         let wants = b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n";
         let (_, result, _) = asked(wants, None).await;
-        assert!(matches!(result, Err(Fault::ProxyCredentialsWanted)));
+        assert!(matches!(result, Err(DialError::ProxyCredentialsWanted)));
         let (_, result, _) = asked(wants, Some(("u", "p"))).await;
-        assert!(matches!(result, Err(Fault::ProxyCredentialsRefused)));
+        assert!(matches!(result, Err(DialError::ProxyCredentialsRefused)));
         let (_, result, _) = asked(b"HTTP/1.0 403 No\r\n\r\n", None).await;
-        assert!(matches!(result, Err(Fault::ProxyRefused { status: 403 })));
+        assert!(matches!(
+            result,
+            Err(DialError::ProxyRefused { status: 403 })
+        ));
     }
 
     #[tokio::test]
@@ -125,12 +138,12 @@ mod tests {
         let mut long = b"HTTP/1.1 200 OK\r\n".to_vec();
         long.resize(LONGEST_HEAD + 1_000, b'x');
         let (_, result, _) = asked(&long, None).await;
-        assert!(matches!(result, Err(Fault::ProxyNotHttp)), "{result:?}");
+        assert!(matches!(result, Err(DialError::ProxyNotHttp)), "{result:?}");
         let (_, result, _) = asked(b"\x15\x03\x03\x00\x02\x02\x28", None).await;
-        assert!(matches!(result, Err(Fault::ProxyNotHttp)), "{result:?}");
+        assert!(matches!(result, Err(DialError::ProxyNotHttp)), "{result:?}");
         let (_, result, _) = asked(b"HTTP/1.1 hello\r\n\r\n", None).await;
-        assert!(matches!(result, Err(Fault::ProxyNotHttp)), "{result:?}");
+        assert!(matches!(result, Err(DialError::ProxyNotHttp)), "{result:?}");
         let (_, result, _) = asked(b"HTTP/1.1 200", None).await;
-        assert!(matches!(result, Err(Fault::ProxyLost(_))), "{result:?}");
+        assert!(matches!(result, Err(DialError::ProxyLost(_))), "{result:?}");
     }
 }

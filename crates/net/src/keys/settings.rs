@@ -8,11 +8,11 @@ use std::path::PathBuf;
 /// The files are read at each connect, and again when they change.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Tls {
-    /// The certificates that are trusted to identify the broker.
+    /// The certificates that are trusted to identify the server.
     pub trust: Trust,
-    /// The client certificate, if the broker asks for one.
+    /// The client certificate, if the server asks for one.
     pub client: Option<ClientCertificate>,
-    /// The name that the broker's certificate must contain. The default is the host.
+    /// The name that the server's certificate must contain. The default is the host.
     pub server_name: Option<String>,
     /// The oldest version of TLS that is accepted.
     pub minimum: TlsVersion,
@@ -33,7 +33,7 @@ impl Tls {
     }
 }
 
-/// How the certificate of a broker is checked.
+/// How the certificate of a server is checked.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Trust {
     /// The certificates that the operating system trusts.
@@ -41,7 +41,7 @@ pub enum Trust {
     System,
     /// Only the certificates of a PEM file.
     File(PathBuf),
-    /// The certificate is not checked, so anyone on the network path can pose as the broker.
+    /// The certificate is not checked, so anyone on the network path can pose as the server.
     InsecureSkipVerify,
 }
 

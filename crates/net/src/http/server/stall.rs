@@ -12,16 +12,16 @@ use tokio::time::{Sleep, sleep};
 #[derive(Debug)]
 pub(super) struct Stalling<S> {
     stream: S,
-    patience: Duration,
+    timeout: Duration,
     /// The end of the wait. Set while a write waits.
     over: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> Stalling<S> {
-    pub(super) const fn new(stream: S, patience: Duration) -> Self {
+    pub(super) const fn new(stream: S, timeout: Duration) -> Self {
         Self {
             stream,
-            patience,
+            timeout,
             over: None,
         }
     }
@@ -35,8 +35,8 @@ impl<S> Stalling<S> {
             self.over = None;
             return written;
         }
-        let patience = self.patience;
-        let over = self.over.get_or_insert_with(|| Box::pin(sleep(patience)));
+        let timeout = self.timeout;
+        let over = self.over.get_or_insert_with(|| Box::pin(sleep(timeout)));
         ready!(over.as_mut().poll(cx));
         Poll::Ready(Err(io::ErrorKind::TimedOut.into()))
     }

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use tokio::time::{Instant, timeout_at};
 
-use super::Fault;
+use super::DialError;
 
 /// The steps of the latest connection attempt, with their durations.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Steps(Arc<Mutex<Vec<(&'static str, Duration)>>>);
+pub struct Steps(Arc<Mutex<Vec<(&'static str, Duration)>>>);
 
 impl Steps {
     /// All steps, in order.
-    pub(crate) fn taken(&self) -> Vec<(&'static str, Duration)> {
+    pub fn taken(&self) -> Vec<(&'static str, Duration)> {
         self.0
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -36,14 +36,15 @@ impl Steps {
 
 /// The time at which a connection attempt must be complete.
 #[derive(Debug)]
-pub(super) struct Deadline {
+pub struct Deadline {
     at: Instant,
     within: Duration,
     steps: Steps,
 }
 
 impl Deadline {
-    pub(super) fn after(within: Duration, steps: &Steps) -> Self {
+    /// Begins an attempt that may take the time `within`, and records its steps in `steps`.
+    pub fn after(within: Duration, steps: &Steps) -> Self {
         steps.begin();
         Self {
             at: Instant::now() + within,
@@ -62,23 +63,18 @@ impl Deadline {
         self.at.saturating_duration_since(Instant::now())
     }
 
-    /// The error for a step that was not completed in time.
-    pub(super) fn passed(&self, doing: &'static str) -> Fault {
-        Fault::TimedOut {
-            doing,
-            within: self.within,
-        }
-    }
-
     /// Runs one step, and records its duration.
-    pub(super) async fn run<T>(
+    ///
+    /// # Errors
+    /// Those of the step, and [`DialError::TimedOut`].
+    pub async fn run<T, E: From<DialError>>(
         &self,
         doing: &'static str,
-        step: impl Future<Output = Result<T, Fault>>,
-    ) -> Result<T, Fault> {
-        let began = Instant::now();
+        step: impl Future<Output = Result<T, E>>,
+    ) -> Result<T, E> {
+        let (began, within) = (Instant::now(), self.within);
         let ended = timeout_at(self.at, step).await;
         self.took(doing, began);
-        ended.unwrap_or_else(|_| Err(self.passed(doing)))
+        ended.map_err(|_| DialError::TimedOut { doing, within })?
     }
 }

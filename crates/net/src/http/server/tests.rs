@@ -1,4 +1,7 @@
+use axum::Router;
 use axum::routing::{get, post};
+use hyper::service::Service as _;
+use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
@@ -14,22 +17,21 @@ struct Serving {
 async fn serving(connections: usize, routes: Router) -> Serving {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
-    let limits = Limits {
+    let limits = ServerLimits {
         connections,
         head: SHORT,
         stall: SHORT,
         lifetime: Duration::from_secs(60),
         last_request: SHORT,
+        grace: Duration::from_secs(20),
+        head_size: 32 << 10,
+        half_close: false,
     };
     let stop = CancellationToken::new();
-    let serving = serve(
-        listener,
-        None,
-        routes,
-        limits,
-        stop.clone(),
-        Duration::from_secs(20),
-    );
+    let routes = TowerToHyperService::new(routes);
+    let serving = serve(listener, None, limits, stop.clone(), move |request, _| {
+        routes.call(request)
+    });
     Serving {
         address,
         stop,

@@ -2,6 +2,7 @@
 
 mod expiry;
 mod files;
+mod reload;
 mod settings;
 mod tls;
 mod unverified;
@@ -11,8 +12,9 @@ use std::path::PathBuf;
 use tokio_rustls::rustls;
 
 pub use files::Contents;
+pub use reload::{Reload, Reloading};
 pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
-pub use tls::{client_config, server_config};
+pub use tls::{ServerCertificate, client_config};
 
 /// Why the keys cannot be read.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -47,7 +49,7 @@ pub enum KeyError {
     Certificate { path: PathBuf, error: rustls::Error },
     #[error(
         "this machine has no trusted certificate authorities{why}; \
-         install them, or set tls.ca_file"
+         install them, or name a CA file"
     )]
     NoSystemTrust { why: String },
     #[error("TLS cannot be set up: {0}")]
@@ -70,6 +72,9 @@ pub fn certificate_unusable(why: &dyn std::fmt::Display) -> String {
 
 impl Password {
     /// The password. `contents` has to contain its file, if it has one.
+    ///
+    /// # Errors
+    /// If the file is unreadable, empty or not UTF-8.
     pub fn find_in(&self, contents: &Contents) -> Result<Secret, KeyError> {
         let path = match self {
             Self::Text(secret) => return Ok(secret.clone()),
@@ -86,6 +91,9 @@ impl Password {
     }
 
     /// The current password.
+    ///
+    /// # Errors
+    /// If the file is unreadable, empty or not UTF-8.
     pub async fn read(&self) -> Result<Secret, KeyError> {
         match self {
             Self::Text(secret) => Ok(secret.clone()),
@@ -100,22 +108,8 @@ impl Password {
     }
 }
 
-impl Tls {
-    /// Reads the files and calls `build`: [`client_config`] or [`server_config`].
-    pub async fn read<T: Send + 'static>(
-        &self,
-        build: fn(&Self, &Contents) -> Result<T, KeyError>,
-    ) -> Result<T, KeyError> {
-        let tls = self.clone();
-        with_files(self.files().cloned().collect(), move |contents| {
-            build(&tls, contents)
-        })
-        .await
-    }
-}
-
 /// Reads files on another thread, because a disk may hang.
-async fn with_files<T: Send + 'static>(
+pub(crate) async fn with_files<T: Send + 'static>(
     paths: Vec<PathBuf>,
     work: impl FnOnce(&Contents) -> Result<T, KeyError> + Send + 'static,
 ) -> Result<T, KeyError> {

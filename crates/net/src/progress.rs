@@ -9,7 +9,10 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, timeout};
 
-use crate::LinkFault;
+/// No byte has moved for this time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("no answer within {0:?}")]
+pub struct IdleTimeout(pub Duration);
 
 /// When a stream was last read or written.
 #[derive(Debug, Clone)]
@@ -38,11 +41,14 @@ impl Activity {
     }
 
     /// Waits for `answer`, until no byte has moved for the time `limit`.
+    ///
+    /// # Errors
+    /// If that time has passed.
     pub async fn in_time<T>(
         &self,
         limit: Duration,
         answer: impl Future<Output = T>,
-    ) -> Result<T, LinkFault> {
+    ) -> Result<T, IdleTimeout> {
         let (mut answer, mut left) = (pin!(answer), limit);
         while !left.is_zero() {
             if let Ok(answer) = timeout(left, &mut answer).await {
@@ -50,9 +56,7 @@ impl Activity {
             }
             left = limit.saturating_sub(self.idle());
         }
-        Err(LinkFault::Away(format!(
-            "no answer within {limit:?} (answer_timeout)"
-        )))
+        Err(IdleTimeout(limit))
     }
 
     /// For how long no byte has moved.

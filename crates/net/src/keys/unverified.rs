@@ -1,4 +1,4 @@
-//! TLS without checking the identity of the broker.
+//! TLS without checking the identity of the server.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use tokio_rustls::rustls::crypto::{
 use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use tokio_rustls::rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
-/// Accepts any certificate. The signatures of the handshake are still checked, so the broker must
+/// Accepts any certificate. The signatures of the handshake are still checked, so the server must
 /// have the private key of its certificate.
 #[derive(Debug)]
 pub(super) struct Unverified(Arc<CryptoProvider>);

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::Timestamp;
+use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::client::WantsClientCert;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -18,9 +19,29 @@ use super::expiry;
 use super::files::Contents;
 use super::unverified::Unverified;
 use super::{ClientCertificate, TlsVersion, Trust};
-use super::{KeyError, Tls};
+use super::{KeyError, Reloading, Tls};
 
-/// The TLS settings of a client, and when the client certificate expires.
+/// The certificate of an HTTP server, which is read again when its files change.
+pub type ServerCertificate = Reloading<TlsAcceptor, KeyError>;
+
+impl ServerCertificate {
+    /// Reads the files of `tls`, which blocks. If `tls` has a file of authorities, each client needs
+    /// a certificate from one of them.
+    ///
+    /// # Errors
+    /// If a file is unreadable or invalid, or if the certificate and the key do not belong together.
+    pub fn read(tls: Tls) -> Result<Self, KeyError> {
+        Self::open(tls.files().cloned().collect(), move |contents| {
+            Ok(Arc::new(server_config(&tls, contents)?).into())
+        })
+    }
+}
+
+/// The TLS settings of a client, and when the client certificate expires. With
+/// [`Trust::System`], this blocks while it reads the trust store.
+///
+/// # Errors
+/// If a file is unreadable or invalid, or if the system trusts no authority.
 pub fn client_config(
     tls: &Tls,
     contents: &Contents,
@@ -48,9 +69,7 @@ pub fn client_config(
     Ok((config, expiry))
 }
 
-/// The TLS settings of a listener. It shows the certificate of `tls`. If `tls` has a file of
-/// authorities, each client needs a certificate from one of them.
-pub fn server_config(tls: &Tls, contents: &Contents) -> Result<ServerConfig, KeyError> {
+fn server_config(tls: &Tls, contents: &Contents) -> Result<ServerConfig, KeyError> {
     let own = tls
         .client
         .as_ref()
@@ -65,15 +84,15 @@ pub fn server_config(tls: &Tls, contents: &Contents) -> Result<ServerConfig, Key
         .map_err(|_| KeyError::NoCertificate { path: path.clone() })?,
         Trust::System | Trust::InsecureSkipVerify => WebPkiClientVerifier::no_client_auth(),
     };
-    ServerConfig::builder_with_provider(provider)
+    let (chain, key) = key_pair(own, contents)?;
+    let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(versions(tls))
         .map_err(KeyError::Tls)?
         .with_client_cert_verifier(clients)
-        .with_single_cert(
-            certificates(&own.certificate, contents)?,
-            private_key(&own.key, contents)?,
-        )
-        .map_err(KeyError::Tls)
+        .with_single_cert(chain, key)
+        .map_err(|error| pair_error(own, error))?;
+    config.alpn_protocols = vec![b"http/1.1".to_vec()];
+    Ok(config)
 }
 
 fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
@@ -85,41 +104,41 @@ fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
     }
 }
 
-fn private_key(path: &Path, contents: &Contents) -> Result<PrivateKeyDer<'static>, KeyError> {
-    PrivateKeyDer::from_pem_slice(contents.of(path)?).map_err(|_| KeyError::NoKey {
-        path: path.to_owned(),
-    })
-}
-
 fn identified(
     builder: ConfigBuilder<ClientConfig, WantsClientCert>,
     client: &ClientCertificate,
     contents: &Contents,
 ) -> Result<(ClientConfig, Option<Timestamp>), KeyError> {
-    let chain = certificates(&client.certificate, contents)?;
-    let expiry = chain
-        .first()
-        .and_then(|certificate| expiry::of(certificate));
-    let key = private_key(&client.key, contents)?;
-    let usable = ring::default_provider()
-        .key_provider
-        .load_private_key(key.clone_key());
-    usable.map_err(|error| KeyError::Key {
-        path: client.key.clone(),
-        error,
-    })?;
+    let (chain, key) = key_pair(client, contents)?;
+    let expiry = chain.first().and_then(|first| expiry::of(first));
     let config = builder.with_client_auth_cert(chain, key);
-    let config = config.map_err(|error| match error {
+    Ok((config.map_err(|error| pair_error(client, error))?, expiry))
+}
+
+fn key_pair(
+    files: &ClientCertificate,
+    contents: &Contents,
+) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), KeyError> {
+    let chain = certificates(&files.certificate, contents)?;
+    let path = files.key.clone();
+    let Ok(key) = PrivateKeyDer::from_pem_slice(contents.of(&path)?) else {
+        return Err(KeyError::NoKey { path });
+    };
+    ring::sign::any_supported_type(&key).map_err(|error| KeyError::Key { path, error })?;
+    Ok((chain, key))
+}
+
+fn pair_error(files: &ClientCertificate, error: rustls::Error) -> KeyError {
+    match error {
         rustls::Error::InconsistentKeys(_) => KeyError::HalfPair {
-            certificate: client.certificate.clone(),
-            key: client.key.clone(),
+            certificate: files.certificate.clone(),
+            key: files.key.clone(),
         },
         error => KeyError::Certificate {
-            path: client.certificate.clone(),
+            path: files.certificate.clone(),
             error,
         },
-    })?;
-    Ok((config, expiry))
+    }
 }
 
 fn certificates(

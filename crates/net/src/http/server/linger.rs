@@ -27,9 +27,9 @@ pub(super) struct BodyOutstanding(Arc<AtomicBool>);
 
 impl BodyOutstanding {
     /// Wraps the body of the next request, to notice when all of it has arrived.
-    pub(super) fn of(&self, body: Incoming) -> Noted {
+    pub(super) fn of(&self, body: Incoming) -> RequestBody {
         self.note(!body.is_end_stream());
-        Noted {
+        RequestBody {
             body,
             outstanding: self.clone(),
         }
@@ -44,14 +44,14 @@ impl BodyOutstanding {
     }
 }
 
-/// A body that notes when all of it has arrived.
+/// The body of a request. It notes when all of it has arrived.
 #[derive(Debug)]
-pub(super) struct Noted {
+pub struct RequestBody {
     body: Incoming,
     outstanding: BodyOutstanding,
 }
 
-impl Body for Noted {
+impl Body for RequestBody {
     type Data = Bytes;
     type Error = hyper::Error;
 
@@ -80,7 +80,7 @@ impl Body for Noted {
 pub(super) struct Lingering<S> {
     stream: S,
     outstanding: BodyOutstanding,
-    patience: Duration,
+    timeout: Duration,
     /// Whether the client has been told that no more data follows.
     closed: bool,
     /// The end of the wait. Set while the client still sends, or is about to.
@@ -88,11 +88,11 @@ pub(super) struct Lingering<S> {
 }
 
 impl<S> Lingering<S> {
-    pub(super) const fn new(stream: S, outstanding: BodyOutstanding, patience: Duration) -> Self {
+    pub(super) const fn new(stream: S, outstanding: BodyOutstanding, timeout: Duration) -> Self {
         Self {
             stream,
             outstanding,
-            patience,
+            timeout,
             closed: false,
             over: None,
         }
@@ -117,8 +117,8 @@ impl<S: AsyncRead + Unpin> Lingering<S> {
                     return Poll::Ready(());
                 }
             }
-            let patience = self.patience;
-            let over = self.over.get_or_insert_with(|| Box::pin(sleep(patience)));
+            let timeout = self.timeout;
+            let over = self.over.get_or_insert_with(|| Box::pin(sleep(timeout)));
             if over.as_mut().poll(cx).is_ready() {
                 return Poll::Ready(());
             }
@@ -168,7 +168,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncWrite for Lingering<S> {
             ready!(Pin::new(&mut self.stream).poll_shutdown(cx))?;
             self.closed = true;
             if self.outstanding.get() {
-                self.over = Some(Box::pin(sleep(self.patience)));
+                self.over = Some(Box::pin(sleep(self.timeout)));
             }
         }
         ready!(self.poll_silence(cx));

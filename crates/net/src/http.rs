@@ -1,0 +1,7 @@
+//! HTTP/1.1: a client and a server, both on `hyper`.
+
+mod client;
+mod server;
+
+pub use client::{HttpConnection, HttpError, read_body};
+pub use server::{RequestBody, ServerLimits, serve};

@@ -1,0 +1,185 @@
+//! Accepts connections: a limited number at a time, each with deadlines, and with TLS if there is a
+//! certificate.
+//!
+//! A listener must not use up the file descriptors and the memory that the journal and the sessions
+//! need. So a connection is closed if it sends its request too slowly, does not read its answer, or
+//! lasts too long. If there are too many connections, a new one has to wait.
+
+mod linger;
+mod stall;
+
+use std::error::Error;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use hyper::body::{Body, Incoming};
+use hyper::server::conn::http1;
+use hyper::service::service_fn;
+use hyper::{Request, Response};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tokio_util::either::Either;
+use tokio_util::sync::CancellationToken;
+use tracing::{debug, error, warn};
+
+use self::linger::{BodyOutstanding, Lingering};
+use self::stall::Stalling;
+use crate::keys::ServerCertificate;
+
+pub use self::linger::RequestBody;
+
+/// How long the listener pauses after the operating system could not accept a connection.
+const PAUSE: Duration = Duration::from_millis(200);
+
+/// How long a client may continue to send after its answer. Then the connection is closed.
+const LINGER: Duration = Duration::from_secs(5);
+
+/// The limits of the connections.
+#[derive(Debug, Clone, Copy)]
+pub struct ServerLimits {
+    /// The largest number of connections. Further ones have to wait.
+    pub connections: usize,
+    /// How long a TLS handshake may take, and then the head of a request. Also how long a
+    /// connection may be idle between two requests.
+    pub head: Duration,
+    /// How long a client may leave an answer unread.
+    pub stall: Duration,
+    /// After this time, the running request is the last one of the connection.
+    pub lifetime: Duration,
+    /// How long the last request may take.
+    pub last_request: Duration,
+    /// How long running requests may take after a stop.
+    pub grace: Duration,
+    /// The largest head of a request in bytes, 8 KiB or more. A larger one is answered with 431.
+    pub head_size: usize,
+    /// Whether a request goes on if its client has closed its own direction of the connection.
+    pub half_close: bool,
+}
+
+/// Calls `handler` for each request, with the address of its client, until `stop` is cancelled. If
+/// the handler fails, the connection is closed.
+pub async fn serve<H, F, B, E>(
+    listener: TcpListener,
+    certificate: Option<Arc<ServerCertificate>>,
+    limits: ServerLimits,
+    stop: CancellationToken,
+    handler: H,
+) where
+    H: Fn(Request<RequestBody>, SocketAddr) -> F + Clone + Send + 'static,
+    F: Future<Output = Result<Response<B>, E>> + Send + 'static,
+    B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + 'static,
+    E: Into<Box<dyn Error + Send + Sync>> + 'static,
+{
+    let address = listener.local_addr().ok().map(tracing::field::display);
+    let mut connections = JoinSet::new();
+    loop {
+        let accepted = tokio::select! {
+            () = stop.cancelled() => break,
+            Some(ended) = connections.join_next() => {
+                report(ended);
+                continue;
+            }
+            accepted = listener.accept(), if connections.len() < limits.connections => accepted,
+        };
+        match accepted {
+            Ok((stream, peer)) => {
+                let (certificate, stop) = (certificate.clone(), stop.clone());
+                connections.spawn(exchange(
+                    stream,
+                    peer,
+                    certificate,
+                    limits,
+                    stop,
+                    handler.clone(),
+                ));
+            }
+            Err(error) => {
+                warn!(event = "accept_failed", address, %error, "a connection could not be accepted");
+                sleep(PAUSE).await;
+            }
+        }
+    }
+    drop(listener);
+    let ended = timeout(limits.grace, async {
+        while let Some(ended) = connections.join_next().await {
+            report(ended);
+        }
+    });
+    if ended.await.is_err() {
+        warn!(
+            event = "requests_cut_off",
+            address,
+            connections = connections.len(),
+            "some requests did not end in time and were cut off"
+        );
+        connections.shutdown().await;
+    }
+}
+
+/// The task of a connection can only fail because of a defect.
+fn report(ended: Result<(), tokio::task::JoinError>) {
+    if let Err(error) = ended {
+        error!(event = "connection_failed", %error, "a defect; please report it");
+    }
+}
+
+/// Exchanges requests and answers until one side closes the connection.
+async fn exchange<H, F, B, E>(
+    stream: TcpStream,
+    peer: SocketAddr,
+    certificate: Option<Arc<ServerCertificate>>,
+    limits: ServerLimits,
+    stop: CancellationToken,
+    handler: H,
+) where
+    H: Fn(Request<RequestBody>, SocketAddr) -> F,
+    F: Future<Output = Result<Response<B>, E>>,
+    B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + 'static,
+    E: Into<Box<dyn Error + Send + Sync>>,
+{
+    // An answer is written at once, so nothing is gained by waiting for more data.
+    let _ = stream.set_nodelay(true);
+    let stream = match certificate.map(|certificate| certificate.current()) {
+        None => Either::Left(stream),
+        Some(acceptor) => match timeout(limits.head, acceptor.accept(stream)).await {
+            Ok(Ok(stream)) => Either::Right(stream),
+            Ok(Err(error)) => return debug!(event = "handshake_failed", %peer, %error),
+            Err(_) => return debug!(event = "handshake_failed", %peer, error = "too slow"),
+        },
+    };
+    let outstanding = BodyOutstanding::default();
+    let stream = Lingering::new(
+        Stalling::new(stream, limits.stall),
+        outstanding.clone(),
+        LINGER,
+    );
+    let service = service_fn(move |request: Request<Incoming>| {
+        handler(request.map(|body| outstanding.of(body)), peer)
+    });
+    let mut builder = http1::Builder::new();
+    builder
+        .timer(TokioTimer::new())
+        .header_read_timeout(limits.head)
+        .max_buf_size(limits.head_size)
+        .half_close(limits.half_close);
+    let mut connection = std::pin::pin!(builder.serve_connection(TokioIo::new(stream), service));
+    let ended = tokio::select! {
+        ended = connection.as_mut() => ended,
+        _ = timeout(limits.lifetime, stop.cancelled()) => {
+            connection.as_mut().graceful_shutdown();
+            let Ok(ended) = timeout(limits.last_request.max(limits.grace), connection).await else {
+                return debug!(event = "connection_cut_off", %peer);
+            };
+            ended
+        }
+    };
+    if let Err(error) = ended {
+        debug!(event = "connection_ended", %peer, %error);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,50 @@
+//! Reads when a certificate expires (RFC 5280 §4.1.2.5).
+
+use bridge_core::Timestamp;
+use x509_cert::Certificate;
+use x509_cert::der::Decode as _;
+
+/// The instant at which the certificate (DER) expires; `None` if the bytes are not a certificate.
+pub(super) fn of(certificate: &[u8]) -> Option<Timestamp> {
+    let certificate = Certificate::from_der(certificate).ok()?;
+    let not_after = certificate.tbs_certificate.validity.not_after;
+    let millis = not_after.to_unix_duration().as_millis();
+    u64::try_from(millis).ok().map(Timestamp::from_millis)
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_testkit::Authority;
+    use proptest::prelude::*;
+
+    use super::*;
+
+    #[test]
+    fn both_forms_of_time_are_read() {
+        // From 2050 on, the year has four digits (RFC 5280 §4.1.2.5).
+        let authority = Authority::new();
+        for (year, month, day) in [(1976, 1, 1), (2049, 12, 31), (2050, 1, 1)] {
+            let certificate = authority.client_until("c", year, month, day).der();
+            let expected = format!("{year}-{month:02}-{day:02}T00:00:00.000Z");
+            assert_eq!(of(&certificate).unwrap().to_string(), expected);
+        }
+    }
+
+    #[test]
+    fn an_invalid_time_is_none() {
+        let mut certificate = Authority::new().client_until("c", 2049, 12, 31).der();
+        let mut times = certificate.windows(13);
+        let at = times.position(|time| time == b"491231000000Z").unwrap();
+        for wrong in ["491331235959Z", "49123123595+Z", "4912312359590"] {
+            certificate[at..at + 13].copy_from_slice(wrong.as_bytes());
+            assert_eq!(of(&certificate), None, "{wrong}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn bytes_that_are_no_certificate_are_none(bytes in proptest::collection::vec(any::<u8>(), 0..200)) {
+            prop_assert_eq!(of(&bytes), None);
+        }
+    }
+}

@@ -1,0 +1,37 @@
+//! The network: one dialer, one TLS set-up, one URL parser, one HTTP client and one HTTP server.
+//!
+//! This crate never repeats a request, never follows a redirect and reads no proxy from the
+//! environment. It knows nothing about messages. For the design see decision 26.
+//!
+//! | to find | look at |
+//! |---|---|
+//! | opening a connection: DNS, TCP, proxy, TLS | [`dial`] |
+//! | passwords, certificates, and their renewal | [`keys`] |
+//! | requests and responses | [`http`] |
+//! | the parts of a URL | [`url`] |
+//! | a timeout that measures progress | [`Activity`] |
+//!
+//! ```no_run
+//! # use std::time::Duration;
+//! # use bridge_net::{dial::TcpDialer, http::HttpConnection, url::HttpUrl};
+//! # async fn get() -> Result<(), Box<dyn std::error::Error>> {
+//! let (url, timeout) = (HttpUrl::parse("https://example.com/status")?, Duration::from_secs(10));
+//! let mut connection = HttpConnection::open(&TcpDialer::default(), url.target(timeout)).await?;
+//! let request = hyper::Request::get(url.path.expose()).body(bytes::Bytes::new())?;
+//! println!("{}", connection.send(request, timeout).await?.status());
+//! # Ok(())
+//! # }
+//! ```
+
+#![warn(clippy::missing_errors_doc)]
+
+pub mod dial;
+pub mod http;
+pub mod keys;
+pub mod url;
+
+mod address;
+mod progress;
+
+pub use address::Address;
+pub use progress::{Activity, IdleTimeout, MonitoredStream};
