@@ -35,6 +35,9 @@ data_dir: /var/lib/bridge
 #     # The authorities that may have issued the certificate of the database. The default is those that the operating
 #     # system trusts.
 #     # ca_file: /etc/bridge/tls/db-ca.pem
+#     # The client certificate of the bridge and its key. Set both or neither.
+#     # certificate_file: /etc/bridge/tls/db-client.pem
+#     # key_file: /etc/bridge/tls/db-client.key
 #     # A password that would cross a network unencrypted (sslmode=disable) is an error, unless this is true.
 #     allow_plaintext_credentials: false
 #     # How long the lease of a replica lasts without a renewal. After a crash, another replica sends its messages after
@@ -117,6 +120,9 @@ lease:
   # The authorities that may have issued the certificate of the database. The default is those that the operating
   # system trusts.
   # ca_file: /etc/bridge/tls/db-ca.pem
+  # The client certificate of the bridge and its key. Set both or neither.
+  # certificate_file: /etc/bridge/tls/db-client.pem
+  # key_file: /etc/bridge/tls/db-client.key
   # A password that would cross a network unencrypted (sslmode=disable) is an error, unless this is true.
   allow_plaintext_credentials: false
 

@@ -1,20 +1,23 @@
 //! Connecting to the first host of a database that accepts writes.
 
-use std::fs;
+use std::error::Error as _;
 use std::ops::Deref;
-use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
+use bridge_net::Address;
+use bridge_net::dial::{DialError, TcpDialer};
+use bridge_net::keys::{KeyError, Password, Secret};
 use tokio::task::JoinHandle;
+use tokio_postgres::config::Host;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::tls::TlsStream;
 use tokio_postgres::{Client, Config, NoTls, Socket};
+use tokio_postgres_rustls::MakeRustlsConnect;
 use tracing::debug;
 
 use crate::settings::{DatabasePassword, PostgresSettings};
-use crate::tls;
 
 /// A connection. Dropping it closes it and ends the request in flight.
 #[derive(Debug)]
@@ -106,15 +109,17 @@ impl Prepare for () {
 #[derive(Debug)]
 pub struct Connector {
     settings: PostgresSettings,
+    dialer: TcpDialer,
     /// The index of the host that the next connection tries first.
     begin_with: AtomicUsize,
 }
 
 impl Connector {
     /// For the database with these settings.
-    pub const fn new(settings: PostgresSettings) -> Self {
+    pub fn new(settings: PostgresSettings) -> Self {
         Self {
             settings,
+            dialer: TcpDialer::default(),
             begin_with: AtomicUsize::new(0),
         }
     }
@@ -132,7 +137,11 @@ impl Connector {
         within: Duration,
         prepare: &dyn Prepare,
     ) -> Result<Connection, Failure> {
-        let (mut hosts, tls) = read_files(&self.settings).await?;
+        let (password, tls) = (
+            read_password(&self.settings.password).await?,
+            self.tls().await?,
+        );
+        let mut hosts = self.settings.each_host();
         let count = hosts.len();
         let begin = self.begin_with.load(Ordering::Relaxed) % count.max(1);
         hosts.rotate_left(begin);
@@ -141,12 +150,20 @@ impl Connector {
             _ => Duration::MAX,
         };
         let mut failed = None;
-        for (step, host) in hosts.into_iter().enumerate() {
+        for (step, mut host) in hosts.into_iter().enumerate() {
             // Store this before the attempt: if the caller gives up, the code after the attempt
             // does not run.
             self.begin_with
                 .store((begin + step + 1) % count, Ordering::Relaxed);
-            let opening = open_at(host, tls.clone(), within, prepare);
+            if let Some(password) = &password {
+                host.password(password.expose());
+            }
+            let opening = async {
+                self.resolve(&mut host, within, share).await?;
+                let connection = self.open(host, tls.clone(), within).await?;
+                prepare.prepare(&connection.client).await?;
+                Ok(connection)
+            };
             match tokio::time::timeout(share, opening).await {
                 Ok(Ok(connection)) => {
                     self.begin_with
@@ -167,27 +184,75 @@ impl Connector {
             why: "the URL has no host".to_owned(),
         }))
     }
-}
 
-async fn open_at(
-    mut config: Config,
-    tls: Option<tls::Tls>,
-    within: Duration,
-    prepare: &dyn Prepare,
-) -> Result<Connection, Failure> {
-    if config.get_connect_timeout().is_none() {
-        // This timeout is for each address of the host.
-        config.connect_timeout(within);
+    async fn tls(&self) -> Result<Option<MakeRustlsConnect>, Failure> {
+        if !self.settings.is_encrypted() {
+            return Ok(None);
+        }
+        let config = self.dialer.tls_config(&self.settings.tls).await;
+        let config = config
+            .map_err(|error| unusable(&error, "correct ca_file, certificate_file or key_file"))?;
+        Ok(Some(MakeRustlsConnect::new((*config).clone())))
     }
-    if config.get_tcp_user_timeout().is_none() {
-        config.tcp_user_timeout(within);
+
+    /// Adds the addresses of the one host of `config`, and divides the time `share` among them. The
+    /// library would look the name up in tokio's pool, where a DNS server that hangs blocks others.
+    async fn resolve(
+        &self,
+        config: &mut Config,
+        within: Duration,
+        share: Duration,
+    ) -> Result<(), Failure> {
+        let mut timeout = within;
+        if let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) {
+            let address = Address {
+                host: host.clone(),
+                port: 0,
+            };
+            let found = self.dialer.resolver().resolve(&address).await;
+            let found = found.map_err(|error| Failure::Unreachable {
+                why: error.to_string(),
+            })?;
+            for at in &found {
+                config.hostaddr(at.ip());
+            }
+            // The library wants a name for each address.
+            for _ in 1..found.len() {
+                config.host(&address.host);
+            }
+            if let Ok(several @ 2..) = u32::try_from(found.len()) {
+                timeout = within.min(share) / several;
+            }
+        }
+        if config.get_connect_timeout().is_none() {
+            config.connect_timeout(timeout);
+        }
+        Ok(())
     }
-    let connection = match tls {
-        None => drive(config.connect(NoTls).await?),
-        Some(tls) => drive(config.connect(tls).await?),
-    };
-    prepare.prepare(&connection.client).await?;
-    Ok(connection)
+
+    async fn open(
+        &self,
+        mut config: Config,
+        tls: Option<MakeRustlsConnect>,
+        within: Duration,
+    ) -> Result<Connection, Failure> {
+        if config.get_tcp_user_timeout().is_none() {
+            config.tcp_user_timeout(within);
+        }
+        let Some(tls) = tls else {
+            return Ok(drive(config.connect(NoTls).await?));
+        };
+        let connected = config.connect(tls).await.inspect_err(|error| {
+            let cause = error.source().and_then(|cause| cause.downcast_ref());
+            if matches!(
+                cause.and_then(DialError::of_tls),
+                Some(DialError::UnknownIssuer)
+            ) {
+                self.dialer.reload_trust_store();
+            }
+        });
+        Ok(drive(connected?))
+    }
 }
 
 fn drive<T>((client, connection): (Client, tokio_postgres::Connection<Socket, T>)) -> Connection
@@ -205,50 +270,23 @@ where
     Connection { client, driver }
 }
 
-/// Reads the password and the certificates from their files, on a thread that may block.
-async fn read_files(
-    settings: &PostgresSettings,
-) -> Result<(Vec<Config>, Option<tls::Tls>), Failure> {
-    let settings = settings.clone();
-    let reading = tokio::task::spawn_blocking(move || {
-        let unusable = |why: String, remedy: &str| Failure::Unusable {
-            why,
-            remedy: remedy.to_owned(),
-        };
-        let password = match &settings.password {
-            DatabasePassword::None => None,
-            DatabasePassword::Text(password) => Some(password.clone()),
-            DatabasePassword::File(path) => {
-                let remedy = "write the password into this file, and let the bridge's user read it";
-                Some(read_password(path).map_err(|why| unusable(why, remedy))?)
-            }
-        };
-        let mut hosts = settings.each_host();
-        for (host, password) in hosts.iter_mut().zip(password.iter().cycle()) {
-            host.password(password);
+async fn read_password(password: &DatabasePassword) -> Result<Option<Secret>, Failure> {
+    let remedy = "write the password into this file, and let the bridge's user read it";
+    match password {
+        DatabasePassword::None => Ok(None),
+        DatabasePassword::Text(text) => Ok(Some(Secret::new(text.clone()))),
+        DatabasePassword::File(path) => {
+            let read = Password::File(path.clone()).read().await;
+            read.map(Some).map_err(|error| unusable(&error, remedy))
         }
-        let tls = settings.is_encrypted().then(|| {
-            let connector = tls::connector(settings.ca_file.as_deref());
-            connector.map_err(|error| unusable(error.to_string(), "correct ca_file"))
-        });
-        Ok((hosts, tls.transpose()?))
-    });
-    let ended = |why: String| Failure::Unreachable { why };
-    reading.await.map_err(|error| ended(error.to_string()))?
+    }
 }
 
-fn read_password(path: &Path) -> Result<String, String> {
-    let shown = path.display();
-    let text = fs::read_to_string(path);
-    let text = text.map_err(|error| format!("cannot read the password in {shown}: {error}"))?;
-    // Remove only one newline, which an editor adds. Any other white space can be a part of the
-    // password.
-    let password = text.strip_suffix('\n').unwrap_or(&text);
-    let password = password.strip_suffix('\r').unwrap_or(password);
-    if password.is_empty() {
-        return Err(format!("the password file {shown} is empty"));
+fn unusable(error: &KeyError, remedy: &str) -> Failure {
+    Failure::Unusable {
+        why: error.to_string(),
+        remedy: remedy.to_owned(),
     }
-    Ok(password.to_owned())
 }
 
 /// The innermost cause of an error. The outer errors of this library only name the kind of error.
@@ -264,19 +302,27 @@ pub fn cause(error: &dyn std::error::Error) -> String {
 mod tests {
     use super::*;
 
-    #[test]
-    fn one_newline_at_the_end_of_a_file_is_no_part_of_the_password() {
+    #[tokio::test]
+    async fn one_newline_at_the_end_of_a_file_is_no_part_of_the_password() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let read = |text: &str| {
-            fs::write(file.path(), text).unwrap();
-            read_password(file.path())
+        let read = async |text: &str| {
+            std::fs::write(file.path(), text).unwrap();
+            let read = read_password(&DatabasePassword::File(file.path().to_owned())).await;
+            read.map(|password| password.unwrap().expose().to_owned())
         };
         for text in ["pass word", "pass word\n", "pass word\r\n"] {
-            assert_eq!(read(text).unwrap(), "pass word", "{text:?}");
+            assert_eq!(read(text).await.unwrap(), "pass word", "{text:?}");
         }
-        assert_eq!(read("pass\n\n").unwrap(), "pass\n");
+        assert_eq!(read("pass\n\n").await.unwrap(), "pass\n");
         for text in ["", "\n", "\r\n"] {
-            assert!(read(text).unwrap_err().contains("is empty"), "{text:?}");
+            assert!(
+                read(text)
+                    .await
+                    .unwrap_err()
+                    .to_string()
+                    .contains("is empty"),
+                "{text:?}"
+            );
         }
     }
 }

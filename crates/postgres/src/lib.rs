@@ -5,7 +5,6 @@
 
 mod connect;
 mod settings;
-mod tls;
 
 pub use connect::{Connection, Connector, Failure, Prepare, cause};
 pub use settings::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};

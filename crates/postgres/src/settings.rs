@@ -3,6 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use bridge_net::keys::{ClientCertificate, Tls, Trust};
 use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, Host, SslMode, TargetSessionAttrs};
 
@@ -34,7 +35,7 @@ impl fmt::Debug for DatabasePassword {
 pub struct PostgresSettings {
     pub(crate) config: Config,
     pub(crate) password: DatabasePassword,
-    pub(crate) ca_file: Option<PathBuf>,
+    pub(crate) tls: Tls,
 }
 
 /// Why a text is not a valid URL of a database. The messages do not repeat the text, because it may
@@ -99,14 +100,16 @@ impl PostgresSettings {
         if config.get_hosts().is_empty() {
             return Err(InvalidPostgresUrl::NoHost);
         }
-        if config.get_channel_binding() == ChannelBinding::Require {
+        let binds_channel = config.get_channel_binding() == ChannelBinding::Require;
+        if binds_channel && ssl_mode == Some(SslMode::Disable) {
+            let why = "it needs encryption; remove sslmode=disable";
             return Err(InvalidPostgresUrl::Elsewhere(
                 "channel_binding=require",
-                "this is not supported; sslmode=require verifies the server's certificate",
+                why,
             ));
         }
         let near = config.get_hosts().iter().all(is_near);
-        let ssl_mode = ssl_mode.unwrap_or(if near {
+        let ssl_mode = ssl_mode.unwrap_or(if near && !binds_channel {
             SslMode::Disable
         } else {
             SslMode::Require
@@ -123,7 +126,11 @@ impl PostgresSettings {
         Ok(Self {
             config,
             password: DatabasePassword::None,
-            ca_file: None,
+            tls: Tls {
+                // `sslnegotiation=direct` needs this; the older negotiation ignores it.
+                alpn: vec!["postgresql".to_owned()],
+                ..Tls::default()
+            },
         })
     }
 
@@ -135,7 +142,13 @@ impl PostgresSettings {
 
     /// Trusts the authorities in this PEM file instead of those that the machine trusts.
     pub fn with_ca_file(mut self, path: impl Into<PathBuf>) -> Self {
-        self.ca_file = Some(path.into());
+        self.tls.trust = Trust::File(path.into());
+        self
+    }
+
+    /// Shows this certificate to the database. Its files are read for each connection.
+    pub fn with_client_certificate(mut self, certificate: ClientCertificate) -> Self {
+        self.tls.client = Some(certificate);
         self
     }
 
@@ -238,7 +251,7 @@ impl fmt::Debug for PostgresSettings {
             .field("user", &self.config.get_user())
             .field("encrypted", &self.is_encrypted())
             .field("password", &self.password)
-            .field("ca_file", &self.ca_file)
+            .field("tls", &self.tls)
             .finish()
     }
 }
@@ -266,7 +279,7 @@ fn ssl_mode(query: &str) -> Result<(Option<SslMode>, Vec<&str>), InvalidPostgres
             }
             ("password", _) => return Err(InvalidPostgresUrl::Password),
             ("sslcert" | "sslkey", _) => {
-                let remedy = "client certificates are not supported; use a password";
+                let remedy = "set certificate_file and key_file";
                 return Err(InvalidPostgresUrl::Elsewhere("sslcert", remedy));
             }
             _ => others.push(parameter),
@@ -322,6 +335,10 @@ mod tests {
             ),
             ("postgres://bridge@127.0.0.1:5433/leases", false),
             ("postgres://bridge@localhost/leases?sslmode=require", true),
+            (
+                "postgres://bridge@localhost/leases?channel_binding=require",
+                true,
+            ),
             ("postgres://bridge@%2Frun%2Fpostgresql/leases", false),
             ("postgres://bridge@localhost,db.example.com/leases", true),
         ] {
@@ -348,7 +365,11 @@ mod tests {
             ("postgres://u@db/x?sslrootcert=/ca.pem", "set ca_file"),
             ("postgres://u@db/x?nonsense=1", "nonsense"),
             ("postgres://u@db:port/x", "the URL of the database is wrong"),
-            ("postgres://u@db/x?channel_binding=require", "not supported"),
+            ("postgres://u@db/x?sslkey=/k.pem", "set certificate_file"),
+            (
+                "postgres://u@db/x?channel_binding=require&sslmode=disable",
+                "needs encryption",
+            ),
         ] {
             let error = refused(url);
             assert!(error.contains(said), "{url}: {error}");

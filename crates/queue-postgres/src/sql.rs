@@ -73,7 +73,7 @@ pub struct Sql {
 
 impl Sql {
     /// For the database with these settings. It makes the tables when it first connects.
-    pub const fn new(settings: PostgresSettings) -> Self {
+    pub fn new(settings: PostgresSettings) -> Self {
         Self {
             connector: Connector::new(settings),
             idle: Mutex::new(Vec::new()),

@@ -162,6 +162,21 @@ impl Postgres {
         self.sql("SELECT pg_promote()").await;
     }
 
+    /// Restarts a server that has TLS. Then a client on TCP needs its password, and a certificate
+    /// for its user name from this authority.
+    ///
+    /// # Panics
+    /// If the files cannot be written.
+    pub async fn require_client_certificates(&mut self, authority: &Path) {
+        let rules =
+            "local all all trust\nhostssl all all all scram-sha-256 clientcert=verify-full\n";
+        fs::write(self.data().join("pg_hba.conf"), rules).expect("the folder is writable");
+        let copy = self.data().join("clients.crt");
+        fs::copy(authority, &copy).expect("the certificate can be copied");
+        own(&copy);
+        self.set("ssl_ca_file", "clients.crt").await;
+    }
+
     /// Restarts the server with this setting as well.
     pub async fn set(&mut self, name: &str, value: &str) {
         self.settings.push((name.to_owned(), value.to_owned()));

@@ -133,6 +133,8 @@ fn store(reader: &mut Reader<'_>, map: &Map<'_>, folder: &Path) -> Option<LeaseS
         &fields::LEASE_PASSWORD,
         &fields::LEASE_PASSWORD_FILE,
         &fields::LEASE_CA_FILE,
+        &fields::CERTIFICATE_FILE,
+        &fields::KEY_FILE,
         &fields::LEASE_ALLOW_PLAINTEXT,
     ];
     if store.value == fields::StoreKind::Postgres {
@@ -194,6 +196,7 @@ fn postgres(reader: &mut Reader<'_>, map: &Map<'_>, folder: &Path) -> Option<Pos
         Some(path) => tls::authorities(reader, &path, folder).map(Some),
         None => (!map.has(&fields::LEASE_CA_FILE)).then_some(None),
     };
+    let certificate = tls::own_certificate(reader, map, folder);
     let allow = reader.flag(map, &fields::LEASE_ALLOW_PLAINTEXT);
     let url = url?;
     let settings = match PostgresSettings::parse(&url.value.value) {
@@ -214,15 +217,20 @@ fn postgres(reader: &mut Reader<'_>, map: &Map<'_>, folder: &Path) -> Option<Pos
     };
     let mut settings = settings.with_password(password?);
     if let Some(path) = ca_file? {
-        if !settings.is_encrypted() {
+        settings = settings.with_ca_file(path);
+    }
+    if let Some(certificate) = certificate.ok()? {
+        settings = settings.with_client_certificate(certificate);
+    }
+    if !settings.is_encrypted() {
+        for field in [&fields::LEASE_CA_FILE, &fields::CERTIFICATE_FILE] {
             no_effect(
                 reader,
                 map,
-                &fields::LEASE_CA_FILE,
+                field,
                 "the connection to the database is not encrypted",
             );
         }
-        settings = settings.with_ca_file(path);
     }
     if settings.sends_password_in_plain() {
         let to = Exposed::Database(settings.to_string());

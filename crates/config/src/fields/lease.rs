@@ -2,7 +2,7 @@
 
 use super::Kind::{Duration, Flag, Secret, Text};
 use super::Presence::{Default, Optional, Required};
-use super::{Choice, Field, Kind, Section, choice, field};
+use super::{CERTIFICATE_FILE, Choice, Field, KEY_FILE, Kind, Section, choice, field};
 
 /// Where the lease is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -109,6 +109,8 @@ static LEASE_SECTION: Section = Section {
         &LEASE_PASSWORD,
         &LEASE_PASSWORD_FILE,
         &LEASE_CA_FILE,
+        &CERTIFICATE_FILE,
+        &KEY_FILE,
         &LEASE_ALLOW_PLAINTEXT,
         &LEASE_NAME,
         &LEASE_TTL,

@@ -2,8 +2,8 @@
 
 use super::Presence::Optional;
 use super::{
-    Field, Kind, LEASE_ALLOW_PLAINTEXT, LEASE_CA_FILE, LEASE_PASSWORD, LEASE_PASSWORD_FILE,
-    LEASE_TTL, LEASE_URL, RENEW_INTERVAL, STEP_DOWN_GRACE, Section, field,
+    CERTIFICATE_FILE, Field, KEY_FILE, Kind, LEASE_ALLOW_PLAINTEXT, LEASE_CA_FILE, LEASE_PASSWORD,
+    LEASE_PASSWORD_FILE, LEASE_TTL, LEASE_URL, RENEW_INTERVAL, STEP_DOWN_GRACE, Section, field,
 };
 
 pub(crate) static SHARED_STORE: Field = field(
@@ -31,6 +31,8 @@ static POSTGRES_SECTION: Section = Section {
         &LEASE_PASSWORD,
         &LEASE_PASSWORD_FILE,
         &LEASE_CA_FILE,
+        &CERTIFICATE_FILE,
+        &KEY_FILE,
         &LEASE_ALLOW_PLAINTEXT,
         &LEASE_TTL,
         &RENEW_INTERVAL,

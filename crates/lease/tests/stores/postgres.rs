@@ -6,8 +6,9 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{Clock, SystemClock};
 use bridge_lease::{AcquireError, LeaseStore, PostgresLease, StoreFailure};
+use bridge_net::keys::ClientCertificate;
 use bridge_postgres::{DatabasePassword, PostgresSettings};
-use bridge_testkit::{Authority, Postgres, wait_for};
+use bridge_testkit::{Authority, Identity, Postgres, wait_for};
 
 use super::contract::{self, Party, Place, TTL, requirements};
 
@@ -436,4 +437,28 @@ async fn a_server_without_tls_never_gets_the_password_of_a_url_that_asks_for_it(
     let claim = Party::new(&Database::of(&server), "plant-7").claim;
     let failure = store_failure(store.acquire(&claim).await.unwrap_err());
     assert!(failure.to_string().contains("TLS"), "{failure}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_client_certificate_is_shown_and_the_login_is_bound_to_the_tls_channel() {
+    let authority = Authority::new();
+    let mut server = Postgres::start_with_tls(&authority.server()).await;
+    server
+        .require_client_certificates(&authority.certificate())
+        .await;
+    // The name may also have an IPv6 address, on which the server does not listen.
+    let url = server.url().replace("127.0.0.1", "localhost");
+    let settings = PostgresSettings::parse(&format!("{url}?channel_binding=require"))
+        .unwrap()
+        .with_password(DatabasePassword::File(server.password_file()))
+        .with_ca_file(authority.certificate());
+    let failure = store_failure(with(settings.clone()).acquire().await.unwrap_err());
+    assert!(
+        failure.to_string().contains("client certificate"),
+        "{failure}"
+    );
+
+    let Identity { certificate, key } = authority.client(Postgres::USER);
+    let settings = settings.with_client_certificate(ClientCertificate { certificate, key });
+    with(settings).acquire().await.unwrap();
 }
