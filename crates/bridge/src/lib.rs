@@ -27,6 +27,7 @@ mod running;
 mod show;
 mod status;
 mod tap;
+#[cfg(feature = "otlp")]
 mod traces;
 
 pub use bridge_service::Registry;

@@ -4,49 +4,30 @@ use std::fmt;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
 
+use bridge_net::Address;
+use bridge_net::url::HttpUrl;
+
 /// The address of a listener: `monitor` or `admin`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Place {
     /// Whether the listener uses TLS.
     pub(crate) encrypted: bool,
-    /// The host as in a URL: an IPv6 address is in brackets.
-    host: String,
-    port: u16,
+    /// The host and the port.
+    pub(crate) address: Address,
     /// The IP addresses, in the order in which they are tried. Empty if the host name has to be
     /// looked up.
-    addresses: Vec<SocketAddr>,
+    pub(crate) known_addresses: Vec<SocketAddr>,
 }
 
 impl Place {
     /// Parses `http://host:port` or `https://host:port`. The port may be left out, and a slash may
     /// follow. Returns `None` for anything else.
     pub(crate) fn of_url(url: &str) -> Option<Self> {
-        let (encrypted, rest) = match url.strip_prefix("http://") {
-            Some(rest) => (false, rest),
-            None => (true, url.strip_prefix("https://")?),
-        };
-        let authority = rest.strip_suffix('/').unwrap_or(rest);
-        let usable = |c: char| c.is_ascii_graphic() && !"/?#@\\".contains(c);
-        if !authority.chars().all(usable) {
-            return None;
-        }
-        // The port follows the last colon, but not one inside the brackets of an IPv6 address.
-        let (host, port) = match authority.rsplit_once(':') {
-            Some((host, port)) if !port.contains(']') => (host, port.parse().ok()?),
-            _ => (authority, if encrypted { 443 } else { 80 }),
-        };
-        let bracketed = host
-            .strip_prefix('[')
-            .and_then(|rest| rest.strip_suffix(']'));
-        let is_host = match bracketed {
-            Some(ip) => ip.parse::<Ipv6Addr>().is_ok(),
-            None => !host.is_empty() && !host.contains([':', '[', ']']),
-        };
-        is_host.then(|| Self {
-            encrypted,
-            host: host.to_owned(),
-            port,
-            addresses: Vec::new(),
+        let url = HttpUrl::parse(url).ok()?;
+        (url.path.expose() == "/").then(|| Self {
+            encrypted: url.tls.is_some(),
+            address: url.address,
+            known_addresses: Vec::new(),
         })
     }
 
@@ -65,45 +46,39 @@ impl Place {
         };
         Self {
             encrypted,
-            host: match first {
-                IpAddr::V4(ip) => ip.to_string(),
-                IpAddr::V6(ip) => format!("[{ip}]"),
+            address: Address {
+                host: first.to_string(),
+                port: listen.port(),
             },
-            port: listen.port(),
-            addresses: [at(first)].into_iter().chain(rest).collect(),
+            known_addresses: [at(first)].into_iter().chain(rest).collect(),
         }
     }
 
     /// Host and port, for the HTTP header `Host`.
     pub(crate) fn authority(&self) -> String {
-        format!("{}:{}", self.host, self.port)
+        self.address.to_string()
     }
 
     /// The host as in a certificate: without brackets.
     pub(crate) fn server_name(&self) -> &str {
-        let inner = self.host.strip_prefix('[');
-        let inner = inner.and_then(|rest| rest.strip_suffix(']'));
-        inner.unwrap_or(&self.host)
-    }
-
-    /// The port in the URL, or the default one.
-    pub(crate) const fn port(&self) -> u16 {
-        self.port
+        &self.address.host
     }
 
     /// The IP addresses to try, in this order. Looks up the host name if necessary.
     pub(crate) fn addresses(&self) -> io::Result<Vec<SocketAddr>> {
-        if !self.addresses.is_empty() {
-            return Ok(self.addresses.clone());
+        if !self.known_addresses.is_empty() {
+            return Ok(self.known_addresses.clone());
         }
-        Ok((self.server_name(), self.port).to_socket_addrs()?.collect())
+        Ok((self.server_name(), self.address.port)
+            .to_socket_addrs()?
+            .collect())
     }
 }
 
 impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scheme = if self.encrypted { "https" } else { "http" };
-        write!(f, "{scheme}://{}:{}", self.host, self.port)
+        write!(f, "{scheme}://{}", self.address)
     }
 }
 

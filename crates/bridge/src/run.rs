@@ -10,8 +10,6 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use crate::traces;
-
 /// A second signal within this time is ignored: `timeout` and some supervisors signal a process and
 /// its group, so that one signal arrives twice.
 const REPEATED_SIGNAL: Duration = Duration::from_millis(500);
@@ -32,7 +30,10 @@ pub(crate) fn run(config: Config, mut environment: Environment) -> anyhow::Resul
     // delay messages.
     let listeners = threads("listeners", 1)?;
     environment.listeners = Some(listeners.handle().clone());
-    environment.traces = traces::exporter();
+    #[cfg(feature = "otlp")]
+    {
+        environment.traces = crate::traces::exporter();
+    }
     let ended = messages.block_on(serve(config, environment));
     // Do not wait for blocking tasks: the disk may not answer.
     messages.shutdown_background();

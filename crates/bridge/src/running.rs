@@ -19,7 +19,7 @@ use crate::health::patience;
 use crate::show;
 
 pub(crate) use access::NoAdmin;
-pub(crate) use client::{Answer, Client, tls};
+pub(crate) use client::{Answer, Client};
 pub(crate) use failure::{Failure, Target};
 
 /// Something was not done, or does not exist.

@@ -8,23 +8,25 @@ mod context;
 mod settings;
 mod span;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name};
 use bridge_runtime::{Annotate, Control, Tapped};
 use bridge_service::TraceExporter;
+use opentelemetry::KeyValue;
+use opentelemetry_otlp::{RetryPolicy, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
+use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::trace::{SpanData, SpanExporter as _};
 use prometheus::{IntCounter, Registry};
-use serde_json::{Value, json};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
-use tracing::{error, info, warn};
+use tracing::{error, info};
 
-use self::collector::{Collector, Posted};
+use self::collector::Collector;
 pub(crate) use self::context::pass_on;
 use self::settings::Settings;
 
@@ -37,13 +39,15 @@ const WAITING: usize = 4_096;
 const MOST: usize = 512;
 /// How long the first span of a request waits for others.
 const PAUSE: Duration = Duration::from_secs(1);
-/// Delays before the same spans are sent again.
-const RETRY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
 /// How long a stop waits for the collector.
 const LAST: Duration = Duration::from_secs(2);
 
 /// The collector that the environment names.
-pub(crate) struct Traces(Collector);
+pub(crate) struct Traces {
+    settings: Settings,
+    otlp: SpanExporter,
+    stop: CancellationToken,
+}
 
 /// The exporter for the service, if the environment names a collector.
 pub(crate) fn exporter() -> Option<Arc<dyn TraceExporter>> {
@@ -84,24 +88,34 @@ pub(crate) struct Exporter {
 impl Traces {
     /// Reads the environment. A wrong variable costs the traces, and not the messages.
     pub(crate) fn wanted() -> Option<Self> {
-        if !cfg!(feature = "otlp") {
-            return None;
-        }
-        let settings = Settings::read(|name| std::env::var(name).ok());
-        let collector = settings
-            .map_err(anyhow::Error::from)
-            .and_then(|settings| settings.map(Collector::new).transpose());
-        match collector {
-            Ok(collector) => collector.map(Self),
-            Err(problem) => {
+        Self::new()
+            .inspect_err(|problem| {
                 let problem = format!("{problem:#}");
                 error!(
                     event = "traces_off",
                     problem, "no traces are exported until the next start"
                 );
-                None
-            }
-        }
+            })
+            .ok()?
+    }
+
+    fn new() -> anyhow::Result<Option<Self>> {
+        let Some(settings) = Settings::read(|name| std::env::var(name).ok())? else {
+            return Ok(None);
+        };
+        let stop = CancellationToken::new();
+        let otlp = SpanExporter::builder()
+            .with_http()
+            .with_endpoint(settings.url.to_string())
+            .with_protocol(settings.protocol)
+            .with_http_client(Collector::new(&settings, stop.clone()))
+            .with_retry_policy(RetryPolicy::disabled())
+            .build()?;
+        Ok(Some(Self {
+            settings,
+            otlp,
+            stop,
+        }))
     }
 
     /// Begins to export what `control` shows, on the threads of `listeners`.
@@ -117,29 +131,30 @@ impl Traces {
             registry.register(Box::new(counter.clone()))?;
             Ok(counter)
         };
-        let stop = CancellationToken::new();
-        let ended = control.ends(ENDED)?;
+        let exported = counter(
+            "bridge_spans_exported_total",
+            "Spans that the collector accepted.",
+        )?;
+        let dropped = counter(
+            "bridge_spans_dropped_total",
+            "Spans that were not exported, because the collector was too slow, away or refused them.",
+        )?;
+        let Self {
+            settings,
+            mut otlp,
+            stop,
+        } = self;
+        otlp.set_resource(&resource(&settings, bridge));
+        info!(event = "traces_on", collector = %settings.url, "traces are exported");
         let (to_export, spans) = mpsc::channel(WAITING);
-        let export = Export {
-            spans,
-            resource: resource(&self.0.settings, bridge),
-            collector: self.0,
-            exported: counter(
-                "bridge_spans_exported_total",
-                "Spans that the collector accepted.",
-            )?,
-            dropped: counter(
-                "bridge_spans_dropped_total",
-                "Spans that were not exported, because the collector was too slow, away or refused them.",
-            )?,
-            fails: false,
-            stop: stop.clone(),
-        };
-        let collector = &export.collector.settings.place;
-        info!(event = "traces_on", %collector, "traces are exported");
-        let make = make_spans(ended, to_export, export.dropped.clone(), stop.clone());
+        let make = make_spans(
+            control.ends(ENDED)?,
+            to_export,
+            dropped.clone(),
+            stop.clone(),
+        );
         let task = listeners.spawn(async move {
-            tokio::join!(make, export.run());
+            tokio::join!(make, export_spans(spans, otlp, exported, dropped));
         });
         Ok(Exporter { stop, task })
     }
@@ -156,7 +171,7 @@ impl Exporter {
 /// Makes the span of each ended message at once: a message that waited for the collector would need much more memory.
 async fn make_spans(
     mut ended: Tapped,
-    spans: mpsc::Sender<String>,
+    spans: mpsc::Sender<SpanData>,
     dropped: IntCounter,
     stop: CancellationToken,
 ) {
@@ -174,109 +189,44 @@ async fn make_spans(
         };
         dropped.inc_by(passed.left_out + ended.left_out());
         if let Some(span) = span::of(&passed)
-            && spans.try_send(span.to_string()).is_err()
+            && spans.try_send(span).is_err()
         {
             dropped.inc();
         }
     }
 }
 
-struct Export {
-    /// Each span is JSON.
-    spans: mpsc::Receiver<String>,
-    resource: Value,
-    collector: Collector,
+/// Exports spans in batches. While a batch waits for the collector, new spans wait, as far as there is room.
+async fn export_spans(
+    mut spans: mpsc::Receiver<SpanData>,
+    otlp: SpanExporter,
     exported: IntCounter,
     dropped: IntCounter,
-    /// Whether the log says last that the collector takes no spans.
-    fails: bool,
-    stop: CancellationToken,
-}
-
-impl Export {
-    async fn run(mut self) {
-        while let Some(first) = self.spans.recv().await {
-            let mut spans = vec![first];
-            let until = Instant::now() + PAUSE;
-            while spans.len() < MOST {
-                match timeout_at(until, self.spans.recv()).await {
-                    Ok(Some(span)) => spans.push(span),
-                    Ok(None) | Err(_) => break,
-                }
-            }
-            self.send(&spans).await;
+) {
+    while let Some(first) = spans.recv().await {
+        let mut batch = vec![first];
+        let until = Instant::now() + PAUSE;
+        while batch.len() < MOST
+            && let Ok(Some(span)) = timeout_at(until, spans.recv()).await
+        {
+            batch.push(span);
         }
-    }
-
-    /// Sends spans until the collector accepts or refuses them. Meanwhile, new spans wait, as far as there is room.
-    async fn send(&mut self, spans: &[String]) {
-        let resource = &self.resource;
-        let scope = json!({ "name": "bridge", "version": env!("CARGO_PKG_VERSION") });
-        let all = spans.join(",");
-        let scopes = format!(r#"[{{"scope":{scope},"spans":[{all}]}}]"#);
-        let body =
-            format!(r#"{{"resourceSpans":[{{"resource":{resource},"scopeSpans":{scopes}}}]}}"#);
-        let body = bytes::Bytes::from(body);
-        let count = spans.len() as u64;
-        let mut delay = RETRY.0;
-        loop {
-            let (problem, after) = match self.collector.post(body.clone()).await {
-                Ok(Posted::Accepted) => {
-                    self.exported.inc_by(count);
-                    if std::mem::take(&mut self.fails) {
-                        info!(
-                            event = "traces_recovered",
-                            "the collector takes spans again"
-                        );
-                    }
-                    return;
-                }
-                Ok(Posted::Refused(status)) => {
-                    self.dropped.inc_by(count);
-                    if !std::mem::replace(&mut self.fails, true) {
-                        warn!(
-                            event = "traces_failed",
-                            %status,
-                            "the collector refuses traces: the bridge drops their spans; messages are not affected"
-                        );
-                    }
-                    return;
-                }
-                Ok(Posted::Later(status, after)) => {
-                    (format!("the collector answers {status}"), after)
-                }
-                Err(error) => (format!("{error:#}"), Duration::ZERO),
-            };
-            if !std::mem::replace(&mut self.fails, true) {
-                warn!(
-                    event = "traces_failed",
-                    problem,
-                    "cannot export traces: the bridge tries again, and drops spans when too many wait; messages are not affected"
-                );
-            }
-            if self.stop.is_cancelled() {
-                return self.dropped.inc_by(count);
-            }
-            tokio::select! {
-                () = sleep(delay.max(after)) => {}
-                () = self.stop.cancelled() => {}
-            }
-            delay = (delay * 2).min(RETRY.1);
+        let count = batch.len() as u64;
+        match otlp.export(batch).await {
+            Ok(()) => exported.inc_by(count),
+            // The `Collector` has logged why.
+            Err(_) => dropped.inc_by(count),
         }
     }
 }
 
 /// What all spans have in common.
-fn resource(settings: &Settings, bridge: &Name) -> Value {
-    let own = [
-        ("service.name", &*settings.service),
-        ("service.version", env!("CARGO_PKG_VERSION")),
-        ("service.instance.id", bridge.as_str()),
-    ];
-    let given = settings.resource.iter();
-    let mut attributes = BTreeMap::from(own);
-    attributes.extend(given.map(|(name, value)| (&**name, &**value)));
-    let attributes = attributes.into_iter();
-    let attributes = attributes.map(|(name, value)| span::text(name, value));
-    json!({ "attributes": attributes.collect::<Vec<_>>() })
+fn resource(settings: &Settings, bridge: &Name) -> Resource {
+    let given = settings.resource.clone().into_iter();
+    Resource::builder_empty()
+        .with_service_name(settings.service.clone())
+        .with_attribute(KeyValue::new("service.version", env!("CARGO_PKG_VERSION")))
+        .with_attribute(KeyValue::new("service.instance.id", bridge.to_string()))
+        .with_attributes(given.map(|(name, value)| KeyValue::new(name, value)))
+        .build()
 }

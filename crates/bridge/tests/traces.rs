@@ -10,6 +10,7 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
     Authority, Behaviour, BridgeConfig, Installation, Mosquitto, PortLease, Property, Publish,
     RawClient, Reply, ScriptedBroker, TlsFront, wait_for, wait_until,
@@ -250,4 +251,26 @@ async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
     })
     .await;
     assert_eq!((told("traces_failed"), told("traces_recovered")), (1, 1));
+}
+
+#[tokio::test]
+async fn spans_are_sent_as_compressed_protobuf_if_the_environment_asks_for_it() {
+    let (collector, source) = (HttpApp::start().await, Mosquitto::start().await);
+    let destination = ScriptedBroker::accepting().await;
+    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let process = installation
+        .bridge(BRIDGE)
+        .env(
+            "OTEL_EXPORTER_OTLP_ENDPOINT",
+            format!("http://127.0.0.1:{}", collector.port()),
+        )
+        .env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
+        .env("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip");
+    let _bridge = process.start().await;
+    publish(source.port(), [Publish::new("t", "x")]).await;
+    let (head, _) = wait_for("a request", PATIENCE, async || collector.accepted().pop()).await;
+    assert_eq!(
+        ["content-type", "content-encoding"].map(|name| head.header(name)),
+        [Some("application/x-protobuf"), Some("gzip")]
+    );
 }

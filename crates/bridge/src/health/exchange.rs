@@ -1,9 +1,15 @@
 //! Sends one GET request of HTTP/1.1. The time and the size of the answer are limited, because
 //! another service may answer.
 
-use std::io::{self, Read, Write as _};
-use std::net::{SocketAddr, TcpStream};
-use std::time::{Duration, Instant};
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use bridge_net::Address;
+use bridge_net::dial::{DialError, DialTarget, TcpDialer};
+use bridge_net::http::{HttpConnection, HttpError, read_body};
+use bytes::Bytes;
+use hyper::{Request, header};
 
 /// The largest answer that is read. Even with thousands of blocked bindings, a monitor sends less.
 const MAX_BYTES: usize = 256 << 10;
@@ -21,15 +27,12 @@ pub(super) struct Answer {
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum NoAnswer {
-    #[error("cannot connect to {address}")]
-    Connect {
-        address: SocketAddr,
-        source: io::Error,
-    },
-    #[error("the host has no address")]
-    Nowhere,
+    #[error(transparent)]
+    Connect(DialError),
     #[error("the connection failed: {0}")]
-    Broken(io::Error),
+    Broken(HttpError),
+    #[error("cannot start the request: {0}")]
+    Runtime(io::Error),
     #[error("no complete answer within {0:?}")]
     Late(Duration),
     #[error("the answer is larger than {MAX_BYTES} bytes: something else listens there")]
@@ -38,116 +41,56 @@ pub(super) enum NoAnswer {
     NotHttp,
 }
 
-/// Gets `path` from the first of `addresses` that accepts a connection.
+impl From<HttpError> for NoAnswer {
+    fn from(error: HttpError) -> Self {
+        match error {
+            HttpError::Dial(error) => Self::Connect(error),
+            HttpError::TooLarge(_) => Self::TooLarge,
+            HttpError::Connection(error) if error.is_parse() || error.is_incomplete_message() => {
+                Self::NotHttp
+            }
+            error => Self::Broken(error),
+        }
+    }
+}
+
+/// Gets `path` from the first of `addresses` that accepts a connection. The `timeout` is for the
+/// whole exchange, so that a server that sends slowly cannot take for ever.
 pub(super) fn get(
     addresses: &[SocketAddr],
     host: &str,
     path: &str,
-    patience: Duration,
+    timeout: Duration,
 ) -> Result<Answer, NoAnswer> {
-    let deadline = Deadline {
-        at: Instant::now() + patience,
-        patience,
-    };
-    let mut stream = connect(addresses, &deadline)?;
-    let request = format!("GET {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n");
-    stream
-        .set_write_timeout(Some(deadline.left()?))
-        .and_then(|()| stream.write_all(request.as_bytes()))
-        .map_err(|error| deadline.explain(error))?;
-    let mut answer = Vec::new();
-    let mut buffer = [0; 4_096];
-    loop {
-        if let Some(whole) = parse(&answer, false)? {
-            return Ok(whole);
-        }
-        stream
-            .set_read_timeout(Some(deadline.left()?))
-            .map_err(NoAnswer::Broken)?;
-        let read = match stream.read(&mut buffer) {
-            Ok(read) => read,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(deadline.explain(error)),
+    let exchange = async {
+        let request = Request::get(path)
+            .header(header::HOST, host)
+            .body(Bytes::new())?;
+        let target = DialTarget {
+            address: &Address {
+                host: host.to_owned(),
+                port: 0,
+            },
+            tls: None,
+            proxy: None,
+            timeout,
         };
-        if read == 0 {
-            return parse(&answer, true)?.ok_or(NoAnswer::NotHttp);
-        }
-        answer.extend(buffer.iter().take(read));
-        if answer.len() > MAX_BYTES {
-            return Err(NoAnswer::TooLarge);
-        }
-    }
-}
-
-fn connect(addresses: &[SocketAddr], deadline: &Deadline) -> Result<TcpStream, NoAnswer> {
-    let mut failure = NoAnswer::Nowhere;
-    for &address in addresses {
-        match TcpStream::connect_timeout(&address, deadline.left()?) {
-            Ok(stream) => return Ok(stream),
-            // Report the error of the first address.
-            Err(source) if matches!(failure, NoAnswer::Nowhere) => {
-                failure = NoAnswer::Connect { address, source };
-            }
-            Err(_) => {}
-        }
-    }
-    Err(failure)
-}
-
-/// The deadline for the whole exchange, so that a server that sends slowly cannot take for ever.
-struct Deadline {
-    at: Instant,
-    patience: Duration,
-}
-
-impl Deadline {
-    /// The time that is left, which is never zero.
-    fn left(&self) -> Result<Duration, NoAnswer> {
-        let left = self.at.saturating_duration_since(Instant::now());
-        if left.is_zero() {
-            Err(NoAnswer::Late(self.patience))
-        } else {
-            Ok(left)
-        }
-    }
-
-    fn explain(&self, error: io::Error) -> NoAnswer {
-        match error.kind() {
-            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => NoAnswer::Late(self.patience),
-            _ => NoAnswer::Broken(error),
-        }
-    }
-}
-
-/// Parses the answer, or returns `None` if it is not complete. It is complete when it has the
-/// length in its `Content-Length`, or when the connection has ended.
-fn parse(bytes: &[u8], ended: bool) -> Result<Option<Answer>, NoAnswer> {
-    let magic = b"HTTP/1.";
-    if !bytes.iter().zip(magic).all(|(is, should)| is == should) {
-        return Err(NoAnswer::NotHttp);
-    }
-    let Some(head_end) = bytes.windows(4).position(|four| four == b"\r\n\r\n") else {
-        return Ok(None);
+        let dialer = TcpDialer::with_addresses(addresses.to_vec());
+        let mut connection = HttpConnection::open(&dialer, target).await?;
+        let (mut response, mut body) = (connection.send(request, Duration::MAX).await?, Vec::new());
+        read_body(response.body_mut(), &mut body, MAX_BYTES).await?;
+        Ok::<_, HttpError>(Answer {
+            status: response.status().as_u16(),
+            body: shown(&String::from_utf8_lossy(&body)),
+        })
     };
-    let (head, body) = bytes.split_at(head_end);
-    let body = body.get(4..).unwrap_or_default();
-    let head = String::from_utf8_lossy(head);
-    let mut lines = head.split("\r\n");
-    let status = lines.next().and_then(|line| line.split(' ').nth(1));
-    let status = status
-        .filter(|status| status.len() == 3)
-        .and_then(|status| status.parse().ok())
-        .ok_or(NoAnswer::NotHttp)?;
-    let length = lines.find_map(|line| {
-        let (name, value) = line.split_once(':')?;
-        let is_length = name.eq_ignore_ascii_case("content-length");
-        is_length.then(|| value.trim().parse::<usize>().ok())?
-    });
-    let whole = ended || length.is_some_and(|length| body.len() >= length);
-    Ok(whole.then(|| Answer {
-        status,
-        body: shown(&String::from_utf8_lossy(body)),
-    }))
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build();
+    let answer = runtime
+        .map_err(NoAnswer::Runtime)?
+        .block_on(async { tokio::time::timeout(timeout, exchange).await });
+    Ok(answer.map_err(|_| NoAnswer::Late(timeout))??)
 }
 
 fn shown(body: &str) -> String {
@@ -157,8 +100,10 @@ fn shown(body: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use std::net::TcpListener;
+    use std::io::{Read as _, Write as _};
+    use std::net::{TcpListener, TcpStream};
     use std::thread::JoinHandle;
+    use std::time::Instant;
 
     use super::*;
 
@@ -283,9 +228,6 @@ mod tests {
         task.join().unwrap();
         assert_eq!(answer.unwrap().body, "ready");
         let refused = get(&[nobody], "host", "/", PATIENCE);
-        assert!(
-            matches!(refused, Err(NoAnswer::Connect { .. })),
-            "{refused:?}"
-        );
+        assert!(matches!(refused, Err(NoAnswer::Connect(_))), "{refused:?}");
     }
 }

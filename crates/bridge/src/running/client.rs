@@ -7,33 +7,25 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context as _, anyhow};
 use bridge_dlq_admin::Offline;
+use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
+use bridge_net::http::{HttpConnection, HttpError};
+use bridge_net::keys::{Contents, Tls, Trust, client_config};
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full};
+use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
-use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::header::{self, HeaderValue};
 use hyper::{HeaderMap, Method, Request, Response, StatusCode};
-use hyper_util::rt::TokioIo;
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::pki_types::pem::PemObject as _;
-use tokio_rustls::rustls::pki_types::{CertificateDer, ServerName};
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
-use tokio_util::task::AbortOnDropHandle;
 
 use super::access::Token;
 use super::failure::Problem;
 use super::{EXIT_SOME_NOT, Failure, Target};
 use crate::place::Place;
 
-/// How long it may take to connect, and to set up TLS.
+/// How long it may take to connect and to set up TLS.
 const CONNECT: Duration = Duration::from_secs(10);
 /// The largest answer that is read into memory: twice an MQTT message of the largest size, in JSON.
 const LARGEST: usize = 1 << 30;
@@ -53,7 +45,8 @@ enum Way {
     Network {
         place: Place,
         token: Token,
-        tls: Option<TlsConnector>,
+        tls: Option<Box<Tls>>,
+        dialer: TcpDialer,
     },
     /// To the admin API inside this process, which works on a data folder.
     Here(Arc<Offline>),
@@ -89,20 +82,20 @@ pub(crate) struct Stream<'a> {
 struct Reply {
     status: StatusCode,
     body: Incoming,
-    /// Reads from the connection as long as this exists.
-    _connection: AbortOnDropHandle<()>,
+    /// The body ends with the connection.
+    _connection: HttpConnection,
 }
 
 impl Client {
-    pub(super) fn new(
-        place: Place,
-        token: Token,
-        tls: Option<TlsConnector>,
-        patience: Duration,
-    ) -> Self {
+    pub(super) fn new(place: Place, token: Token, tls: Option<Tls>, patience: Duration) -> Self {
         Self {
             target: Target::Bridge(place.clone()),
-            way: Way::Network { place, token, tls },
+            way: Way::Network {
+                dialer: TcpDialer::with_addresses(place.known_addresses.clone()),
+                place,
+                token,
+                tls: tls.map(Box::new),
+            },
             patience,
         }
     }
@@ -177,9 +170,9 @@ impl Client {
         method: Method,
         path: &str,
         body: Option<(&'static str, Bytes)>,
-    ) -> Request<Full<Bytes>> {
+    ) -> Request<Bytes> {
         let (media, body) = body.map_or((None, Bytes::new()), |(media, body)| (Some(media), body));
-        let mut request = Request::new(Full::new(body));
+        let mut request = Request::new(body);
         *request.method_mut() = method;
         // The path is always valid: it consists of fixed text, checked names and encoded values.
         *request.uri_mut() = path.parse().unwrap_or_default();
@@ -187,24 +180,19 @@ impl Client {
         if let Some(media) = media {
             headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
         }
-        if let Way::Network { place, token, .. } = &self.way {
-            if let Ok(host) = HeaderValue::try_from(place.authority()) {
-                headers.insert(header::HOST, host);
-            }
+        if let Way::Network { token, .. } = &self.way {
             let bearer = format!("Bearer {}", token.text.expose());
             if let Ok(mut bearer) = HeaderValue::try_from(bearer) {
                 bearer.set_sensitive(true);
                 headers.insert(header::AUTHORIZATION, bearer);
             }
         }
-        let agent = concat!("bridge/", env!("CARGO_PKG_VERSION"));
-        headers.insert(header::USER_AGENT, HeaderValue::from_static(agent));
         request
     }
 
     async fn whole(
         &self,
-        request: Request<Full<Bytes>>,
+        request: Request<Bytes>,
         patience: Duration,
         changing: bool,
     ) -> Result<Answer, Failure> {
@@ -219,18 +207,16 @@ impl Client {
     /// Sends the request. Returns an error if the status does not mean success.
     async fn exchange(
         &self,
-        request: Request<Full<Bytes>>,
+        request: Request<Bytes>,
         patience: Duration,
         changing: bool,
     ) -> Result<Reply, Failure> {
-        let (mut sender, connection) = self.connect().await?;
-        let response = timeout(patience, sender.send_request(request)).await;
-        let response = response.map_err(|_| Failure::Late {
-            target: self.target.clone(),
-            patience,
-            changing,
-        })?;
-        let response = response.map_err(|error| self.broken(&error, changing))?;
+        let mut connection = self
+            .connect()
+            .await
+            .map_err(|error| self.broken(error, false))?;
+        let response = connection.send(request, patience).await;
+        let response = response.map_err(|error| self.broken(error, changing))?;
         let status = response.status();
         if !status.is_success() {
             return Err(self.refusal(response, changing).await?);
@@ -295,7 +281,7 @@ impl Client {
             let Some(frame) = frame else {
                 return Ok(None);
             };
-            let frame = frame.map_err(|error| self.broken(&error, changing))?;
+            let frame = frame.map_err(|error| self.broken(error.into(), changing))?;
             // Skip trailers.
             if let Ok(data) = frame.into_data() {
                 return Ok(Some(data));
@@ -303,47 +289,48 @@ impl Client {
         }
     }
 
-    async fn connect(&self) -> Result<(SendRequest<Full<Bytes>>, AbortOnDropHandle<()>), Failure> {
-        let (place, tls) = match &self.way {
-            Way::Here(offline) => return self.speak(offline.connect()).await,
-            Way::Network { place, tls, .. } => (place, tls),
-        };
-        let stream = dial(place).await?;
-        let Some(tls) = tls else {
-            return self.speak(stream).await;
-        };
-        let failed = |error| Failure::Tls {
-            place: place.clone(),
-            error,
-        };
-        let name = ServerName::try_from(place.server_name().to_owned());
-        let name = name.map_err(|error| failed(io::Error::other(error)))?;
-        let late = |_| failed(io::ErrorKind::TimedOut.into());
-        let stream = timeout(CONNECT, tls.connect(name, stream)).await;
-        self.speak(stream.map_err(late)?.map_err(failed)?).await
-    }
-
-    async fn speak(
-        &self,
-        stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    ) -> Result<(SendRequest<Full<Bytes>>, AbortOnDropHandle<()>), Failure> {
-        let spoken = handshake(TokioIo::new(stream)).await;
-        let (sender, connection) = spoken.map_err(|error| self.broken(&error, false))?;
-        let task = tokio::spawn(async move {
-            // The future that waits for the answer gets the same error.
-            let _ = connection.await;
-        });
-        Ok((sender, AbortOnDropHandle::new(task)))
-    }
-
-    fn broken(&self, error: &hyper::Error, changing: bool) -> Failure {
-        if error.is_parse() {
-            return self.foreign("it does not speak HTTP".to_owned());
+    async fn connect(&self) -> Result<HttpConnection, HttpError> {
+        match &self.way {
+            Way::Here(offline) => HttpConnection::over(offline.connect(), "localhost").await,
+            Way::Network {
+                place, tls, dialer, ..
+            } => {
+                let target = DialTarget {
+                    address: &place.address,
+                    tls: tls.as_deref(),
+                    proxy: None,
+                    timeout: CONNECT,
+                };
+                HttpConnection::open(dialer, target).await
+            }
         }
-        let why = std::error::Error::source(error);
+    }
+
+    fn broken(&self, error: HttpError, changing: bool) -> Failure {
+        let target = self.target.clone();
+        let why = match (error, &self.way) {
+            (HttpError::Dial(error), Way::Network { place, .. }) => {
+                return unreachable(place.clone(), error);
+            }
+            (HttpError::Timeout(idle), _) => {
+                return Failure::Late {
+                    target,
+                    patience: idle.0,
+                    changing,
+                };
+            }
+            (HttpError::Connection(error), _) if error.is_parse() => {
+                return self.foreign("it does not speak HTTP".to_owned());
+            }
+            (HttpError::Connection(error), _) => {
+                let cause = std::error::Error::source(&error);
+                cause.map_or_else(|| error.to_string(), ToString::to_string)
+            }
+            (error, _) => error.to_string(),
+        };
         Failure::Lost {
-            target: self.target.clone(),
-            why: why.map_or_else(|| error.to_string(), ToString::to_string),
+            target,
+            why,
             changing,
         }
     }
@@ -373,32 +360,31 @@ impl Stream<'_> {
     }
 }
 
-async fn dial(place: &Place) -> Result<TcpStream, Failure> {
-    let addresses = place.addresses();
-    let addresses = addresses.map_err(|error| Failure::Host {
-        place: place.clone(),
-        error,
-    })?;
-    let mut failure = Failure::Host {
-        place: place.clone(),
-        error: io::Error::other("it has no address"),
-    };
-    for address in addresses {
-        let stream = timeout(CONNECT, TcpStream::connect(address)).await;
-        match stream.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
-            Ok(stream) => return Ok(stream),
-            // Report the error of the first address.
-            Err(error) if matches!(failure, Failure::Host { .. }) => {
-                failure = Failure::Connect {
-                    place: place.clone(),
-                    address,
-                    error,
-                };
-            }
-            Err(_) => {}
-        }
+fn unreachable(place: Place, error: DialError) -> Failure {
+    match error {
+        DialError::Name { error, .. } => Failure::Host { place, error },
+        DialError::Connect { at, error } => Failure::Connect {
+            place,
+            address: at,
+            error,
+        },
+        DialError::Silent { at } => Failure::Connect {
+            place,
+            address: at,
+            error: io::ErrorKind::TimedOut.into(),
+        },
+        DialError::NoAddress { .. }
+        | DialError::TimedOut {
+            doing: RESOLVING, ..
+        } => Failure::Host {
+            place,
+            error: io::Error::other(error),
+        },
+        error => Failure::Tls {
+            place,
+            error: io::Error::other(error),
+        },
     }
-    Err(failure)
 }
 
 fn is_problem(headers: &HeaderMap) -> bool {
@@ -407,31 +393,17 @@ fn is_problem(headers: &HeaderMap) -> bool {
 }
 
 /// TLS that trusts the certificates in `ca`, or else those that the operating system trusts.
-pub(crate) fn tls(ca: Option<&Path>) -> anyhow::Result<TlsConnector> {
-    let mut roots = RootCertStore::empty();
-    if let Some(path) = ca {
-        let file = path.display();
-        let found = CertificateDer::pem_file_iter(path)
-            .map_err(|error| anyhow!("cannot read the certificates of {file}: {error}"))?;
-        for certificate in found {
-            let certificate = certificate.map_err(|error| anyhow!("{file} is not PEM: {error}"))?;
-            roots
-                .add(certificate)
-                .with_context(|| format!("a certificate in {file} cannot be used"))?;
-        }
-        anyhow::ensure!(!roots.is_empty(), "{file} has no certificate in PEM format");
-    } else {
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        anyhow::ensure!(
-            !roots.is_empty(),
-            "the operating system trusts no certificates: use --ca-file"
-        );
-    }
-    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-        .with_safe_default_protocol_versions()?
-        .with_root_certificates(roots)
-        .with_no_client_auth();
-    Ok(TlsConnector::from(Arc::new(config)))
+pub(crate) fn tls(ca: Option<&Path>) -> anyhow::Result<Tls> {
+    let Some(ca) = ca else {
+        return Ok(Tls::default());
+    };
+    let tls = Tls {
+        trust: Trust::File(ca.to_owned()),
+        ..Tls::default()
+    };
+    // A wrong file is reported before any connection is tried.
+    client_config(&tls, &Contents::read(tls.files()))?;
+    Ok(tls)
 }
 
 #[cfg(test)]

@@ -1,116 +1,133 @@
-//! Posts spans to the collector, over one connection for as long as it lasts.
+//! Posts the requests of `opentelemetry-otlp` to the collector, over one connection for as long as it lasts.
+//!
+//! The retries are here, because those of the library end after some seconds, and its errors do not say why a request failed.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use anyhow::{Context as _, bail};
+use bridge_net::dial::TcpDialer;
+use bridge_net::http::{HttpConnection, HttpError, read_body};
+use bridge_net::url::HttpUrl;
 use bytes::Bytes;
-use http_body_util::{BodyExt as _, Full, Limited};
-use hyper::client::conn::http1::{SendRequest, handshake};
-use hyper::header::{self, HeaderMap, HeaderValue};
-use hyper::{Method, Request, StatusCode};
-use hyper_util::rt::TokioIo;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::pki_types::ServerName;
-use tokio_util::task::AbortOnDropHandle;
+use hyper::header::{self, HeaderMap};
+use hyper::{Request, Response};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+use tracing::{info, warn};
 
 use super::settings::Settings;
-use crate::running::tls;
 
 /// How long the collector may take for one request, as OpenTelemetry has it.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// The largest answer that is read. It says nothing that the bridge needs.
 const LARGEST: usize = 64 << 10;
 /// The longest wait that the collector may ask for.
 const LONGEST: Duration = Duration::from_secs(300);
+/// Delays before the same spans are sent again.
+const RETRY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(15));
 
 /// The collector.
+#[derive(Debug)]
 pub(super) struct Collector {
-    pub(super) settings: Settings,
-    tls: Option<TlsConnector>,
-    connection: Option<Connection>,
+    url: HttpUrl,
+    headers: HeaderMap,
+    dialer: TcpDialer,
+    connection: Mutex<Option<HttpConnection>>,
+    /// Whether the log says last that the collector takes no spans.
+    fails: AtomicBool,
+    stop: CancellationToken,
 }
 
-struct Connection {
-    requests: SendRequest<Full<Bytes>>,
-    _task: AbortOnDropHandle<()>,
-}
-
-/// What the collector has made of spans.
-pub(super) enum Posted {
-    Accepted,
-    /// The same request may succeed, but not before this time has passed.
-    Later(StatusCode, Duration),
-    /// It will not take them later either.
-    Refused(StatusCode),
+#[async_trait::async_trait]
+impl opentelemetry_http::HttpClient for Collector {
+    /// Sends spans until the collector accepts or refuses them, or until the stop.
+    async fn send_bytes(
+        &self,
+        mut request: Request<Bytes>,
+    ) -> Result<Response<Bytes>, opentelemetry_http::HttpError> {
+        *request.uri_mut() = self.url.path.expose().parse()?;
+        request.headers_mut().extend(self.headers.clone());
+        let mut delay = RETRY.0;
+        loop {
+            let (problem, after) = match timeout(TIMEOUT, self.post(request.clone())).await {
+                // https://opentelemetry.io/docs/specs/otlp/#retryable-response-codes
+                Ok(Ok(response)) if matches!(response.status().as_u16(), 429 | 502..=504) => (
+                    format!("the collector answers {}", response.status()),
+                    retry_after(response.headers()),
+                ),
+                Ok(Ok(response)) => {
+                    self.log(response.status());
+                    return Ok(response);
+                }
+                Ok(Err(error)) => (error.to_string(), Duration::ZERO),
+                Err(_) => (format!("no answer within {TIMEOUT:?}"), Duration::ZERO),
+            };
+            if !self.fails.swap(true, Ordering::Relaxed) {
+                warn!(
+                    event = "traces_failed",
+                    problem,
+                    "cannot export traces: the bridge tries again, and drops spans when too many wait; messages are not affected"
+                );
+            }
+            if self.stop.is_cancelled() {
+                return Err(problem.into());
+            }
+            self.stop.run_until_cancelled(sleep(delay.max(after))).await;
+            delay = (delay * 2).min(RETRY.1);
+        }
+    }
 }
 
 impl Collector {
-    pub(super) fn new(settings: Settings) -> anyhow::Result<Self> {
-        let encrypted = settings.place.encrypted;
-        Ok(Self {
-            tls: encrypted.then(|| tls(None)).transpose()?,
-            settings,
-            connection: None,
-        })
-    }
-
-    /// Sends spans. An error says that the same request may succeed later.
-    pub(super) async fn post(&mut self, spans: Bytes) -> anyhow::Result<Posted> {
-        let posted = timeout(PATIENCE, self.exchange(spans)).await;
-        posted.unwrap_or_else(|_| bail!("no answer within {PATIENCE:?}"))
-    }
-
-    async fn exchange(&mut self, spans: Bytes) -> anyhow::Result<Posted> {
-        let mut connection = match self.connection.take() {
-            Some(connection) if !connection.requests.is_closed() => connection,
-            _ => self.connect().await?,
-        };
-        connection.requests.ready().await?;
-        let response = connection.requests.send_request(self.request(spans)?);
-        let response = response.await.context("the connection ended")?;
-        let status = response.status();
-        let after = retry_after(response.headers());
-        let body = Limited::new(response.into_body(), LARGEST);
-        if body.collect().await.is_ok() {
-            self.connection = Some(connection);
-        }
-        match status.as_u16() {
-            200..=299 => Ok(Posted::Accepted),
-            // https://opentelemetry.io/docs/specs/otlp/#retryable-response-codes
-            429 | 502 | 503 | 504 => Ok(Posted::Later(status, after)),
-            _ => Ok(Posted::Refused(status)),
+    pub(super) fn new(settings: &Settings, stop: CancellationToken) -> Self {
+        Self {
+            url: settings.url.clone(),
+            headers: settings.headers.clone(),
+            dialer: TcpDialer::default(),
+            connection: Mutex::default(),
+            fails: AtomicBool::new(false),
+            stop,
         }
     }
 
-    fn request(&self, spans: Bytes) -> anyhow::Result<Request<Full<Bytes>>> {
-        let Settings {
-            place,
-            path,
-            headers,
-            ..
-        } = &self.settings;
-        let mut request = Request::new(Full::new(spans));
-        *request.method_mut() = Method::POST;
-        *request.uri_mut() = path.parse()?;
-        request.headers_mut().clone_from(headers);
-        let json = HeaderValue::from_static("application/json");
-        request.headers_mut().insert(header::CONTENT_TYPE, json);
-        let host = HeaderValue::try_from(place.authority())?;
-        request.headers_mut().insert(header::HOST, host);
-        Ok(request)
+    async fn post(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        let idle = self.connection().take();
+        let mut connection = match idle {
+            Some(connection) if !connection.is_closed() => connection,
+            _ => HttpConnection::open(&self.dialer, self.url.target(TIMEOUT)).await?,
+        };
+        let (mut response, mut body) = (connection.send(request, TIMEOUT).await?, Vec::new());
+        if read_body(response.body_mut(), &mut body, LARGEST)
+            .await
+            .is_ok()
+        {
+            *self.connection() = Some(connection);
+        }
+        Ok(response.map(|_| body.into()))
     }
 
-    async fn connect(&self) -> anyhow::Result<Connection> {
-        let place = &self.settings.place;
-        let stream = TcpStream::connect((place.server_name(), place.port())).await?;
-        let Some(tls) = &self.tls else {
-            return speak(stream).await;
-        };
-        let name = ServerName::try_from(place.server_name().to_owned())?;
-        speak(tls.connect(name, stream).await?).await
+    /// Logs a final answer, if it differs from the one before.
+    fn log(&self, status: hyper::StatusCode) {
+        let refused = !status.is_success();
+        match (self.fails.swap(refused, Ordering::Relaxed), refused) {
+            (true, false) => info!(
+                event = "traces_recovered",
+                "the collector takes spans again"
+            ),
+            (false, true) => warn!(
+                event = "traces_failed",
+                %status,
+                "the collector refuses traces: the bridge drops their spans; messages are not affected"
+            ),
+            _ => {}
+        }
+    }
+
+    fn connection(&self) -> MutexGuard<'_, Option<HttpConnection>> {
+        self.connection
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -121,22 +138,10 @@ fn retry_after(headers: &HeaderMap) -> Duration {
     Duration::from_secs(seconds.unwrap_or(0)).min(LONGEST)
 }
 
-async fn speak(
-    stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-) -> anyhow::Result<Connection> {
-    let (requests, connection) = handshake(TokioIo::new(stream)).await?;
-    let task = tokio::spawn(async move {
-        // The request that fails says why.
-        let _ = connection.await;
-    });
-    Ok(Connection {
-        requests,
-        _task: AbortOnDropHandle::new(task),
-    })
-}
-
 #[cfg(test)]
 mod tests {
+    use hyper::header::HeaderValue;
+
     use super::*;
 
     #[test]

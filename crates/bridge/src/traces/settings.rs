@@ -3,15 +3,15 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use bridge_net::url::HttpUrl;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue};
-
-use crate::place::Place;
+use opentelemetry_otlp::Protocol;
 
 /// Where the spans go, and what is sent with them.
 #[derive(Debug)]
 pub(super) struct Settings {
-    pub(super) place: Place,
-    pub(super) path: String,
+    pub(super) url: HttpUrl,
+    pub(super) protocol: Protocol,
     /// They may contain secrets, so they are never shown.
     pub(super) headers: HeaderMap,
     pub(super) service: String,
@@ -44,7 +44,7 @@ impl fmt::Display for Problem {
                 "contains content-length, host or transfer-encoding, which the bridge sets itself"
             }
             Self::Protocol => {
-                "is grpc, which the bridge does not speak: use http/json and the port for HTTP, usually 4318"
+                "is grpc, which the bridge does not speak: use http/protobuf or http/json, and the port for HTTP, usually 4318"
             }
         })
     }
@@ -77,10 +77,18 @@ impl Settings {
         let unusable = |variable, problem| Unusable { variable, problem };
         let protocol = set("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL");
         let protocol = protocol.or_else(|| set("OTEL_EXPORTER_OTLP_PROTOCOL"));
-        if let Some((variable, _)) = protocol.filter(|(_, value)| value == "grpc") {
-            return Err(unusable(variable, Problem::Protocol));
-        }
-        let (place, path) = split(&url).ok_or_else(|| unusable(name, Problem::Url))?;
+        let protocol = match protocol {
+            Some((variable, value)) if value == "grpc" => {
+                return Err(unusable(variable, Problem::Protocol));
+            }
+            Some((_, value)) if value == "http/protobuf" => Protocol::HttpBinary,
+            _ => Protocol::HttpJson,
+        };
+        // hyper refuses an invalid path only when it is sent.
+        let url = HttpUrl::parse(&url)
+            .ok()
+            .filter(|url| url.path.expose().parse::<hyper::Uri>().is_ok());
+        let url = url.ok_or_else(|| unusable(name, Problem::Url))?;
         let headers = set("OTEL_EXPORTER_OTLP_TRACES_HEADERS");
         let headers = headers.or_else(|| set("OTEL_EXPORTER_OTLP_HEADERS"));
         let headers = match headers {
@@ -99,24 +107,13 @@ impl Settings {
         let named = named.filter(|name| !name.is_empty());
         let service = set("OTEL_SERVICE_NAME").map(|(_, name)| name).or(named);
         Ok(Some(Self {
-            place,
-            path,
+            url,
+            protocol,
             headers,
             service: service.unwrap_or_else(|| "bridge".to_owned()),
             resource,
         }))
     }
-}
-
-/// The server and the path of a URL.
-fn split(url: &str) -> Option<(Place, String)> {
-    let host = url.find("://")? + 3;
-    let path = url.get(host..)?.find('/').map_or(url.len(), |at| host + at);
-    let (server, path) = url.split_at_checked(path)?;
-    let path = if path.is_empty() { "/" } else { path };
-    // hyper refuses an invalid path only when it is sent.
-    path.parse::<hyper::Uri>().ok()?;
-    Some((Place::of_url(server)?, path.to_owned()))
 }
 
 fn headers(list: &str) -> Result<HeaderMap, Problem> {
@@ -165,7 +162,7 @@ mod tests {
 
     fn url(variables: &[(&str, &str)]) -> String {
         let settings = read(variables).unwrap().unwrap();
-        format!("{}{}", settings.place, settings.path)
+        format!("{}{}", settings.url, settings.url.path.expose())
     }
 
     #[test]
@@ -200,6 +197,21 @@ mod tests {
         ];
         assert_eq!(url(&both), "http://d:1/x");
         assert_eq!(url(&[(TRACES_ENDPOINT, "http://d:1")]), "http://d:1/");
+    }
+
+    #[test]
+    fn spans_are_json_unless_protobuf_is_asked_for() {
+        for (value, protocol) in [
+            ("", Protocol::HttpJson),
+            ("http/json", Protocol::HttpJson),
+            ("http/protobuf", Protocol::HttpBinary),
+        ] {
+            let settings = read(&[
+                (ENDPOINT, "http://c"),
+                ("OTEL_EXPORTER_OTLP_PROTOCOL", value),
+            ]);
+            assert_eq!(settings.unwrap().unwrap().protocol, protocol, "{value}");
+        }
     }
 
     #[test]

@@ -1,22 +1,20 @@
-//! The span of one message at one binding, in the JSON of OTLP.
+//! The span of one message at one binding.
 
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use bridge_core::Topic;
 use bridge_runtime::{MessageOutcome, Passage, Passed};
-use serde_json::{Value, json};
+use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId};
+use opentelemetry::{InstrumentationScope, KeyValue};
+use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
 
 use super::context::{self, Context};
 
-/// `SPAN_KIND_PRODUCER`: the span sends a message, and the spans of consumers are its children.
-const PRODUCER: u8 = 4;
-/// `STATUS_CODE_ERROR`
-const ERROR: u8 = 2;
 /// The most characters of a topic or a `tracestate` in a span. For `tracestate`, W3C Trace Context asks for at least 512.
 const LONGEST: usize = 512;
 
 /// The span of a message that a binding is done with; `None` if its trace is not recorded.
-pub(super) fn of(passed: &Passed) -> Option<Value> {
+pub(super) fn of(passed: &Passed) -> Option<SpanData> {
     let Passage::Ended(outcome) = passed.event else {
         return None;
     };
@@ -25,15 +23,15 @@ pub(super) fn of(passed: &Passed) -> Option<Value> {
     if !context.is_sampled() {
         return None;
     }
-    let start = Duration::from_millis(stored.id.given_at().as_millis());
-    let end = start.saturating_add(passed.took);
+    let start_time =
+        UNIX_EPOCH.checked_add(Duration::from_millis(stored.id.given_at().as_millis()))?;
     let mut attributes = vec![
         text("messaging.system", "mqtt"),
         text("messaging.destination.name", cut(&passed.sent_to)),
         text("messaging.message.id", &stored.id.to_string()),
-        attribute(
+        KeyValue::new(
             "messaging.message.body.size",
-            &json!({ "intValue": passed.size.to_string() }),
+            i64::try_from(passed.size).ok()?,
         ),
         text("bridge.topic", cut(&stored.message.topic)),
         text("bridge.session", stored.session.as_str()),
@@ -51,8 +49,10 @@ pub(super) fn of(passed: &Passed) -> Option<Value> {
         attributes.push(text("bridge.reason", reason));
     }
     if let Some(queued) = passed.queued {
-        let seconds = json!({ "doubleValue": queued.as_secs_f64() });
-        attributes.push(attribute("bridge.queue_wait_seconds", &seconds));
+        attributes.push(KeyValue::new(
+            "bridge.queue_wait_seconds",
+            queued.as_secs_f64(),
+        ));
     }
     if let Some(cause) = &stored.cause {
         attributes.push(text("bridge.redrive_of", &cause.id.to_string()));
@@ -61,23 +61,34 @@ pub(super) fn of(passed: &Passed) -> Option<Value> {
     let parent = context.parent.as_ref();
     let state = parent.and_then(|_| context::state(stored));
     let state = state.filter(|state| state.len() <= LONGEST);
-    let status = match reason {
-        Some(reason) => json!({ "code": ERROR, "message": reason }),
-        None => json!({}),
-    };
-    // An empty text counts as not set.
-    Some(json!({
-        "traceId": context.trace,
-        "spanId": context.span,
-        "parentSpanId": parent.map_or("", String::as_str),
-        "traceState": state.unwrap_or_default(),
-        "name": format!("bridge {}", passed.binding),
-        "kind": PRODUCER,
-        "startTimeUnixNano": start.as_nanos().to_string(),
-        "endTimeUnixNano": end.as_nanos().to_string(),
-        "attributes": attributes,
-        "status": status,
-    }))
+    Some(SpanData {
+        span_context: SpanContext::new(
+            TraceId::from_hex(&context.trace).ok()?,
+            SpanId::from_hex(&context.span).ok()?,
+            TraceFlags::SAMPLED,
+            false,
+            state
+                .and_then(|state| state.parse().ok())
+                .unwrap_or_default(),
+        ),
+        parent_span_id: parent
+            .map_or(Ok(SpanId::INVALID), |id| SpanId::from_hex(id))
+            .ok()?,
+        parent_span_is_remote: parent.is_some(),
+        // The span sends a message, and the spans of consumers are its children.
+        span_kind: SpanKind::Producer,
+        name: format!("bridge {}", passed.binding).into(),
+        start_time,
+        end_time: start_time.checked_add(passed.took)?,
+        attributes,
+        dropped_attributes_count: 0,
+        events: SpanEvents::default(),
+        links: SpanLinks::default(),
+        status: reason.map_or(Status::Unset, Status::error),
+        instrumentation_scope: InstrumentationScope::builder("bridge")
+            .with_version(env!("CARGO_PKG_VERSION"))
+            .build(),
+    })
 }
 
 /// A topic, without what exceeds the limit.
@@ -87,12 +98,8 @@ fn cut(topic: &Topic) -> &str {
     end.and_then(|(end, _)| topic.get(..end)).unwrap_or(topic)
 }
 
-pub(super) fn text(key: &str, value: &str) -> Value {
-    attribute(key, &json!({ "stringValue": value }))
-}
-
-fn attribute(key: &str, value: &Value) -> Value {
-    json!({ "key": key, "value": value })
+fn text(key: &'static str, value: &str) -> KeyValue {
+    KeyValue::new(key, value.to_owned())
 }
 
 #[cfg(test)]
@@ -130,12 +137,12 @@ mod tests {
     fn a_dropped_message_says_why_and_how_long_it_was_in_the_queue() {
         let passed = dropped();
         let span = of(&passed).unwrap();
-        assert_eq!(span["status"]["message"], "expired");
-        assert_eq!(span["startTimeUnixNano"], "1764486000000000000");
-        assert_eq!(span["endTimeUnixNano"], "1764486002500000000");
-        let attributes = span["attributes"].as_array().unwrap();
-        let waited = json!({ "key": "bridge.queue_wait_seconds", "value": { "doubleValue": 2.0 } });
-        assert!(attributes.contains(&waited), "{span}");
+        assert_eq!(span.status, Status::error("expired"));
+        let at = |millis| UNIX_EPOCH + Duration::from_millis(millis);
+        assert_eq!(span.start_time, at(1_764_486_000_000));
+        assert_eq!(span.end_time, at(1_764_486_002_500));
+        let waited = KeyValue::new("bridge.queue_wait_seconds", 2.0);
+        assert!(span.attributes.contains(&waited), "{span:?}");
         let queued = Passed {
             event: Passage::Queued,
             ..passed
@@ -148,15 +155,17 @@ mod tests {
         let long = Topic::parse(&"é".repeat(513)).unwrap();
         assert_eq!(cut(&long), "é".repeat(512));
         let parent = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
-        for (length, exported) in [(512, 512), (513, 0)] {
+        for (length, exported) in [(512, true), (513, false)] {
+            let state = format!("a={},b={}", "x".repeat(256), "x".repeat(length - 261));
             let mut passed = dropped();
             let message = &mut Arc::make_mut(&mut passed.stored).message;
             message.properties.user_properties = vec![
                 ("traceparent".to_owned(), parent.to_owned()),
-                ("tracestate".to_owned(), "x".repeat(length)),
+                ("tracestate".to_owned(), state.clone()),
             ];
             let span = of(&passed).unwrap();
-            assert_eq!(span["traceState"], "x".repeat(exported));
+            let expected = if exported { &state } else { "" };
+            assert_eq!(span.span_context.trace_state().header(), expected);
         }
     }
 }
