@@ -12,4 +12,3 @@ mod token;
 
 pub(crate) use admin::AdminClient;
 pub(crate) use error::Failure;
-pub(crate) use http::tls;

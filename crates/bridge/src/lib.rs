@@ -15,6 +15,7 @@ mod logging;
 mod output;
 mod place;
 mod registry;
+#[cfg(feature = "otlp")]
 mod traces;
 
 pub use bridge_service::Registry;

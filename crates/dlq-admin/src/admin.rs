@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use axum::Router;
 use bridge_core::Clock;
+use bridge_net::http::ServerLimits;
+use bridge_net::keys::{Reload, ServerCertificate};
 use bridge_runtime::Control;
 use tokio::net::TcpListener;
 use tokio::time::{MissedTickBehavior, interval, timeout};
@@ -18,9 +20,8 @@ use crate::app::{AppState, POLL_INTERVAL};
 use crate::auth::{Auth, TokenOrigin};
 use crate::bridge::ManagedBridge;
 use crate::error::StartError;
-use crate::files::Look;
 use crate::guard;
-use crate::listener::{Certificates, Limits, TlsFiles, bind, serve};
+use crate::listener::{TlsFiles, bind, serve};
 use crate::page;
 
 /// How long a stop waits for running requests.
@@ -30,12 +31,15 @@ const GRACE: Duration = Duration::from_secs(10);
 const CHANGES_TIMEOUT: Duration = Duration::from_secs(1);
 /// The limits of the connections. A long export is one request, and so is a redrive that waits for
 /// its results.
-const LIMITS: Limits = Limits {
+const LIMITS: ServerLimits = ServerLimits {
     connections: 128,
     head: Duration::from_secs(10),
     stall: Duration::from_secs(30),
     lifetime: Duration::from_secs(10 * 60),
     last_request: Duration::from_secs(60 * 60),
+    grace: GRACE,
+    head_size: 32 << 10,
+    half_close: false,
 };
 
 /// The settings of the admin API.
@@ -57,7 +61,7 @@ pub struct AdminOptions {
 pub struct Admin {
     listener: TcpListener,
     auth: Arc<Auth>,
-    certificates: Option<Arc<Certificates>>,
+    certificates: Option<Arc<ServerCertificate>>,
     clock: Arc<dyn Clock>,
 }
 
@@ -72,7 +76,7 @@ impl Admin {
             options.read_only_token.as_ref(),
             clock.clone(),
         )?;
-        let certificates = options.tls.as_ref().map(Certificates::open_pair);
+        let certificates = options.tls.as_ref().map(TlsFiles::open);
         let certificates = certificates.transpose()?.map(Arc::new);
         Ok(Self {
             listener: bind(options.listen, "admin.listen").await?,
@@ -101,14 +105,7 @@ impl Admin {
         let routes: Router = guard::with_login(api::routes().merge(page::routes()), &app);
         let watching = watch(app.clone(), self.certificates.clone());
         let meeting = replicas::synchronize(&app);
-        let serving = serve(
-            self.listener,
-            self.certificates,
-            routes,
-            LIMITS,
-            stop,
-            GRACE,
-        );
+        let serving = serve(self.listener, self.certificates, routes, LIMITS, stop);
         tokio::select! {
             () = serving => {}
             () = watching => {}
@@ -126,7 +123,7 @@ impl Admin {
 }
 
 /// Reads the counters and the files at regular intervals.
-async fn watch(app: Arc<AppState>, certificates: Option<Arc<Certificates>>) {
+async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>) {
     let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -151,14 +148,14 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<Certificates>>) {
     }
 }
 
-fn reload_certificate(certificates: &Certificates) {
-    match certificates.look() {
-        Look::Same => {}
-        Look::Renewed => info!(
+fn reload_certificate(certificates: &ServerCertificate) {
+    match certificates.reload() {
+        Reload::Unchanged => {}
+        Reload::Renewed => info!(
             event = "admin_certificate_renewed",
             "new connections use the new certificate"
         ),
-        Look::Unusable(why) => error!(
+        Reload::Unusable(why) => error!(
             event = "admin_certificate_unusable",
             error = %why,
             "the old certificate stays in use: correct the files of admin.tls"

@@ -29,7 +29,6 @@ mod auth;
 mod bridge;
 pub mod client;
 mod error;
-mod files;
 mod guard;
 mod history;
 mod listener;
@@ -48,7 +47,7 @@ pub use bridge::{
     BridgeInfo, ConfigStatus, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError,
     SessionSummary,
 };
-pub use error::{FileError, InvalidToken, StartError, TlsError};
+pub use error::{FileError, InvalidToken, StartError};
 pub use listener::TlsFiles;
 pub use local::Offline;
 pub use monitor::Monitor;

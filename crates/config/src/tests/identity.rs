@@ -65,7 +65,7 @@ fn i16_every_combination_of_mode_suffix_and_assertion() {
                 let outcome = match &config {
                     Some(config) => {
                         let identity = &config.identities[&name("a")];
-                        let session = mqtt(&config, "a");
+                        let session = mqtt(config, "a");
                         assert_eq!(identity.client_id, session.client_id);
                         assert_eq!(identity.publisher_client_id, None, "it is only read from");
                         format!("{} as {}", identity.mode.as_str(), identity.client_id)
