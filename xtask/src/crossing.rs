@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use bridge_testkit::{Crossing, CrossingReport, Disturbance, Load};
+use bridge_testkit::{Crossing, CrossingReport, Disturbance, FeedLoad};
 use clap::{Args, value_parser};
 
 use crate::bench::build;
@@ -50,7 +50,7 @@ pub(crate) struct CrashArgs {
 /// Sends the messages several times: without a fault, and then with a different fault each time.
 pub(crate) fn run(args: &CrossingArgs) -> Result<()> {
     let program = build::bridge()?;
-    let load = Load {
+    let load = FeedLoad {
         messages: args.messages,
         size: args.payload as usize,
     };
@@ -98,7 +98,7 @@ pub(crate) fn crash(args: &CrashArgs) -> Result<()> {
     let seed = args
         .seed
         .unwrap_or_else(|| RandomState::new().hash_one("moments"));
-    let load = Load {
+    let load = FeedLoad {
         messages: args.messages,
         size: 256,
     };
@@ -122,7 +122,7 @@ fn crash_journal(rounds: u32) -> Result<()> {
 
 fn cross(
     program: &Path,
-    load: Load,
+    load: FeedLoad,
     delivery: &'static str,
     disturbance: Disturbance,
 ) -> Result<CrossingReport> {

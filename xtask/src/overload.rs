@@ -9,7 +9,9 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result, anyhow, ensure};
-use bridge_testkit::overload::{Fault, Overload, Routes, SourceProtocol, Transport};
+use bridge_testkit::overload::{
+    DestinationFault, DestinationProtocol, Overload, RouteLayout, SourceProtocol,
+};
 use clap::{Args, ValueEnum, value_parser};
 
 use crate::bench::build;
@@ -42,13 +44,13 @@ pub(crate) struct OverloadArgs {
         value_delimiter = ',',
         default_value = "slow,halted,half-open,200ms,128kbit"
     )]
-    fault: Vec<Fault>,
+    fault: Vec<DestinationFault>,
     /// The destinations in the matrix
     #[arg(long, value_delimiter = ',', default_value = "mqtt,http,kafka,redis")]
-    destination: Vec<Transport>,
+    destination: Vec<DestinationProtocol>,
     /// The routes in the matrix
     #[arg(long, value_delimiter = ',', default_value = "alone,beside")]
-    routes: Vec<Routes>,
+    routes: Vec<RouteLayout>,
     /// The messages per second in the matrix
     #[arg(long, value_delimiter = ',', default_value = "100,1000", value_parser = value_parser!(u32).range(10..=10_000))]
     rate: Vec<u32>,
@@ -88,7 +90,7 @@ pub(crate) fn run(args: &OverloadArgs) -> Result<()> {
         Some(program) => program
             .canonicalize()
             .context("cannot find the file of --bridge")?,
-        None if args.destination.contains(&Transport::Kafka) => {
+        None if args.destination.contains(&DestinationProtocol::Kafka) => {
             build::bridge_with("http,kafka,redis")?
         }
         None => build::bridge_with("http,redis")?,
@@ -212,7 +214,7 @@ fn row(run: Overload, program: &Path) -> Row {
 fn read_rate(args: &OverloadArgs, program: &Path, source: SourceProtocol) -> Result<Row> {
     let run = Overload {
         postgres: args.postgres,
-        ..Overload::new(source, Fault::Halted)
+        ..Overload::new(source, DestinationFault::Halted)
     };
     let source = name(&source);
     let (mut default, mut outbox) = (Vec::new(), Vec::new());
@@ -237,7 +239,7 @@ fn read_rate(args: &OverloadArgs, program: &Path, source: SourceProtocol) -> Res
 }
 
 fn journal(program: &Path, source: SourceProtocol) -> Result<Row> {
-    let report = block_on(Overload::new(source, Fault::None).run(program))?;
+    let report = block_on(Overload::new(source, DestinationFault::None).run(program))?;
     let text = format!(
         "MQTT {}, healthy destination, {} messages at 100/s: {} lost, {} records in the journal",
         name(&source),

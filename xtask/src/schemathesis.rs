@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use bridge_testkit::http;
-use bridge_testkit::{Installation, Mosquitto, PortLease, Publish, RawClient, wait_for};
+use bridge_testkit::{Installation, Mosquitto, PortLease, RawClient, RawPublish, wait_for};
 use serde_json::Value;
 
 use crate::setup;
@@ -107,7 +107,7 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
         items.iter().all(is_live).then_some(())
     })
     .await;
-    let messages = (0..50).map(|n| Publish::new(format!("t/{n}"), format!("{{\"n\": {n}}}")));
+    let messages = (0..50).map(|n| RawPublish::new(format!("t/{n}"), format!("{{\"n\": {n}}}")));
     let mut client = RawClient::connect(source.port(), "publisher").await?;
     client
         .publish_all(messages, 100)

@@ -4,9 +4,9 @@ use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{Context as _, Result};
-use bridge_testkit::systems::{Nginx, RedisServer, System as _, Tansu};
-use bridge_testkit::transport_conformance::{PATIENCE, Site};
-use bridge_testkit::{Ledger, Publish, find_program};
+use bridge_testkit::systems::{Nginx, RedisServer, SystemUnderTest as _, Tansu};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{BindingLedger, RawPublish, find_program};
 
 use crate::setup;
 use crate::step::{Report, Step, output, root};
@@ -167,9 +167,9 @@ fn timed(messages: u32, client: &mut Command) -> Result<f64> {
 
 /// The rate at which the bridge sends its queue to `url`.
 async fn drain(program: &str, url: &str, binding: &str, messages: u32) -> f64 {
-    let site = Site::sending(program, &format!("url: '{url}'"), binding).await;
+    let site = ConformanceSetup::sending(program, &format!("url: '{url}'"), binding).await;
     site.pause(true).await;
-    site.publish((0..messages).map(|_| Publish::new("out", &PAYLOAD[..])))
+    site.publish((0..messages).map(|_| RawPublish::new("out", &PAYLOAD[..])))
         .await;
     site.until(|ledger| ledger.queued == u64::from(messages))
         .await;
@@ -180,9 +180,9 @@ async fn drain(program: &str, url: &str, binding: &str, messages: u32) -> f64 {
 }
 
 /// A bridge that stores the messages of the topic `plain` at `url`, and sends none.
-async fn storing(program: &str, url: &str) -> Site {
+async fn storing(program: &str, url: &str) -> ConformanceSetup {
     let route = "from: { session: other, topics: [plain] }, delivery: outbox, bindings: { out: { session: mqtt } }";
-    let site = Site::start(program, &format!("url: '{url}'"), route).await;
+    let site = ConformanceSetup::start(program, &format!("url: '{url}'"), route).await;
     site.pause(true).await;
     site.subscribed().await;
     site
@@ -191,17 +191,17 @@ async fn storing(program: &str, url: &str) -> Site {
 /// The rate at which the bridge reads from `url` into its queue, from the first message on.
 async fn fill(program: &str, url: &str) -> f64 {
     let site = storing(program, url).await;
-    let stored = |ledger: &Ledger| ledger.queued + ledger.delivered;
+    let stored = |ledger: &BindingLedger| ledger.queued + ledger.delivered;
     let (before, began) = (reaches(&site, 1, stored).await, Instant::now());
     f64::from(reaches(&site, MESSAGES, stored).await - before) / began.elapsed().as_secs_f64()
 }
 
 /// Waits until a number of the ledger is at least `least`, and returns it.
-async fn reaches(site: &Site, least: u32, number: fn(&Ledger) -> u64) -> u32 {
-    bridge_testkit::wait_for("the messages pass", PATIENCE, async || {
+async fn reaches(site: &ConformanceSetup, least: u32, number: fn(&BindingLedger) -> u64) -> u32 {
+    bridge_testkit::wait_for("the messages pass", TIMEOUT, async || {
         // Each look takes CPU time from the bridge.
         tokio::time::sleep(std::time::Duration::from_millis(25)).await;
-        let ledger = Ledger::of(&site.bridge.metrics().await, "route", "out");
+        let ledger = BindingLedger::of(&site.bridge.metrics().await, "route", "out");
         u32::try_from(number(&ledger))
             .ok()
             .filter(|number| *number >= least)

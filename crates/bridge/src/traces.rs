@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name};
-use bridge_runtime::{Annotate, Control, Tapped};
+use bridge_runtime::{Annotate, Control, TapReceiver};
 use bridge_service::TraceExporter;
 use opentelemetry::KeyValue;
 use opentelemetry_otlp::{RetryPolicy, SpanExporter, WithExportConfig as _, WithHttpConfig as _};
@@ -148,7 +148,7 @@ impl Traces {
         info!(event = "traces_on", collector = %settings.url, "traces are exported");
         let (to_export, spans) = mpsc::channel(WAITING);
         let make = make_spans(
-            control.ends(ENDED)?,
+            control.tap_outcomes(ENDED)?,
             to_export,
             dropped.clone(),
             stop.clone(),
@@ -170,7 +170,7 @@ impl Exporter {
 
 /// Makes the span of each ended message at once: a message that waited for the collector would need much more memory.
 async fn make_spans(
-    mut ended: Tapped,
+    mut ended: TapReceiver,
     spans: mpsc::Sender<SpanData>,
     dropped: IntCounter,
     stop: CancellationToken,

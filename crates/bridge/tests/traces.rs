@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{
-    Authority, Behaviour, BridgeConfig, Installation, Mosquitto, PortLease, Property, Publish,
-    RawClient, Reply, ScriptedBroker, TlsFront, wait_for, wait_until,
+    Behaviour, CertificateAuthority, Installation, Mosquitto, PortLease, PublishReply, RawClient,
+    RawProperty, RawPublish, ScriptedBroker, TestConfig, TlsFront, wait_for, wait_until,
 };
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
@@ -102,7 +102,7 @@ fn text(of: &Value, key: &str) -> String {
     value.and_then(Value::as_str).unwrap_or_default().to_owned()
 }
 
-async fn publish(port: u16, messages: impl IntoIterator<Item = Publish>) {
+async fn publish(port: u16, messages: impl IntoIterator<Item = RawPublish>) {
     let mut client = RawClient::connect(port, "publisher").await.unwrap();
     client
         .publish_all(messages, 100)
@@ -117,7 +117,7 @@ fn named(broker: &ScriptedBroker, topic: &str) -> Option<String> {
     let mut arrived = publishes.filter(|received| received.publish.topic == topic);
     let properties = arrived.next()?.publish.properties;
     let mut named = properties.iter().filter_map(|property| match property {
-        Property::User((name, value)) if name == "traceparent" => Some(value.clone()),
+        RawProperty::User((name, value)) if name == "traceparent" => Some(value.clone()),
         _ => None,
     });
     let first = named.next();
@@ -131,11 +131,11 @@ async fn a_trace_goes_on_from_the_sender_over_the_bridge_to_the_consumer() {
     let collector = Collector::start(&port).await;
     let source = Mosquitto::start().await;
     let refusing = Behaviour::new().reply(|received| match received.publish.topic.as_str() {
-        "refused" => Reply::Code(0x99),
-        _ => Reply::Accept,
+        "refused" => PublishReply::Code(0x99),
+        _ => PublishReply::Accept,
     });
     let destination = ScriptedBroker::behaving(refusing).await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let endpoint = format!("http://127.0.0.1:{}", port.port());
     let process = installation.bridge(BRIDGE);
     let process = process
@@ -146,12 +146,12 @@ async fn a_trace_goes_on_from_the_sender_over_the_bridge_to_the_consumer() {
 
     let traced = |topic: &str, flags: &str| {
         let parent = format!("00-{TRACE}-{PARENT}-{flags}");
-        Publish::new(topic, "x").with(Property::user("traceparent", &parent))
+        RawPublish::new(topic, "x").with(RawProperty::user("traceparent", &parent))
     };
     let messages = [
         traced("traced", "01"),
         traced("unrecorded", "00"),
-        Publish::new("new", "x"),
+        RawPublish::new("new", "x"),
         traced("refused", "01"),
     ];
     publish(source.port(), messages).await;
@@ -186,7 +186,7 @@ async fn a_trace_goes_on_from_the_sender_over_the_bridge_to_the_consumer() {
     let unrecorded = format!("00-{TRACE}-{PARENT}-00");
     assert_eq!(named(&destination, "unrecorded"), Some(unrecorded));
     // What ends last is exported before the process ends.
-    publish(source.port(), [Publish::new("last", "x")]).await;
+    publish(source.port(), [RawPublish::new("last", "x")]).await;
     wait_until("the last one arrives", PATIENCE, || {
         named(&destination, "last").is_some()
     })
@@ -205,11 +205,11 @@ async fn a_trace_goes_on_from_the_sender_over_the_bridge_to_the_consumer() {
 #[tokio::test]
 async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
     let port = PortLease::take();
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let front = TlsFront::start(authority.server(), port.port()).await;
     let source = Mosquitto::start().await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let endpoint = format!("https://127.0.0.1:{}/v1/traces", front.port());
     let process = installation.bridge(BRIDGE);
     let process = process
@@ -218,12 +218,12 @@ async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
     let bridge = process.start().await;
     let told = |event: &str| bridge.stderr().matches(event).count();
 
-    publish(source.port(), [Publish::new("early", "x")]).await;
+    publish(source.port(), [RawPublish::new("early", "x")]).await;
     wait_until("the log says that the collector is away", PATIENCE, || {
         told("traces_failed") > 0
     })
     .await;
-    let many = (0..5_000).map(|n| Publish::new(format!("t/{n}"), "x"));
+    let many = (0..5_000).map(|n| RawPublish::new(format!("t/{n}"), "x"));
     publish(source.port(), many).await;
     wait_until("all messages arrive", PATIENCE, || {
         destination.publish_count() == 5_001
@@ -257,7 +257,7 @@ async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
 async fn spans_are_sent_as_compressed_protobuf_if_the_environment_asks_for_it() {
     let (collector, source) = (HttpApp::start().await, Mosquitto::start().await);
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let process = installation
         .bridge(BRIDGE)
         .env(
@@ -267,7 +267,7 @@ async fn spans_are_sent_as_compressed_protobuf_if_the_environment_asks_for_it() 
         .env("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf")
         .env("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip");
     let _bridge = process.start().await;
-    publish(source.port(), [Publish::new("t", "x")]).await;
+    publish(source.port(), [RawPublish::new("t", "x")]).await;
     let (head, _) = wait_for("a request", PATIENCE, async || collector.accepted().pop()).await;
     assert_eq!(
         ["content-type", "content-encoding"].map(|name| head.header(name)),

@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 use bridge_core::Name;
 use bridge_runtime::RouteSpec;
-use bridge_trail::Limits;
+use bridge_trail::TrailRetention;
 use bridge_transport::SessionConfig;
 use bridge_transport_kit::{BatchSession, Roles, Session, Transport};
 
@@ -234,14 +234,14 @@ fn check_all(reader: &mut Reader<'_>, root: &Map<'_>, folder: &Path) -> Option<C
     clippy::option_option,
     reason = "the outer option is `None` if the section has an error"
 )]
-fn trail(reader: &mut Reader<'_>, root: &Map<'_>) -> Option<Option<Limits>> {
+fn trail(reader: &mut Reader<'_>, root: &Map<'_>) -> Option<Option<TrailRetention>> {
     if Reader::is_off(root, &fields::TRAIL) {
         return Some(None);
     }
     let section = reader.section_or_default(root, &fields::TRAIL)?;
     let keep = reader.duration(&section, &fields::TRAIL_KEEP);
     let max_bytes = reader.size(&section, &fields::TRAIL_BYTES);
-    Some(Some(Limits {
+    Some(Some(TrailRetention {
         keep: keep?.value,
         max_bytes: max_bytes?.value,
     }))

@@ -59,7 +59,7 @@ pub struct Config {
     /// The settings of the journal.
     pub journal: JournalOptions,
     /// How much of the trail is kept; `None` if the trail is off.
-    pub trail: Option<bridge_trail::Limits>,
+    pub trail: Option<bridge_trail::TrailRetention>,
     /// The sessions, by their names.
     pub sessions: BTreeMap<Name, Arc<dyn Session>>,
     /// The client ids and the mode of each MQTT session.
@@ -117,6 +117,9 @@ pub struct JournalOptions {
 
 /// Returns where the monitor of the file at `path` listens, even if other parts of the file are
 /// wrong: the running bridge still uses the configuration that it has read before.
+///
+/// # Errors
+/// The file cannot be read, or this section has errors.
 pub fn monitor(path: &Path) -> Result<Option<SocketAddr>, ConfigErrors> {
     read_section(path, "monitor", |root, source, _| {
         check::monitor_alone(root, source, &Machine::default())
@@ -125,6 +128,9 @@ pub fn monitor(path: &Path) -> Result<Option<SocketAddr>, ConfigErrors> {
 
 /// Returns how to reach the admin API of the file at `path`, even if other parts of the file are
 /// wrong.
+///
+/// # Errors
+/// The file cannot be read, or this section has errors.
 pub fn admin(path: &Path) -> Result<Option<AdminAccess>, ConfigErrors> {
     read_section(path, "admin", |root, source, folder| {
         check::admin_alone(root, source, folder, &Machine::default())
@@ -213,6 +219,9 @@ impl ConfigLoader {
     }
 
     /// Reads and checks the file at `path`.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has errors.
     pub fn load(&self, path: &Path) -> Result<(Config, Vec<Warning>), ConfigErrors> {
         let (config, report) = self.examine(path);
         match config {
@@ -223,6 +232,9 @@ impl ConfigLoader {
 
     /// Like [`Self::load`], for a file that is going to replace the file at `place`: relative
     /// paths begin at the folder of `place`.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has errors.
     pub fn load_for(&self, path: &Path, place: &Path) -> Result<Config, ConfigErrors> {
         let (config, report) = self.examine_for(path, place);
         config.ok_or(ConfigErrors(report))
@@ -231,6 +243,9 @@ impl ConfigLoader {
     /// Like [`Self::load_for`], for a text from a client that may not see the environment of this
     /// process. Returns one line for each error. If the text uses environment variables, the lines
     /// only say where the errors are, because a message could contain the value of a variable.
+    ///
+    /// # Errors
+    /// The text has errors.
     pub fn parse_for(&self, text: Vec<u8>, place: &Path) -> Result<Config, Vec<String>> {
         let name = "configuration".to_owned();
         let host = WatchedMachine::new(&self.machine);

@@ -123,7 +123,7 @@ impl Search<'_> {
             let mut taken: Vec<(usize, TopicShape)> = Vec::new();
             for (next, filter) in brokers.iter().filter_map(|b| self.readers.get(b)).flatten() {
                 // The brokers of one session have the same readers.
-                if let Some(met) = filter.meet(&output).map(|met| (*next, met))
+                if let Some(met) = filter.intersection(&output).map(|met| (*next, met))
                     && !self.leaves_out(&met)
                     && !(brokers.len() > 1 && taken.contains(&met))
                 {

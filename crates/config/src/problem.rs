@@ -10,7 +10,7 @@ use bridge_dlq_admin::InvalidToken;
 pub(crate) use doubt::Doubt;
 pub(crate) use reach::{Exposed, HeaderProblem, UrlProblem};
 
-use bridge_lease::{InvalidOwner, InvalidSettings};
+use bridge_lease::{InvalidLeaseSettings, InvalidOwner};
 use bridge_postgres::InvalidPostgresUrl;
 
 use super::source::MAX_BYTES;
@@ -247,7 +247,7 @@ pub(crate) enum Problem {
     #[error("{0}")]
     DatabaseUrl(InvalidPostgresUrl),
     #[error("{0}")]
-    Lease(InvalidSettings),
+    Lease(InvalidLeaseSettings),
     #[error("`except` cannot contain a shared subscription")]
     ExceptShared,
     #[error("{0}")]

@@ -422,7 +422,7 @@ routes:
         config
             .routes
             .iter()
-            .map(|route| route.takes(&topic))
+            .map(|route| route.matches(&topic))
             .collect::<Vec<_>>()
     };
     assert_eq!(takes("a/b"), [true, true]);

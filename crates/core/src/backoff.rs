@@ -53,7 +53,7 @@ impl Backoff {
     }
 
     /// The longest possible delay.
-    pub const fn longest(&self) -> Duration {
+    pub const fn max_delay(&self) -> Duration {
         self.max
     }
 

@@ -4,13 +4,13 @@
 /// Bytes that cannot be decoded, with the reason. The caller adds the position where it matters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("cannot decode the bytes: {0}")]
-pub struct Malformed(pub &'static str);
+pub struct DecodeError(pub &'static str);
 
 /// Reads from the front of a byte slice; never past its end.
 #[derive(Debug, Clone, Copy)]
-pub struct Reader<'a>(&'a [u8]);
+pub struct ByteReader<'a>(&'a [u8]);
 
-impl<'a> Reader<'a> {
+impl<'a> ByteReader<'a> {
     /// Reads `bytes` from their beginning.
     pub const fn new(bytes: &'a [u8]) -> Self {
         Self(bytes)
@@ -31,11 +31,11 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if fewer than `count` bytes are left.
-    pub fn bytes(&mut self, count: usize) -> Result<&'a [u8], Malformed> {
+    pub fn bytes(&mut self, count: usize) -> Result<&'a [u8], DecodeError> {
         let (head, tail) = self
             .0
             .split_at_checked(count)
-            .ok_or(Malformed("they end too early"))?;
+            .ok_or(DecodeError("they end too early"))?;
         self.0 = tail;
         Ok(head)
     }
@@ -45,11 +45,11 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if fewer than `N` bytes are left.
-    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], Malformed> {
+    pub fn array<const N: usize>(&mut self) -> Result<[u8; N], DecodeError> {
         let (head, tail) = self
             .0
             .split_first_chunk::<N>()
-            .ok_or(Malformed("they end too early"))?;
+            .ok_or(DecodeError("they end too early"))?;
         self.0 = tail;
         Ok(*head)
     }
@@ -59,7 +59,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if no byte is left.
-    pub fn u8(&mut self) -> Result<u8, Malformed> {
+    pub fn u8(&mut self) -> Result<u8, DecodeError> {
         self.array::<1>().map(|[byte]| byte)
     }
 
@@ -68,7 +68,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if fewer than two bytes are left.
-    pub fn u16(&mut self) -> Result<u16, Malformed> {
+    pub fn u16(&mut self) -> Result<u16, DecodeError> {
         self.array().map(u16::from_le_bytes)
     }
 
@@ -77,7 +77,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if fewer than four bytes are left.
-    pub fn u32(&mut self) -> Result<u32, Malformed> {
+    pub fn u32(&mut self) -> Result<u32, DecodeError> {
         self.array().map(u32::from_le_bytes)
     }
 
@@ -86,7 +86,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if fewer than eight bytes are left.
-    pub fn u64(&mut self) -> Result<u64, Malformed> {
+    pub fn u64(&mut self) -> Result<u64, DecodeError> {
         self.array().map(u64::from_le_bytes)
     }
 
@@ -95,7 +95,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if the input ends within the length or the bytes.
-    pub fn short(&mut self) -> Result<&'a [u8], Malformed> {
+    pub fn short(&mut self) -> Result<&'a [u8], DecodeError> {
         let length = self.u8()?;
         self.bytes(usize::from(length))
     }
@@ -105,9 +105,9 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if the input ends within the length or the bytes.
-    pub fn long(&mut self) -> Result<&'a [u8], Malformed> {
+    pub fn long(&mut self) -> Result<&'a [u8], DecodeError> {
         let length = self.u32()?;
-        self.bytes(usize::try_from(length).map_err(|_| Malformed("a length is too large"))?)
+        self.bytes(usize::try_from(length).map_err(|_| DecodeError("a length is too large"))?)
     }
 
     /// A text that follows a length of four bytes.
@@ -115,8 +115,8 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if the input ends within the length or the text, or if the text is not UTF-8.
-    pub fn text(&mut self) -> Result<&'a str, Malformed> {
-        std::str::from_utf8(self.long()?).map_err(|_| Malformed("a text is not UTF-8"))
+    pub fn text(&mut self) -> Result<&'a str, DecodeError> {
+        std::str::from_utf8(self.long()?).map_err(|_| DecodeError("a text is not UTF-8"))
     }
 
     /// A LEB128 number.
@@ -124,7 +124,7 @@ impl<'a> Reader<'a> {
     /// # Errors
     ///
     /// Fails if the input ends within the number, or if the number has more than 64 bits.
-    pub fn varint(&mut self) -> Result<u64, Malformed> {
+    pub fn varint(&mut self) -> Result<u64, DecodeError> {
         let mut value = 0_u64;
         for shift in (0..64).step_by(7) {
             let byte = self.u8()?;
@@ -137,7 +137,7 @@ impl<'a> Reader<'a> {
                 return Ok(value);
             }
         }
-        Err(Malformed("a number is too large"))
+        Err(DecodeError("a number is too large"))
     }
 }
 
@@ -179,19 +179,23 @@ mod tests {
         for value in [0, 1, 127, 128, 300, u64::from(u32::MAX), u64::MAX] {
             let mut out = Vec::new();
             put_varint(&mut out, value);
-            let mut reader = Reader::new(&out);
+            let mut reader = ByteReader::new(&out);
             assert_eq!(reader.varint(), Ok(value));
             assert!(reader.is_empty());
         }
-        assert!(Reader::new(&[0xff; 10]).varint().is_err());
-        assert!(Reader::new(&[0x80]).varint().is_err());
+        assert!(ByteReader::new(&[0xff; 10]).varint().is_err());
+        assert!(ByteReader::new(&[0x80]).varint().is_err());
     }
 
     #[test]
     fn reading_past_the_end_is_an_error() {
-        let mut reader = Reader::new(&[3, 1, 2]);
+        let mut reader = ByteReader::new(&[3, 1, 2]);
         assert!(reader.short().is_err());
-        assert!(Reader::new(&[1, 2, 3]).u32().is_err());
-        assert!(Reader::new(&[0xff, 0xff, 0xff, 0xff, 0]).long().is_err());
+        assert!(ByteReader::new(&[1, 2, 3]).u32().is_err());
+        assert!(
+            ByteReader::new(&[0xff, 0xff, 0xff, 0xff, 0])
+                .long()
+                .is_err()
+        );
     }
 }

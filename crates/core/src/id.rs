@@ -146,7 +146,7 @@ impl MessageId {
     }
 
     /// When the id was assigned.
-    pub fn given_at(self) -> Timestamp {
+    pub fn created_at(self) -> Timestamp {
         // The first six bytes are the milliseconds.
         Timestamp::from_millis(self.0.as_u64_pair().0 >> 16)
     }

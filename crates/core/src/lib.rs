@@ -6,11 +6,11 @@
 //! promise.
 //!
 //! ```
-//! use bridge_core::{Acknowledgement, ReasonCode, Topic, TopicFilter, Verdict};
+//! use bridge_core::{AckPacket, ReasonCode, Topic, TopicFilter, Verdict};
 //!
 //! let topic = Topic::parse("sensors/boiler/1")?;
 //! assert!(TopicFilter::parse("sensors/#")?.matches(&topic));
-//! let denied = Verdict::of(Acknowledgement::PubAck, ReasonCode::new(0x87));
+//! let denied = Verdict::of(AckPacket::PubAck, ReasonCode::new(0x87));
 //! assert_eq!(denied, Verdict::RefusedByPolicy);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -18,7 +18,7 @@
 mod backoff;
 mod clock;
 pub mod codec;
-mod dead_letter_query;
+mod dead_letter_selector;
 mod id;
 mod message;
 mod outage;
@@ -36,26 +36,29 @@ mod verdict;
 
 pub use backoff::{Backoff, InvalidBackoff};
 pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_task};
-pub use dead_letter_query::GivenUp;
+pub use dead_letter_selector::DeadLetterSelector;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::Outage;
 pub use permit::{Permission, Permit};
 pub use reason::{Reason, ReasonCode, Refusal};
-pub use replicas::{Met, Peer, Replicas};
+pub use replicas::{ClusterState, PeerReplica, Replicas};
 pub use seq_map::SeqMap;
 pub use sink::{
-    Admitted, Answer, Envelope, Limits, Link, LocalRefusal, NotAdmitted, Outgoing, Sink, Unanswered,
+    AdmissionError, Answer, AnswerFuture, ConnectionLimits, Envelope, LinkState, LocalRefusal,
+    Outgoing, Sink, Unanswered,
 };
-pub use source::{Acknowledge, Delivery, NotOwned, Remainder, Source, SourceState, Subscription};
+pub use source::{
+    Acknowledge, Delivery, MarkOwnedError, Source, SourceState, Subscription, UnsettledMessages,
+};
 pub use store::{
-    BoxFuture, Cause, DeadLetterInfo, DeferInfo, Destination, Durability, Move, Moved, Pending,
-    Placement, Quantity, ReadFrom, ReadLimit, Seated, Store, StoreError, StoredMessage, Usage,
-    View,
+    BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,
+    Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreUsage,
+    StoredEntry, StoredMessage, View,
 };
 pub use template::{
     InvalidTemplate, RenderError, TemplateContext, TemplateProblem, TextTemplate, TopicShape,
     TopicTemplate,
 };
 pub use topic::{InvalidFilter, InvalidTopic, Topic, TopicFilter, TopicSearch};
-pub use verdict::{Acknowledgement, Closing, Disposition, Path, ReasonCodeRule, Verdict};
+pub use verdict::{AckPacket, DeliveryPath, DisconnectClass, Disposition, ReasonCodeRule, Verdict};

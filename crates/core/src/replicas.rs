@@ -14,7 +14,10 @@ pub trait Replicas: Send + Sync + fmt::Debug {
     fn problem(&self) -> Option<String>;
 
     /// Shows the JSON text `shown` to the others, and returns what they show.
-    fn meet<'a>(&'a self, shown: &'a str) -> BoxFuture<'a, Result<Met, StoreError>>;
+    fn exchange_state<'a>(
+        &'a self,
+        shown: &'a str,
+    ) -> BoxFuture<'a, Result<ClusterState, StoreError>>;
 
     /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
     /// changed.
@@ -27,16 +30,16 @@ pub trait Replicas: Send + Sync + fmt::Debug {
 
 /// The state of the other replicas, and the bindings that are paused for all of them.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Met {
+pub struct ClusterState {
     /// The other replicas, in the order of their names.
-    pub others: Vec<Peer>,
+    pub others: Vec<PeerReplica>,
     /// The bindings that an operator has paused.
     pub paused: Vec<BindingKey>,
 }
 
 /// Another replica of the same bridge.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Peer {
+pub struct PeerReplica {
     /// Its name.
     pub name: String,
     /// How long ago the replica published its status.

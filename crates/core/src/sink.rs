@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::{
-    Acknowledgement, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, Refusal, TextTemplate,
+    AckPacket, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, Refusal, TextTemplate,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -17,14 +17,14 @@ use crate::{
 ///
 /// Publishing has two steps, so that many messages can be in flight and still stay in order.
 /// [`Sink::publish`] completes when the message has its place in the window (step one). The
-/// [`Admitted`] that it returns completes with the broker's answer for that message, or with the
-/// information that no answer will arrive (step two). A sink may send admitted messages together,
-/// as a batch. Each of them still gets its own answer.
+/// [`AnswerFuture`] that it returns completes with the broker's answer for that message, or with
+/// the information that no answer will arrive (step two). A sink may send admitted messages
+/// together, as a batch. Each of them still gets its own answer.
 ///
 /// Promises of an implementation:
 /// - A refusal is an [`Answer::Answered`] or an [`Answer::Refused`]. It neither ends the connection
 ///   nor affects other messages, also not those of the same batch (I01).
-/// - A destination that is unavailable or overloaded changes the [`Link`]. This is never an
+/// - A destination that is unavailable or overloaded changes the [`LinkState`]. This is never an
 ///   [`Answer::Failed`], because it says nothing about a message.
 /// - When a connection ends, each unanswered message that it carried completes at once with
 ///   [`Answer::Unanswered`]. The sink never sends a message again after its answer.
@@ -35,11 +35,11 @@ pub trait Sink: Send + Sync + fmt::Debug {
     /// Waits for a free place in the window, and takes it.
     ///
     /// If one task makes all calls, messages are sent in the order of the calls. Returns
-    /// [`NotAdmitted::LinkDown`] as soon as there is no connection: it does not wait for one.
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>>;
+    /// [`AdmissionError::LinkDown`] as soon as there is no connection: it does not wait for one.
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>>;
 
     /// The current state of the connection.
-    fn link(&self) -> Link;
+    fn link(&self) -> LinkState;
 
     /// Why the link is not up, if the transport knows the reason.
     fn outage(&self) -> Option<Outage> {
@@ -47,10 +47,10 @@ pub trait Sink: Send + Sync + fmt::Debug {
     }
 
     /// Connects immediately if the sink is waiting for its next attempt to connect.
-    fn hurry(&self) {}
+    fn reconnect_now(&self) {}
 
     /// Completes when the link differs from `seen`, and returns the new one.
-    fn changed(&self, seen: Link) -> BoxFuture<'_, Link>;
+    fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState>;
 
     /// Waits a moment for the answers to admitted messages, disconnects from the broker, and stops.
     fn close(&self) -> BoxFuture<'_, ()>;
@@ -96,7 +96,7 @@ pub struct Envelope {
 }
 
 /// The second step of a publish: completes with the answer.
-pub type Admitted = BoxFuture<'static, Answer>;
+pub type AnswerFuture = BoxFuture<'static, Answer>;
 
 /// The result of publishing an admitted message.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -108,7 +108,7 @@ pub enum Answer {
     /// An MQTT broker has answered. For QoS 0, the message was written to the socket.
     Answered {
         /// The packet that answered.
-        by: Acknowledgement,
+        by: AckPacket,
         /// The broker's reason code, unchanged even if the standard does not define it.
         code: ReasonCode,
         /// The broker's reason string, if it sent one.
@@ -150,7 +150,7 @@ pub enum Unanswered {
 
 /// Why a message was not admitted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum NotAdmitted {
+pub enum AdmissionError {
     /// There is no connection. This says nothing about the message.
     LinkDown,
     /// This broker can never accept the message.
@@ -201,7 +201,7 @@ impl LocalRefusal {
 
 /// The state of the connection to a broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Link {
+pub enum LinkState {
     /// The destination is unavailable: there is no connection.
     Down,
     /// The destination answers, but accepts no messages for now: it is full, or limits their rate.
@@ -215,11 +215,11 @@ pub enum Link {
         /// immediately (I10).
         after_refusal: bool,
         /// The limits that the broker announced.
-        limits: Limits,
+        limits: ConnectionLimits,
     },
 }
 
-impl Link {
+impl LinkState {
     /// Whether messages can be published.
     pub const fn is_up(&self) -> bool {
         matches!(self, Self::Up { .. })
@@ -228,7 +228,7 @@ impl Link {
 
 /// The limits from a broker's CONNACK, MQTT 5 §3.2.2.3.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Limits {
+pub struct ConnectionLimits {
     /// How many QoS 1 and 2 messages may be unanswered: the broker's limit or the configured one,
     /// whichever is lower.
     pub window: u16,

@@ -33,7 +33,7 @@ pub trait Source: Send + Sync + fmt::Debug {
         &'a self,
         stream: &'a TopicFilter,
         group: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+    ) -> BoxFuture<'a, Result<(), MarkOwnedError>> {
         let _ = (stream, group);
         Box::pin(async { Ok(()) })
     }
@@ -59,11 +59,11 @@ pub trait Source: Send + Sync + fmt::Debug {
 
     /// Begins an orderly stop. Some sources lose unacknowledged messages when their session ends.
     /// Such a source ends its subscriptions now, and the caller must still take and settle the
-    /// messages that it has already received: see [`Remainder`].
+    /// messages that it has already received: see [`UnsettledMessages`].
     ///
     /// The default is for a persistent session, in which every message stays with the source.
-    fn wind_down(&self) -> Remainder {
-        Remainder::Kept
+    fn begin_drain(&self) -> UnsettledMessages {
+        UnsettledMessages::Kept
     }
 
     /// Sends the acknowledgements that were given so far, disconnects from the broker, and stops.
@@ -72,7 +72,7 @@ pub trait Source: Send + Sync + fmt::Debug {
 
 /// Why a subscription could not be [marked as owned](Source::mark_subscription_owned).
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum NotOwned {
+pub enum MarkOwnedError {
     /// The source was created without this subscription.
     #[error("the source does not have this subscription")]
     NoSuchSubscription,
@@ -94,7 +94,7 @@ pub enum SourceState {
 
 /// What happens to received but unsettled messages in an orderly stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Remainder {
+pub enum UnsettledMessages {
     /// The source keeps them and delivers them to its next client: take no more messages.
     Kept,
     /// They are lost with the session: take and settle messages until [`Source::next`] returns

@@ -7,14 +7,16 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::{BindingKey, GivenUp, Message, MessageId, Name, Reason, Seq, Timestamp, Topic};
+use crate::{
+    BindingKey, DeadLetterSelector, Message, MessageId, Name, Reason, Seq, Timestamp, Topic,
+};
 
 /// A future behind a pointer, so that the contracts can be used as trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// The result of a change or a read. It completes when the effect is as durable as the store's
 /// [`Durability`] says. Dropping the future does not undo the change.
-pub type Pending<T> = BoxFuture<'static, Result<T, StoreError>>;
+pub type StoreFuture<T> = BoxFuture<'static, Result<T, StoreError>>;
 
 /// Keeps the messages of each binding: its queue, its deferred messages and its dead letters.
 ///
@@ -51,7 +53,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     ///
     /// This call gives the message its place in the order; the future completes when the message is
     /// durable.
-    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq>;
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq>;
 
     /// Accepts puts for `binding` again after one has failed.
     fn resume(&self, binding: &BindingKey);
@@ -61,38 +63,42 @@ pub trait Store: Send + Sync + fmt::Debug {
     fn settle(&self, binding: &BindingKey, done: &[Seq]);
 
     /// Moves one entry, as one record.
-    fn apply(&self, change: Move) -> Pending<Moved>;
+    fn apply(&self, change: Move) -> StoreFuture<MoveResult>;
 
     /// Reads durable entries of one view, in order, that follow `after`. The result is empty only
     /// when there are no such entries.
     ///
-    /// If one entry cannot be read, only its [`Seated::message`] is an error; the entries after it
-    /// can still be read.
+    /// If one entry cannot be read, only its [`StoredEntry::message`] is an error; the entries
+    /// after it can still be read.
     fn read(
         &self,
         binding: &BindingKey,
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>>;
+    ) -> StoreFuture<Vec<StoredEntry>>;
 
     /// Reads the durable dead letters that `which` selects, beginning at `from`. Otherwise like
     /// [`Store::read`]. Dead letters that `which` does not select are not read and cost little.
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>>;
+    ) -> StoreFuture<Vec<StoredEntry>>;
 
     /// The exact number of durable dead letters that `which` selects, including unreadable ones.
     /// Takes a few milliseconds for a million, because it does not read the messages.
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64>;
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64>;
 
     /// The number and size of the messages at `binding`, including puts that are not durable yet.
     /// Cheap.
-    fn usage(&self, binding: &BindingKey) -> Usage;
+    fn usage(&self, binding: &BindingKey) -> StoreUsage;
 
     /// Whether [`Store::read_dead_letters`] may find something. Replicas that share a store find the
     /// dead letters of all, but count only their own in [`Store::usage`].
@@ -124,7 +130,7 @@ pub trait Store: Send + Sync + fmt::Debug {
         _binding: &BindingKey,
         _topic: &Topic,
         _received: Timestamp,
-    ) -> Option<Pending<()>> {
+    ) -> Option<StoreFuture<()>> {
         None
     }
 
@@ -136,7 +142,7 @@ pub trait Store: Send + Sync + fmt::Debug {
     }
 
     /// Completes when all earlier calls are durable, including [`Store::settle`].
-    fn flush(&self) -> Pending<()>;
+    fn flush(&self) -> StoreFuture<()>;
 }
 
 /// What a durable message survives.
@@ -157,7 +163,7 @@ pub struct StoredMessage {
     /// The id that the message got when it arrived.
     pub id: MessageId,
     /// The dead letter that this message was redriven from, if any.
-    pub cause: Option<Cause>,
+    pub cause: Option<RedriveOrigin>,
     /// The session that received the message.
     pub session: Name,
     /// When the message arrived; its expiry interval starts here.
@@ -168,7 +174,7 @@ pub struct StoredMessage {
 
 /// The dead letter that a message was redriven from; it had another id.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Cause {
+pub struct RedriveOrigin {
     /// The id that the message had as a dead letter.
     pub id: MessageId,
     /// How often the message was redriven, including this time.
@@ -177,7 +183,7 @@ pub struct Cause {
 
 /// Where a put places a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Destination {
+pub struct PutTarget {
     /// The binding.
     pub binding: BindingKey,
     /// The view of the binding.
@@ -240,8 +246,8 @@ pub struct DeadLetterInfo {
     pub attempts: u32,
 }
 
-impl Seated {
-    /// The size of the entry, as counted for [`Usage`].
+impl StoredEntry {
+    /// The size of the entry, as counted for [`StoreUsage`].
     pub fn size(&self) -> u64 {
         let message = self.message.as_ref();
         let info = self.dead_letter.as_ref();
@@ -266,7 +272,7 @@ impl StoredMessage {
     /// The message as it returns from the dead letters to the queue, with the new id `id`.
     #[must_use]
     pub fn redriven(mut self, id: MessageId) -> Self {
-        self.cause = Some(Cause {
+        self.cause = Some(RedriveOrigin {
             id: std::mem::replace(&mut self.id, id),
             redrives: self.redrives().saturating_add(1),
         });
@@ -317,7 +323,7 @@ pub enum Move {
 
 /// The result of a [`Move`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Moved {
+pub enum MoveResult {
     /// The entry was moved. A redriven entry gets a new sequence number, every other entry keeps
     /// its own.
     Done {
@@ -325,12 +331,12 @@ pub enum Moved {
         seq: Seq,
     },
     /// The entry is no longer in the view that the move starts from: another move was faster.
-    NotThere,
+    NotFound,
 }
 
 /// One entry of a view.
 #[derive(Debug, Clone)]
-pub struct Seated {
+pub struct StoredEntry {
     /// The sequence number at this binding.
     pub seq: Seq,
     /// The message, or why it cannot be read.
@@ -363,7 +369,7 @@ pub struct ReadLimit {
 
 /// The number and size of the messages that a binding keeps in the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Usage {
+pub struct StoreUsage {
     /// In the queue.
     pub queue: Quantity,
     /// Deferred.
@@ -374,7 +380,7 @@ pub struct Usage {
     pub oldest: Option<Timestamp>,
 }
 
-impl AddAssign for Usage {
+impl AddAssign for StoreUsage {
     fn add_assign(&mut self, other: Self) {
         self.queue += other.queue;
         self.deferred += other.deferred;
@@ -457,7 +463,7 @@ impl StoreError {
     }
 }
 
-impl Usage {
+impl StoreUsage {
     /// How long the oldest message of the queue has waited.
     pub fn oldest_age(&self, now: Timestamp) -> Duration {
         self.oldest

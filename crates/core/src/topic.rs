@@ -337,11 +337,11 @@ impl TopicSearch {
     }
 
     /// Whether the search selects a message with this topic at the source or at the destination.
-    pub fn take(&self, source: &Topic, destination: Option<&Topic>) -> bool {
-        self.takes(source) || destination.is_some_and(|topic| self.takes(topic))
+    pub fn matches_either(&self, source: &Topic, destination: Option<&Topic>) -> bool {
+        self.matches(source) || destination.is_some_and(|topic| self.matches(topic))
     }
 
-    fn takes(&self, topic: &Topic) -> bool {
+    fn matches(&self, topic: &Topic) -> bool {
         let has = |part: &String| {
             if !part.is_ascii() {
                 let lower = topic.as_str().to_lowercase();

@@ -20,7 +20,7 @@ pub enum Verdict {
 
 /// The packet with which a broker answered a PUBLISH.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Acknowledgement {
+pub enum AckPacket {
     /// None, because QoS 0 has no answer: the message was written to the socket.
     Written,
     /// PUBACK, for QoS 1.
@@ -34,7 +34,7 @@ pub enum Acknowledgement {
 /// The meaning of the reason code in a DISCONNECT for the connection. It says nothing about a
 /// message, because a DISCONNECT names none (I01).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Closing {
+pub enum DisconnectClass {
     /// The broker stops or cannot serve us at the moment: the session connects again.
     Passing,
     /// Another client connected with our client id.
@@ -56,21 +56,21 @@ impl Verdict {
     /// longer knows the exchange, not that it did not get the message. If this counted as a
     /// refusal, a retry or a redrive of the dead letter would deliver the message twice. The second
     /// exception is QoS 0, which has no answer.
-    pub const fn of(by: Acknowledgement, code: ReasonCode) -> Self {
+    pub const fn of(by: AckPacket, code: ReasonCode) -> Self {
         match by {
-            Acknowledgement::PubAck | Acknowledgement::PubRec => code.rule().verdict,
-            Acknowledgement::PubComp | Acknowledgement::Written => Self::Accepted,
+            AckPacket::PubAck | AckPacket::PubRec => code.rule().verdict,
+            AckPacket::PubComp | AckPacket::Written => Self::Accepted,
         }
     }
 
     /// What happens to the message after this verdict on `path` (I03, I04).
-    pub const fn disposition(self, path: Path) -> Disposition {
+    pub const fn disposition(self, path: DeliveryPath) -> Disposition {
         match (self, path) {
             (Self::Accepted, _) => Disposition::Delivered,
-            (Self::RefusedForGood, _) | (Self::RefusedByPolicy, Path::Live) => {
+            (Self::RefusedForGood, _) | (Self::RefusedByPolicy, DeliveryPath::Live) => {
                 Disposition::DeadLetter
             }
-            (Self::RefusedByPolicy, Path::Replay) => Disposition::Defer,
+            (Self::RefusedByPolicy, DeliveryPath::Replay) => Disposition::Defer,
             (Self::RefusedForNow, _) => Disposition::Keep,
         }
     }
@@ -91,14 +91,14 @@ pub struct ReasonCodeRule {
     /// The meaning in PUBACK and PUBREC.
     pub verdict: Verdict,
     /// The meaning in DISCONNECT.
-    pub closing: Closing,
+    pub closing: DisconnectClass,
     /// The source of the rule: a section of MQTT 5, with our interpretation.
     pub source: &'static str,
 }
 
 /// The path on which a message was sent to the broker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Path {
+pub enum DeliveryPath {
     /// The live path: the message has just arrived and is not yet acknowledged to the source.
     Live,
     /// The replay path: the message came from the queue.
@@ -124,7 +124,7 @@ mod tests {
 
     #[test]
     fn i03_every_code_of_puback_and_pubrec_has_its_verdict() {
-        for by in [Acknowledgement::PubAck, Acknowledgement::PubRec] {
+        for by in [AckPacket::PubAck, AckPacket::PubRec] {
             for byte in 0..=u8::MAX {
                 let expected = match byte {
                     0x00..=0x7f => Verdict::Accepted,
@@ -142,14 +142,14 @@ mod tests {
     fn i03_what_a_pubrec_has_accepted_no_pubcomp_refuses() {
         for byte in 0..=u8::MAX {
             let code = ReasonCode::new(byte);
-            let verdict = Verdict::of(Acknowledgement::PubComp, code);
+            let verdict = Verdict::of(AckPacket::PubComp, code);
             assert_eq!(verdict, Verdict::Accepted, "{code:?}");
         }
     }
 
     #[test]
     fn i17_of_all_codes_one_says_takeover() {
-        let taken = |byte: &u8| ReasonCode::new(*byte).rule().closing == Closing::TakenOver;
+        let taken = |byte: &u8| ReasonCode::new(*byte).rule().closing == DisconnectClass::TakenOver;
         assert_eq!((0..=u8::MAX).filter(taken).collect::<Vec<_>>(), [0x8E]);
     }
 
@@ -180,8 +180,8 @@ mod tests {
             (RefusedByPolicy, Disposition::DeadLetter, Disposition::Defer),
             (RefusedForNow, Disposition::Keep, Disposition::Keep),
         ] {
-            assert_eq!(verdict.disposition(Path::Live), live);
-            assert_eq!(verdict.disposition(Path::Replay), replay);
+            assert_eq!(verdict.disposition(DeliveryPath::Live), live);
+            assert_eq!(verdict.disposition(DeliveryPath::Replay), replay);
         }
     }
 }

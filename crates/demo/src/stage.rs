@@ -137,8 +137,8 @@ async fn ready(service: &Service, destination: Destination) -> anyhow::Result<()
         looks.tick().await;
         let status = service.observer().snapshot();
         let subscribed = |state: &SourceState| *state == SourceState::Subscribed;
-        let connected =
-            destination == Destination::Away || status.sinks.values().all(bridge_core::Link::is_up);
+        let connected = destination == Destination::Away
+            || status.sinks.values().all(bridge_core::LinkState::is_up);
         if status.sources.values().all(subscribed) && connected {
             return Ok(());
         }
@@ -194,7 +194,7 @@ impl Stage {
                 .continued_by(&Ledger::read(&service.observer().metrics())),
             state: binding.state,
             blocked: binding.blocked,
-            link_up: status.sinks.values().all(bridge_core::Link::is_up),
+            link_up: status.sinks.values().all(bridge_core::LinkState::is_up),
         })
     }
 

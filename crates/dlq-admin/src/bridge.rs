@@ -4,7 +4,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use bridge_core::{BindingKey, BoxFuture, Name, Replicas, Timestamp};
-use bridge_runtime::{BindingSpec, RouteSpec, Status};
+use bridge_runtime::{BindingSpec, RouteSpec, RuntimeStatus};
 use prometheus::proto::MetricFamily;
 
 use crate::types::ReloadPlan;
@@ -13,7 +13,7 @@ use crate::types::ReloadPlan;
 pub trait ManagedBridge: Send + Sync + 'static {
     /// The status of the bridge; `None` when it is stopping. It leaves out the sessions that a
     /// replica on standby does not connect.
-    fn status(&self) -> Option<Status>;
+    fn status(&self) -> Option<RuntimeStatus>;
     /// The current values of all metrics.
     fn metrics(&self) -> Vec<MetricFamily>;
     /// The parts of the bridge: its routes and its sessions.

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use bridge_core::Timestamp;
-use bridge_runtime::Status;
+use bridge_runtime::RuntimeStatus;
 
 /// The time between two points.
 pub(crate) const STEP: Duration = Duration::from_secs(30);
@@ -40,7 +40,7 @@ impl History {
         &mut self,
         (now, at): (Duration, Timestamp),
         totals: (u64, u64),
-        status: &Status,
+        status: &RuntimeStatus,
     ) {
         let (before, counted) = *self.latest.get_or_insert((now, totals));
         let passed = now.saturating_sub(before);
@@ -55,7 +55,7 @@ impl History {
         let rate = |now: u64, before: u64| {
             (now.saturating_sub(before) as f64 / passed.as_secs_f64() * 10.0).round() / 10.0
         };
-        let sum = |pick: fn(&bridge_core::Usage) -> u64| {
+        let sum = |pick: fn(&bridge_core::StoreUsage) -> u64| {
             status
                 .bindings
                 .iter()
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn a_point_has_the_rates_since_the_point_before() {
-        let status = Status::default();
+        let status = RuntimeStatus::default();
         let mut history = History::default();
         for second in (0..=60).step_by(2) {
             let now = Duration::from_secs(second);

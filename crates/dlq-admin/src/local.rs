@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Router;
 use bridge_core::Clock;
-use bridge_runtime::{Control, Status};
+use bridge_runtime::{Control, RuntimeStatus};
 use prometheus::proto::MetricFamily;
 use tokio::io::DuplexStream;
 use tokio_util::task::TaskTracker;
@@ -76,8 +76,8 @@ impl std::fmt::Debug for Offline {
 struct StoppedBridge(Arc<BridgeInfo>);
 
 impl ManagedBridge for StoppedBridge {
-    fn status(&self) -> Option<Status> {
-        Some(Status::default())
+    fn status(&self) -> Option<RuntimeStatus> {
+        Some(RuntimeStatus::default())
     }
 
     fn metrics(&self) -> Vec<MetricFamily> {

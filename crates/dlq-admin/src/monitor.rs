@@ -10,9 +10,9 @@ use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use bridge_core::{Link, Outage, SourceState};
+use bridge_core::{LinkState, Outage, SourceState};
 use bridge_net::http::ServerLimits;
-use bridge_runtime::Status;
+use bridge_runtime::RuntimeStatus;
 use prometheus::{Encoder, TextEncoder};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -140,7 +140,7 @@ fn why(outage: Option<&Outage>) -> String {
 }
 
 /// Why `status` does not reach `level`, one line for each reason. Empty if the bridge is ready.
-fn missing(status: &Status, level: Level) -> String {
+fn missing(status: &RuntimeStatus, level: Level) -> String {
     let mut lines = String::new();
     // Writing into a String cannot fail.
     if level >= Level::Connected {
@@ -166,7 +166,7 @@ fn missing(status: &Status, level: Level) -> String {
     if level >= Level::Full {
         for (session, link) in &status.sinks {
             if !link.is_up() {
-                let state = if *link == Link::Overloaded {
+                let state = if *link == LinkState::Overloaded {
                     "overloaded"
                 } else {
                     "not connected"
@@ -252,16 +252,16 @@ mod tests {
 
     use super::*;
 
-    fn status(source: SourceState, connected: bool) -> Status {
+    fn status(source: SourceState, connected: bool) -> RuntimeStatus {
         let sink = if connected {
             bridge_core::Sink::link(&bridge_testkit::SteadySink::default())
         } else {
-            Link::Down
+            LinkState::Down
         };
-        Status {
+        RuntimeStatus {
             sources: BTreeMap::from([(Name::parse("plant").unwrap(), source)]),
             sinks: BTreeMap::from([(Name::parse("cloud").unwrap(), sink)]),
-            ..Status::default()
+            ..RuntimeStatus::default()
         }
     }
 

@@ -210,7 +210,7 @@ impl From<ControlError> for Problem {
             ControlError::NoSuchRoute | ControlError::NoSuchBinding => {
                 Self::not_found(error.to_string())
             }
-            ControlError::NotTaken => Self::new(
+            ControlError::TopicNotMatched => Self::new(
                 ProblemKind::Invalid,
                 "no topic filter of the route matches it; set `binding`, or use another topic",
             )
@@ -221,7 +221,7 @@ impl From<ControlError> for Problem {
             ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
             ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())
                 .retry_after(Duration::from_secs(5)),
-            ControlError::Busy | ControlError::ImportUnderWay | ControlError::TooManyTaps(_) => {
+            ControlError::Busy | ControlError::ImportInProgress | ControlError::TooManyTaps(_) => {
                 Self::new(ProblemKind::TooManyJobs, error.to_string())
                     .retry_after(Duration::from_secs(2))
             }

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use bridge_testkit::transport_conformance::PATIENCE;
-use bridge_testkit::{Installation, Ledger, Mosquitto, Publish, RawClient};
+use bridge_testkit::transport_conformance::TIMEOUT;
+use bridge_testkit::{BindingLedger, Installation, Mosquitto, RawClient, RawPublish};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpListener;
 
@@ -61,7 +61,7 @@ async fn the_transport_of_the_book_carries_messages() {
     let mut client = RawClient::connect(broker.port(), "sensor").await.unwrap();
     client
         .publish_all(
-            ["21", "hot", "22"].map(|payload| Publish::new("sensors/boiler", payload)),
+            ["21", "hot", "22"].map(|payload| RawPublish::new("sensors/boiler", payload)),
             1,
         )
         .await
@@ -80,12 +80,12 @@ async fn the_transport_of_the_book_carries_messages() {
             stream.write_all(answer.as_bytes()).await.unwrap();
         }
     };
-    tokio::time::timeout(PATIENCE, conversation).await.unwrap();
-    Ledger::until(
+    tokio::time::timeout(TIMEOUT, conversation).await.unwrap();
+    BindingLedger::until(
         &bridge,
         ("telemetry", "to-panel"),
         "all have settled",
-        PATIENCE,
+        TIMEOUT,
         |ledger| ledger.delivered == 2 && ledger.dead_letters == 1,
     )
     .await;

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use bridge_testkit::systems::{Arrival, System};
-use bridge_testkit::{PortLease, Proxy, Publish};
+use bridge_testkit::systems::{ServerMessage, SystemUnderTest};
+use bridge_testkit::{PortLease, Proxy, RawPublish};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{JoinHandle, JoinSet};
@@ -29,7 +29,7 @@ struct Server {
 
 #[derive(Default)]
 struct List {
-    arrivals: Mutex<Vec<Arrival>>,
+    arrivals: Mutex<Vec<ServerMessage>>,
     is_full: AtomicBool,
 }
 
@@ -59,14 +59,14 @@ async fn serve(stream: TcpStream, list: Arc<List>) -> Option<()> {
             list.arrivals
                 .lock()
                 .unwrap()
-                .push(Arrival { payload, headers });
+                .push(ServerMessage { payload, headers });
             "OK\n"
         };
         stream.write_all(answer.as_bytes()).await.ok()?;
     }
 }
 
-impl System for Server {
+impl SystemUnderTest for Server {
     const BINDING: &str = "list: '{topic}'";
     const REFUSAL: (&str, &str) = ("rejected", "NO such list");
     const UNACKNOWLEDGED: u64 = 0;
@@ -88,8 +88,8 @@ impl System for Server {
         )
     }
 
-    fn bad_message() -> Publish {
-        Publish::new("letters", "a")
+    fn bad_message() -> RawPublish {
+        RawPublish::new("letters", "a")
     }
 
     async fn kill(&mut self) {
@@ -105,7 +105,7 @@ impl System for Server {
         self.list.is_full.store(full, Ordering::SeqCst);
     }
 
-    async fn arrivals(&self) -> Vec<Arrival> {
+    async fn arrivals(&self) -> Vec<ServerMessage> {
         self.list.arrivals.lock().unwrap().clone()
     }
 

@@ -29,7 +29,9 @@ use tokio::sync::Mutex as AsyncMutex;
 use self::record::{LeaseRecord, RecordParseError};
 use self::volume::{LeaseFileError, LeaseFiles, ReplaceResult};
 use crate::observation::ObservedValue;
-use crate::store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
+use crate::store::{
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,
+};
 
 /// Pause before the next attempt, while another process replaces the record.
 const RETRY_DELAY: Duration = Duration::from_millis(5);
@@ -92,7 +94,7 @@ impl FileLease {
     }
 
     /// Runs `step` on a thread that may block. Runs it again while another process is in the way.
-    async fn attempt<T: Send + 'static, E: From<StoreFailure> + Send + 'static>(
+    async fn attempt<T: Send + 'static, E: From<LeaseStoreError> + Send + 'static>(
         &self,
         step: impl Fn(&FileLeaseShared) -> Result<Option<T>, E> + Clone + Send + 'static,
     ) -> Result<T, E> {
@@ -103,7 +105,7 @@ impl FileLease {
                 let _turn = turn;
                 step(&shared)
             });
-            let done = done.await.map_err(|error| StoreFailure::Unreachable {
+            let done = done.await.map_err(|error| LeaseStoreError::Unreachable {
                 store: self.to_string(),
                 why: format!("the thread of the request ended: {error}"),
             })?;
@@ -122,16 +124,19 @@ impl fmt::Display for FileLease {
 }
 
 impl LeaseStore for FileLease {
-    fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
+    fn acquire<'a>(
+        &'a self,
+        claim: &'a LeaseClaim,
+    ) -> BoxFuture<'a, Result<FencingToken, AcquireError>> {
         let claim = claim.clone();
         Box::pin(self.attempt(move |shared| shared.acquire(&claim)))
     }
 
     fn renew<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         let claim = claim.clone();
         Box::pin(self.attempt(move |shared| {
             shared.change(&claim, token, |held| LeaseRecord {
@@ -144,9 +149,9 @@ impl LeaseStore for FileLease {
 
     fn release<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         let claim = claim.clone();
         Box::pin(self.attempt(move |shared| {
             shared.change(&claim, token, |held| LeaseRecord {
@@ -159,7 +164,7 @@ impl LeaseStore for FileLease {
 
 /// Each step returns `None` if another process was in the way.
 impl FileLeaseShared {
-    fn acquire(&self, claim: &Claim) -> Result<Option<Token>, AcquireError> {
+    fn acquire(&self, claim: &LeaseClaim) -> Result<Option<FencingToken>, AcquireError> {
         let (bytes, record) = self.read(claim)?;
         let (unchanged, missing) = self.observe(record.as_ref());
         let token = match &record {
@@ -201,9 +206,9 @@ impl FileLeaseShared {
     /// The first token if there is no record, or the failure if it is too early to write one.
     fn first(
         &self,
-        claim: &Claim,
+        claim: &LeaseClaim,
         unchanged: Duration,
-    ) -> Result<Result<Token, StoreFailure>, StoreFailure> {
+    ) -> Result<Result<FencingToken, LeaseStoreError>, LeaseStoreError> {
         let never_was_one = self
             .volume
             .create_lock_file()
@@ -218,23 +223,26 @@ impl FileLeaseShared {
 
     fn change(
         &self,
-        claim: &Claim,
-        token: Token,
+        claim: &LeaseClaim,
+        token: FencingToken,
         change: impl FnOnce(LeaseRecord) -> LeaseRecord,
-    ) -> Result<Option<()>, TenureError> {
+    ) -> Result<Option<()>, RenewError> {
         let (bytes, record) = self.read(claim)?;
         let ours = record.filter(|r| r.held && r.owner == claim.owner && r.token == token);
-        let changed = change(ours.ok_or(TenureError::Lost)?);
+        let changed = change(ours.ok_or(RenewError::Lost)?);
         let done = self.replace(bytes.as_deref(), &changed, claim)?;
         Ok(done.then_some(()))
     }
 
-    fn read(&self, claim: &Claim) -> Result<(Option<Vec<u8>>, Option<LeaseRecord>), StoreFailure> {
+    fn read(
+        &self,
+        claim: &LeaseClaim,
+    ) -> Result<(Option<Vec<u8>>, Option<LeaseRecord>), LeaseStoreError> {
         let bytes = self.volume.read().map_err(|f| self.failure(f))?;
         let record = bytes.as_deref().map(LeaseRecord::parse).transpose();
         let record = record.map_err(|damage| self.damaged(&damage))?;
         match &record {
-            Some(record) if record.name != claim.name => Err(StoreFailure::Unusable {
+            Some(record) if record.name != claim.name => Err(LeaseStoreError::Unusable {
                 store: self.volume.record().display().to_string(),
                 why: format!("it is the lease {:?}, not {:?}", record.name, claim.name),
                 remedy: "use a separate file for each lease".to_owned(),
@@ -247,8 +255,8 @@ impl FileLeaseShared {
         &self,
         expected: Option<&[u8]>,
         record: &LeaseRecord,
-        claim: &Claim,
-    ) -> Result<bool, StoreFailure> {
+        claim: &LeaseClaim,
+    ) -> Result<bool, LeaseStoreError> {
         let replaced = self
             .volume
             .replace(expected, &record.to_text(), claim.owner.boot());
@@ -262,8 +270,8 @@ impl FileLeaseShared {
         Ok(replaced == ReplaceResult::Done)
     }
 
-    fn missing(&self, remaining: Duration) -> StoreFailure {
-        StoreFailure::Unreachable {
+    fn missing(&self, remaining: Duration) -> LeaseStoreError {
+        LeaseStoreError::Unreachable {
             store: self.volume.record().display().to_string(),
             why: format!(
                 "the file was removed; it is written again in {:.1} s, when a holder that still \
@@ -273,17 +281,17 @@ impl FileLeaseShared {
         }
     }
 
-    fn locked(&self) -> StoreFailure {
+    fn locked(&self) -> LeaseStoreError {
         let lock = self.volume.lock().display();
-        StoreFailure::Unusable {
+        LeaseStoreError::Unusable {
             store: self.volume.record().display().to_string(),
             why: format!("another process holds {lock} and does not release it; it may be halted"),
             remedy: format!("find the process with `fuser {lock}`, and resume or kill it"),
         }
     }
 
-    fn damaged(&self, damage: &RecordParseError) -> StoreFailure {
-        StoreFailure::Unusable {
+    fn damaged(&self, damage: &RecordParseError) -> LeaseStoreError {
+        LeaseStoreError::Unusable {
             store: self.volume.record().display().to_string(),
             why: format!("the file is damaged: {damage}"),
             remedy: "remove the file, but not its .lock; a replica can get the lease again after \
@@ -292,7 +300,7 @@ impl FileLeaseShared {
         }
     }
 
-    fn failure(&self, failure: LeaseFileError) -> StoreFailure {
+    fn failure(&self, failure: LeaseFileError) -> LeaseStoreError {
         let LeaseFileError { step, path, error } = failure;
         let store = self.volume.record().display().to_string();
         let why = format!("cannot {step} {}: {error}", path.display());
@@ -312,9 +320,9 @@ impl FileLeaseShared {
             }
             io::ErrorKind::IsADirectory => "set the path to a file, not a folder".to_owned(),
             io::ErrorKind::Unsupported => "use a file system that supports flock".to_owned(),
-            _ => return StoreFailure::Unreachable { store, why },
+            _ => return LeaseStoreError::Unreachable { store, why },
         };
-        StoreFailure::Unusable { store, why, remedy }
+        LeaseStoreError::Unusable { store, why, remedy }
     }
 }
 
@@ -322,12 +330,12 @@ impl FileLeaseShared {
 /// has not changed.
 fn next_token(
     record: &LeaseRecord,
-    claim: &Claim,
+    claim: &LeaseClaim,
     unchanged: Duration,
-) -> Result<Token, AcquireError> {
+) -> Result<FencingToken, AcquireError> {
     let remaining = record.ttl.saturating_sub(unchanged);
     if record.held && record.owner != claim.owner && !remaining.is_zero() {
-        return Err(AcquireError::Held(Holder {
+        return Err(AcquireError::Held(CurrentHolder {
             owner: record.owner.clone(),
             token: record.token,
             remaining,

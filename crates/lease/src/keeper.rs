@@ -13,8 +13,10 @@ use tokio_util::sync::CancellationToken;
 
 use self::log::KeeperLog;
 use crate::state::{LeaseRequest, LeaseResponse, LeaseState};
-use crate::store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
-use crate::{LeaseSettings, Owner};
+use crate::store::{
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,
+};
+use crate::{LeaseOwner, LeaseSettings};
 
 /// The longest time for giving the lease back, however long `step_down_grace` is.
 const MAX_RELEASE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -25,12 +27,12 @@ pub enum Role {
     /// The replica holds the lease and may connect its exclusive sessions.
     Active {
         /// The number of its term.
-        token: Token,
+        token: FencingToken,
     },
     /// The replica waits for the lease.
     Standby {
         /// The replica that holds the lease, if known.
-        holder: Option<Holder>,
+        holder: Option<CurrentHolder>,
     },
 }
 
@@ -58,17 +60,17 @@ struct KeeperStatus {
 /// Acquires a lease as soon as it is free, renews it in time, and tells the sessions what they may
 /// do.
 ///
-/// The task ends with [`Keeper::release`], or when the keeper is dropped. After a drop, the lease
-/// stays held until it runs out.
+/// The task ends with [`LeaseKeeper::release`], or when the keeper is dropped. After a drop, the
+/// lease stays held until it runs out.
 #[derive(Debug)]
-pub struct Keeper {
+pub struct LeaseKeeper {
     status: watch::Receiver<KeeperStatus>,
     stop: CancellationToken,
     task: AbortHandle,
     clock: Arc<dyn Clock>,
 }
 
-impl Keeper {
+impl LeaseKeeper {
     /// Starts to keep the lease `name` for `owner`. The sessions that ask this keeper have to use
     /// the same clock.
     ///
@@ -77,7 +79,7 @@ impl Keeper {
     pub fn start(
         store: Arc<dyn LeaseStore>,
         name: Name,
-        owner: Owner,
+        owner: LeaseOwner,
         settings: LeaseSettings,
         clock: Arc<dyn Clock>,
     ) -> Arc<Self> {
@@ -88,10 +90,10 @@ impl Keeper {
     ///
     /// # Panics
     /// Outside of a tokio runtime.
-    pub fn start_silently(
+    pub fn start_without_logging(
         store: Arc<dyn LeaseStore>,
         name: Name,
-        owner: Owner,
+        owner: LeaseOwner,
         settings: LeaseSettings,
         clock: Arc<dyn Clock>,
     ) -> Arc<Self> {
@@ -101,7 +103,7 @@ impl Keeper {
     fn begin(
         store: Arc<dyn LeaseStore>,
         name: Name,
-        owner: Owner,
+        owner: LeaseOwner,
         settings: LeaseSettings,
         clock: Arc<dyn Clock>,
         silent: bool,
@@ -111,7 +113,7 @@ impl Keeper {
         let stop = CancellationToken::new();
         let keeping = KeeperTask {
             log: KeeperLog::new(&name, &owner, silent),
-            claim: Claim {
+            claim: LeaseClaim {
                 name,
                 owner,
                 ttl: settings.lease_ttl(),
@@ -171,7 +173,7 @@ impl Keeper {
     }
 }
 
-impl Permit for Keeper {
+impl Permit for LeaseKeeper {
     fn now(&self) -> Permission {
         let permission = self.status.borrow().permission;
         if self.has_expired(permission) {
@@ -200,7 +202,7 @@ impl Permit for Keeper {
     }
 }
 
-impl Drop for Keeper {
+impl Drop for LeaseKeeper {
     fn drop(&mut self) {
         self.task.abort();
     }
@@ -217,7 +219,7 @@ fn status_of(state: &LeaseState) -> KeeperStatus {
 /// The state of the task.
 struct KeeperTask {
     store: Arc<dyn LeaseStore>,
-    claim: Claim,
+    claim: LeaseClaim,
     settings: LeaseSettings,
     clock: Arc<dyn Clock>,
     state: LeaseState,
@@ -274,7 +276,7 @@ impl KeeperTask {
     }
 
     fn ended_by_panic(&self, request: LeaseRequest, error: &JoinError) -> LeaseResponse {
-        let failure = StoreFailure::Unusable {
+        let failure = LeaseStoreError::Unusable {
             store: self.store.to_string(),
             why: format!("a bug in the bridge ended the request: {error}"),
             remedy: "please report it".to_owned(),
@@ -335,7 +337,7 @@ impl KeeperTask {
 
 async fn send_request(
     store: Arc<dyn LeaseStore>,
-    claim: Claim,
+    claim: LeaseClaim,
     request: LeaseRequest,
     timeout: Duration,
 ) -> LeaseResponse {
@@ -347,13 +349,13 @@ async fn send_request(
         }
         LeaseRequest::Renew(token) => {
             let result = tokio::time::timeout(timeout, store.renew(&claim, token)).await;
-            LeaseResponse::Renewed(result.unwrap_or_else(|_| Err(TenureError::Store(late()))))
+            LeaseResponse::Renewed(result.unwrap_or_else(|_| Err(RenewError::Store(late()))))
         }
     }
 }
 
-fn timed_out(store: &dyn LeaseStore, after: Duration) -> StoreFailure {
-    StoreFailure::TimedOut {
+fn timed_out(store: &dyn LeaseStore, after: Duration) -> LeaseStoreError {
+    LeaseStoreError::TimedOut {
         store: store.to_string(),
         after,
     }

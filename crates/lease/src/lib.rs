@@ -2,7 +2,7 @@
 //!
 //! Only the replica that holds the lease may connect the exclusive sessions. [`LeaseStore`] is the
 //! contract of a place that stores leases; [`FileLease`] and [`PostgresLease`] implement it. A
-//! [`Keeper`] acquires the lease, renews it and gives it back. It is also the
+//! [`LeaseKeeper`] acquires the lease, renews it and gives it back. It is also the
 //! [`Permit`](bridge_core::Permit) that an exclusive session asks before it connects and before
 //! each write (I18).
 //!
@@ -12,15 +12,15 @@
 //! ```
 //! use std::sync::Arc;
 //! use bridge_core::{Clock, Name, Permission, Permit, SystemClock};
-//! use bridge_lease::{FileLease, Keeper, LeaseSettings, Owner};
+//! use bridge_lease::{FileLease, LeaseKeeper, LeaseSettings, LeaseOwner};
 //!
 //! # let folder = tempfile::tempdir()?;
 //! # let path = folder.path().join("lease");
 //! # tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
 //! let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
 //! let store = Arc::new(FileLease::new(path, Arc::clone(&clock)));
-//! let (name, owner) = (Name::parse("plant-7")?, Owner::new("bridge-0")?);
-//! let keeper = Keeper::start(store, name, owner, LeaseSettings::default(), Arc::clone(&clock));
+//! let (name, owner) = (Name::parse("plant-7")?, LeaseOwner::new("bridge-0")?);
+//! let keeper = LeaseKeeper::start(store, name, owner, LeaseSettings::default(), Arc::clone(&clock));
 //!
 //! let permission = keeper.changed(Permission::Withheld).await;
 //! assert!(permission.to_connect(clock.monotonic()).is_some());
@@ -41,8 +41,10 @@ mod state;
 mod store;
 
 pub use file::FileLease;
-pub use keeper::{Keeper, LeaseStats, Role};
-pub use owner::{InvalidOwner, Owner};
+pub use keeper::{LeaseKeeper, LeaseStats, Role};
+pub use owner::{InvalidOwner, LeaseOwner};
 pub use postgres::PostgresLease;
-pub use settings::{InvalidSettings, LeaseSettings};
-pub use store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
+pub use settings::{InvalidLeaseSettings, LeaseSettings};
+pub use store::{
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,
+};

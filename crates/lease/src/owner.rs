@@ -9,7 +9,7 @@ use uuid::Uuid;
 /// The name of the replica is for people. The boot id distinguishes two owners: each process
 /// creates its own. So a second process with a copied `instance_id` is a second owner.
 #[derive(Clone, PartialEq, Eq, Hash)]
-pub struct Owner {
+pub struct LeaseOwner {
     instance: String,
     boot: Uuid,
 }
@@ -20,7 +20,7 @@ pub enum InvalidOwner {
     /// The name is empty.
     #[error("this replica has no name: set instance_id, or give the host a name")]
     Empty,
-    /// The name has more than [`Owner::LONGEST`] bytes.
+    /// The name has more than [`LeaseOwner::LONGEST`] bytes.
     #[error(
         "the name of this replica has {0} bytes, and may have at most 253: \
          set a shorter instance_id"
@@ -34,7 +34,7 @@ pub enum InvalidOwner {
     NotOneLine(String),
 }
 
-impl Owner {
+impl LeaseOwner {
     /// The longest name in bytes, which is that of a host name.
     pub const LONGEST: usize = 253;
 
@@ -73,14 +73,14 @@ impl Owner {
     }
 }
 
-impl fmt::Display for Owner {
+impl fmt::Display for LeaseOwner {
     /// `plant-7-0 (boot 019ad4a2-…)`
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} (boot {})", self.instance, self.boot)
     }
 }
 
-impl fmt::Debug for Owner {
+impl fmt::Debug for LeaseOwner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn two_processes_with_one_instance_id_are_two_owners() {
-        let (a, b) = (Owner::new("plant-7"), Owner::new("plant-7"));
+        let (a, b) = (LeaseOwner::new("plant-7"), LeaseOwner::new("plant-7"));
         assert_ne!(a.unwrap(), b.unwrap());
     }
 
@@ -104,9 +104,9 @@ mod tests {
             (" a".to_owned(), "correct instance_id"),
             ("a".repeat(254), "set a shorter instance_id"),
         ] {
-            let error = Owner::new(name).unwrap_err().to_string();
+            let error = LeaseOwner::new(name).unwrap_err().to_string();
             assert!(error.contains(remedy), "{error}");
         }
-        assert!(Owner::new("a".repeat(253)).is_ok());
+        assert!(LeaseOwner::new("a".repeat(253)).is_ok());
     }
 }

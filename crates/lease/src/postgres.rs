@@ -23,9 +23,11 @@ use tokio_postgres::Row;
 use tokio_postgres::types::{ToSql, Type};
 use uuid::Uuid;
 
-use crate::Owner;
+use crate::LeaseOwner;
 use crate::observation::ObservedValue;
-use crate::store::{AcquireError, Claim, Holder, LeaseStore, StoreFailure, TenureError, Token};
+use crate::store::{
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,
+};
 
 /// The leases in the table `bridge_lease` of one database. The store creates the table if it is
 /// missing.
@@ -38,7 +40,7 @@ pub struct PostgresLease {
     connection: Arc<Mutex<Option<Connection>>>,
     observed: Mutex<ObservedRow>,
     /// A lease that nobody has held yet if the first connection of this store creates the table.
-    beside: Mutex<Option<Claim>>,
+    beside: Mutex<Option<LeaseClaim>>,
 }
 
 /// The row as it was last seen.
@@ -77,7 +79,7 @@ impl PostgresLease {
     /// For another lease in the same database, over the same connection. So only one of them should
     /// be used at a time. It does not rely on the clock of the database: a lease that its holder has
     /// not given back is observed for its whole `ttl` first.
-    pub fn another(&self) -> Self {
+    pub fn with_same_connection(&self) -> Self {
         let lease = Self {
             connector: self.connector.clone(),
             clock: self.clock.clone(),
@@ -101,7 +103,7 @@ impl PostgresLease {
     pub fn new_lease(
         settings: PostgresSettings,
         clock: Arc<dyn Clock>,
-        beside: Option<Claim>,
+        beside: Option<LeaseClaim>,
     ) -> Self {
         let mut lease = Self::new(settings, clock);
         lease.beside = Mutex::new(beside);
@@ -115,7 +117,7 @@ impl PostgresLease {
     ///
     /// Fails if the database is unreachable or the statement fails. It is not an error if the lease
     /// is held or has no row.
-    pub async fn clear(&self, name: &Name) -> Result<(), StoreFailure> {
+    pub async fn clear(&self, name: &Name) -> Result<(), LeaseStoreError> {
         let name = name.as_str();
         let parameters: [(&(dyn ToSql + Sync), Type); 1] = [(&name, Type::TEXT)];
         let ttl = Duration::from_secs(15);
@@ -127,9 +129,9 @@ impl PostgresLease {
     ///
     /// # Errors
     ///
-    /// Returns [`TenureError::Lost`] if the caller does not hold the lease with `token` any more,
-    /// or [`TenureError::Store`] if the database is unreachable or the statement fails.
-    pub async fn forget(&self, claim: &Claim, token: Token) -> Result<(), TenureError> {
+    /// Returns [`RenewError::Lost`] if the caller does not hold the lease with `token` any more,
+    /// or [`RenewError::Store`] if the database is unreachable or the statement fails.
+    pub async fn forget(&self, claim: &LeaseClaim, token: FencingToken) -> Result<(), RenewError> {
         self.change(claim, statements::FORGET, token, false).await
     }
 
@@ -138,8 +140,8 @@ impl PostgresLease {
     async fn connection(
         &self,
         ttl: Duration,
-        first: Option<&Claim>,
-    ) -> Result<Connection, StoreFailure> {
+        first: Option<&LeaseClaim>,
+    ) -> Result<Connection, LeaseStoreError> {
         let kept = {
             let kept = self.connection.lock();
             kept.unwrap_or_else(PoisonError::into_inner).take()
@@ -155,7 +157,7 @@ impl PostgresLease {
         Ok(connection)
     }
 
-    fn beside(&self) -> MutexGuard<'_, Option<Claim>> {
+    fn beside(&self) -> MutexGuard<'_, Option<LeaseClaim>> {
         self.beside.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -167,10 +169,10 @@ impl PostgresLease {
     async fn rows(
         &self,
         ttl: Duration,
-        first: Option<&Claim>,
+        first: Option<&LeaseClaim>,
         statement: &str,
         parameters: &[(&(dyn ToSql + Sync), Type)],
-    ) -> Result<Vec<Row>, StoreFailure> {
+    ) -> Result<Vec<Row>, LeaseStoreError> {
         let connection = self.connection(ttl, first).await?;
         let rows = connection.query_typed(statement, parameters).await;
         // After an error, use a new connection: this server may no longer be the primary.
@@ -182,14 +184,14 @@ impl PostgresLease {
     /// Runs a statement that changes one row, or no row if the term has ended.
     async fn change(
         &self,
-        claim: &Claim,
+        claim: &LeaseClaim,
         statement: &str,
-        token: Token,
+        token: FencingToken,
         with_ttl: bool,
-    ) -> Result<(), TenureError> {
+    ) -> Result<(), RenewError> {
         let (boot, ttl_ms) = (claim.owner.boot().to_string(), millis(claim.ttl));
         let Ok(token) = i64::try_from(token) else {
-            return Err(TenureError::Lost);
+            return Err(RenewError::Lost);
         };
         let name = claim.name.as_str();
         let mut parameters: Vec<(&(dyn ToSql + Sync), Type)> = vec![
@@ -203,12 +205,12 @@ impl PostgresLease {
         let statement = format!("{statement} RETURNING token");
         let rows = self.rows(claim.ttl, None, &statement, &parameters).await?;
         if rows.is_empty() {
-            return Err(TenureError::Lost);
+            return Err(RenewError::Lost);
         }
         Ok(())
     }
 
-    async fn take(&self, claim: &Claim) -> Result<Token, AcquireError> {
+    async fn take(&self, claim: &LeaseClaim) -> Result<FencingToken, AcquireError> {
         loop {
             if let Some(token) = self.try_take(claim).await? {
                 return Ok(token);
@@ -217,7 +219,7 @@ impl PostgresLease {
     }
 
     /// Returns `None` if another replica has just inserted the row. The next look sees this row.
-    async fn try_take(&self, claim: &Claim) -> Result<Option<Token>, AcquireError> {
+    async fn try_take(&self, claim: &LeaseClaim) -> Result<Option<FencingToken>, AcquireError> {
         let RowCheck {
             first,
             version,
@@ -283,7 +285,7 @@ impl PostgresLease {
     }
 
     /// Reads the holder from a row of another owner, and remembers the version of the row.
-    fn held(&self, claim: &Claim, row: &Row) -> Result<AcquireError, StoreFailure> {
+    fn held(&self, claim: &LeaseClaim, row: &Row) -> Result<AcquireError, LeaseStoreError> {
         let token: Option<i64> = self.column(row, "token")?;
         let now = self.clock.monotonic();
         let mut seen = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
@@ -293,7 +295,7 @@ impl PostgresLease {
                 seen.needed = claim.ttl;
             }
             let unchanged = seen.version.unchanged_for(None, now);
-            return Ok(AcquireError::Store(StoreFailure::Unreachable {
+            return Ok(AcquireError::Store(LeaseStoreError::Unreachable {
                 store: self.to_string(),
                 why: format!(
                     "the lease has no row; it is written in {:.1} s, when a holder whose row \
@@ -318,8 +320,8 @@ impl PostgresLease {
         let boot: String = self.column(row, "boot")?;
         let boot =
             Uuid::try_parse(&boot).map_err(|_| self.unexpected_row("the boot id is not a UUID"))?;
-        let owner = Owner::of(self.column(row, "owner")?, boot);
-        Ok(AcquireError::Held(Holder {
+        let owner = LeaseOwner::of(self.column(row, "owner")?, boot);
+        Ok(AcquireError::Held(CurrentHolder {
             owner: owner.map_err(|error| self.unexpected_row(&error.to_string()))?,
             token: u64::try_from(token)
                 .map_err(|_| self.unexpected_row("the token is negative"))?,
@@ -331,16 +333,16 @@ impl PostgresLease {
         &self,
         row: &'a Row,
         name: &str,
-    ) -> Result<T, StoreFailure> {
+    ) -> Result<T, LeaseStoreError> {
         row.try_get(name).map_err(|error| self.failure(&error))
     }
 
-    fn failure(&self, error: &tokio_postgres::Error) -> StoreFailure {
+    fn failure(&self, error: &tokio_postgres::Error) -> LeaseStoreError {
         session::failure(&self.to_string(), error)
     }
 
-    fn unexpected_row(&self, why: &str) -> StoreFailure {
-        StoreFailure::Unusable {
+    fn unexpected_row(&self, why: &str) -> LeaseStoreError {
+        LeaseStoreError::Unusable {
             store: self.to_string(),
             why: format!("the row of the lease is damaged: {why}"),
             remedy: "delete the row; a replica can get the lease again after lease_ttl".to_owned(),
@@ -363,35 +365,38 @@ impl fmt::Debug for PostgresLease {
 }
 
 impl LeaseStore for PostgresLease {
-    fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
+    fn acquire<'a>(
+        &'a self,
+        claim: &'a LeaseClaim,
+    ) -> BoxFuture<'a, Result<FencingToken, AcquireError>> {
         Box::pin(self.take(claim))
     }
 
     fn renew<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(self.change(claim, statements::RENEW, token, true))
     }
 
     fn release<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(self.change(claim, statements::RELEASE, token, false))
     }
 
     fn delete<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(self.forget(claim, token))
     }
 
-    fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), StoreFailure>> {
+    fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), LeaseStoreError>> {
         Box::pin(self.clear(name))
     }
 }

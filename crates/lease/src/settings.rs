@@ -24,7 +24,7 @@ const MAX_PRINTED_DURATION: Duration = Duration::from_secs(24 * 3_600);
 
 /// Why the times of a lease do not work.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum InvalidSettings {
+pub enum InvalidLeaseSettings {
     /// Shorter than what a scheduler and a disk can keep to.
     #[error(
         "{field} is {is:?}, but must be at least {:?}",
@@ -92,39 +92,40 @@ impl LeaseSettings {
     ///
     /// # Errors
     ///
-    /// - [`InvalidSettings::TooShort`] if a time is below [`Self::SHORTEST`].
-    /// - [`InvalidSettings::TooLong`] if `lease_ttl` is above [`Self::LONGEST`].
-    /// - [`InvalidSettings::DoNotFit`] if two renewal intervals and the grace exceed `lease_ttl`.
-    /// - [`InvalidSettings::GraceTooSmall`] if the grace is less than 1 % of `lease_ttl`.
+    /// - [`InvalidLeaseSettings::TooShort`] if a time is below [`Self::SHORTEST`].
+    /// - [`InvalidLeaseSettings::TooLong`] if `lease_ttl` is above [`Self::LONGEST`].
+    /// - [`InvalidLeaseSettings::DoNotFit`] if two renewal intervals and the grace exceed
+    ///   `lease_ttl`.
+    /// - [`InvalidLeaseSettings::GraceTooSmall`] if the grace is less than 1 % of `lease_ttl`.
     pub fn new(
         lease_ttl: Duration,
         renew_interval: Duration,
         step_down_grace: Duration,
-    ) -> Result<Self, InvalidSettings> {
+    ) -> Result<Self, InvalidLeaseSettings> {
         for (field, is) in [
             ("lease_ttl", lease_ttl),
             ("renew_interval", renew_interval),
             ("step_down_grace", step_down_grace),
         ] {
             if is < Self::SHORTEST {
-                return Err(InvalidSettings::TooShort { field, is });
+                return Err(InvalidLeaseSettings::TooShort { field, is });
             }
         }
         if lease_ttl > Self::LONGEST {
-            return Err(InvalidSettings::TooLong(lease_ttl));
+            return Err(InvalidLeaseSettings::TooLong(lease_ttl));
         }
         let needed = renew_interval
             .saturating_mul(2)
             .saturating_add(step_down_grace);
         if needed > lease_ttl {
-            return Err(InvalidSettings::DoNotFit {
+            return Err(InvalidLeaseSettings::DoNotFit {
                 lease_ttl,
                 renew_interval: renew_interval.min(MAX_PRINTED_DURATION),
                 step_down_grace: step_down_grace.min(MAX_PRINTED_DURATION),
             });
         }
         if step_down_grace < lease_ttl / 100 {
-            return Err(InvalidSettings::GraceTooSmall {
+            return Err(InvalidLeaseSettings::GraceTooSmall {
                 lease_ttl,
                 step_down_grace,
             });
@@ -208,7 +209,7 @@ impl Default for LeaseSettings {
 mod tests {
     use super::*;
 
-    fn new(ttl: u64, renew: u64, grace: u64) -> Result<LeaseSettings, InvalidSettings> {
+    fn new(ttl: u64, renew: u64, grace: u64) -> Result<LeaseSettings, InvalidLeaseSettings> {
         let [ttl, renew, grace] = [ttl, renew, grace].map(Duration::from_millis);
         LeaseSettings::new(ttl, renew, grace)
     }

@@ -18,14 +18,14 @@ use std::time::Duration;
 
 use bridge_core::Permission;
 
-use crate::store::{AcquireError, Holder, TenureError, Token};
+use crate::store::{AcquireError, CurrentHolder, FencingToken, RenewError};
 use crate::{LeaseSettings, LeaseStats, Role};
 
 /// A request to the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum LeaseRequest {
     Acquire,
-    Renew(Token),
+    Renew(FencingToken),
 }
 
 /// A request, and how long to wait for the answer.
@@ -38,8 +38,8 @@ pub(crate) struct TimedRequest {
 /// The answer of the store to a request.
 #[derive(Debug, Clone)]
 pub(crate) enum LeaseResponse {
-    Acquired(Result<Token, AcquireError>),
-    Renewed(Result<(), TenureError>),
+    Acquired(Result<FencingToken, AcquireError>),
+    Renewed(Result<(), RenewError>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,12 +48,12 @@ enum LeasePhase {
     Standby { try_at: Duration },
     /// This replica holds the lease for one `ttl` from `sent`.
     Active {
-        token: Token,
+        token: FencingToken,
         sent: Duration,
         renew_at: Duration,
     },
     /// The lease was not renewed in time: the sessions are closing.
-    SteppingDown { token: Token, sent: Duration },
+    SteppingDown { token: FencingToken, sent: Duration },
 }
 
 /// The state of the lease from the view of one replica.
@@ -63,7 +63,7 @@ pub(crate) struct LeaseState {
     phase: LeasePhase,
     /// When the unanswered request was sent, if there is one.
     in_flight: Option<Duration>,
-    holder: Option<Holder>,
+    holder: Option<CurrentHolder>,
     stats: LeaseStats,
 }
 
@@ -140,7 +140,7 @@ impl LeaseState {
 
     fn acquired(
         &mut self,
-        result: Result<Token, AcquireError>,
+        result: Result<FencingToken, AcquireError>,
         sent: Duration,
         now: Duration,
         spread: f64,
@@ -177,28 +177,28 @@ impl LeaseState {
 
     fn renewed(
         &mut self,
-        result: Result<(), TenureError>,
+        result: Result<(), RenewError>,
         was_sent: Duration,
         now: Duration,
         spread: f64,
     ) {
         if let Err(error) = &result {
             self.stats.renew_failures += 1;
-            self.stats.store_errors += u64::from(matches!(error, TenureError::Store(_)));
+            self.stats.store_errors += u64::from(matches!(error, RenewError::Store(_)));
         }
         match (&mut self.phase, result) {
             (LeasePhase::Active { sent, renew_at, .. }, Ok(())) => {
                 *sent = was_sent;
                 *renew_at = was_sent + self.settings.renew_interval();
             }
-            (LeasePhase::Active { renew_at, .. }, Err(TenureError::Store(_))) => {
+            (LeasePhase::Active { renew_at, .. }, Err(RenewError::Store(_))) => {
                 *renew_at = now + self.settings.retry_interval().mul_f64(spread);
             }
-            (LeasePhase::Active { .. }, Err(TenureError::Lost)) => {
+            (LeasePhase::Active { .. }, Err(RenewError::Lost)) => {
                 self.stats.lost += 1;
                 self.phase = LeasePhase::Standby { try_at: now };
             }
-            (LeasePhase::SteppingDown { .. }, Err(TenureError::Lost)) => {
+            (LeasePhase::SteppingDown { .. }, Err(RenewError::Lost)) => {
                 self.phase = LeasePhase::Standby { try_at: now };
             }
             // The answer came too late: the sessions are closing, or have closed.
@@ -256,7 +256,7 @@ impl LeaseState {
     }
 
     /// The term that the store may still record for this replica.
-    pub(crate) fn token(&self) -> Option<Token> {
+    pub(crate) fn token(&self) -> Option<FencingToken> {
         match self.phase {
             LeasePhase::Standby { .. } => None,
             LeasePhase::Active { token, .. } | LeasePhase::SteppingDown { token, .. } => {

@@ -5,35 +5,35 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name};
 
-use crate::Owner;
+use crate::LeaseOwner;
 
 /// A request for a lease: which lease, for which owner, and for how long.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Claim {
+pub struct LeaseClaim {
     /// The lease. Replicas that must not be active together ask for the same lease.
     pub name: Name,
     /// The owner that asks.
-    pub owner: Owner,
+    pub owner: LeaseOwner,
     /// How long the lease is held, from the moment at which the store has received the request.
     pub ttl: Duration,
 }
 
 /// The number of a term. A term is the time for which one owner holds the lease; each term
 /// has a greater number than the one before, also if the owner is the same.
-pub type Token = u64;
+pub type FencingToken = u64;
 
 /// The holder of a lease, as far as a store can tell.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Holder {
+pub struct CurrentHolder {
     /// The owner.
-    pub owner: Owner,
+    pub owner: LeaseOwner,
     /// The number of its term.
-    pub token: Token,
+    pub token: FencingToken,
     /// The time after which another owner can take the lease, unless it is renewed.
     pub remaining: Duration,
 }
 
-impl fmt::Display for Holder {
+impl fmt::Display for CurrentHolder {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {
             owner,
@@ -53,27 +53,27 @@ impl fmt::Display for Holder {
 pub enum AcquireError {
     /// Another owner holds the lease.
     #[error("{0}")]
-    Held(Holder),
+    Held(CurrentHolder),
     /// The store failed, so the state of the lease is unknown.
     #[error(transparent)]
-    Store(#[from] StoreFailure),
+    Store(#[from] LeaseStoreError),
 }
 
 /// Why a lease was not renewed or released.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum TenureError {
+pub enum RenewError {
     /// The store says that this term has ended. Another owner may hold the lease.
     #[error("the lease is lost: another replica may hold it")]
     Lost,
     /// The store failed, so the state of the lease is unknown.
     #[error(transparent)]
-    Store(#[from] StoreFailure),
+    Store(#[from] LeaseStoreError),
 }
 
 /// The store did not answer, or could not carry out the request. It is unknown whether the request
 /// has taken effect. The caller may retry after any of these failures.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum StoreFailure {
+pub enum LeaseStoreError {
     /// The store may work again without help.
     #[error("cannot reach the lease in {store}: {why}")]
     Unreachable {
@@ -128,33 +128,36 @@ pub enum StoreFailure {
 /// The `Display` output names the store in logs, without secrets.
 pub trait LeaseStore: Send + Sync + fmt::Debug + fmt::Display {
     /// Acquires the lease and begins a new term.
-    fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>>;
+    fn acquire<'a>(
+        &'a self,
+        claim: &'a LeaseClaim,
+    ) -> BoxFuture<'a, Result<FencingToken, AcquireError>>;
 
     /// Extends a term to `ttl` from the call.
     fn renew<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>>;
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>>;
 
     /// Ends a term, so that another owner can acquire the lease at once.
     fn release<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>>;
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>>;
 
     /// Ends a term of a lease that nobody needs any more, and deletes the lease if the store can.
     fn delete<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         self.release(claim, token)
     }
 
     /// Deletes a lease that nobody holds or needs any more, if the store can.
-    fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), StoreFailure>> {
+    fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), LeaseStoreError>> {
         let _ = name;
         Box::pin(async { Ok(()) })
     }

@@ -1,7 +1,7 @@
 //! Random messages for property tests, and their conversion to the types of the testkit.
 
 use bridge_core::{Message, PayloadFormat, Properties, QoS, Topic, TopicFilter};
-use bridge_testkit::codec::{self, Property};
+use bridge_testkit::codec::{self, RawProperty};
 use bytes::Bytes;
 use proptest::collection::vec;
 use proptest::option;
@@ -84,27 +84,27 @@ pub(crate) fn supported_part(protocol: Protocol, message: &Message) -> Message {
     message
 }
 
-pub(crate) const fn testkit_protocol(protocol: Protocol) -> codec::Protocol {
+pub(crate) const fn testkit_protocol(protocol: Protocol) -> codec::ProtocolLevel {
     match protocol {
-        Protocol::V5 => codec::Protocol::V5,
-        Protocol::V311 => codec::Protocol::V311,
+        Protocol::V5 => codec::ProtocolLevel::V5,
+        Protocol::V311 => codec::ProtocolLevel::V311,
     }
 }
 
 /// The PUBLISH that carries the message.
-pub(crate) fn publish(message: &Message, packet_id: u16) -> codec::Publish {
+pub(crate) fn publish(message: &Message, packet_id: u16) -> codec::RawPublish {
     let from = message.properties.clone();
     let mut properties = Vec::new();
     properties.extend(
         from.payload_format
-            .map(|format| Property::PayloadFormat(format as u8)),
+            .map(|format| RawProperty::PayloadFormat(format as u8)),
     );
-    properties.extend(from.message_expiry.map(Property::MessageExpiry));
-    properties.extend(from.content_type.map(Property::ContentType));
-    properties.extend(from.response_topic.map(Property::ResponseTopic));
-    properties.extend(from.correlation_data.map(Property::CorrelationData));
-    properties.extend(from.user_properties.into_iter().map(Property::User));
-    codec::Publish {
+    properties.extend(from.message_expiry.map(RawProperty::MessageExpiry));
+    properties.extend(from.content_type.map(RawProperty::ContentType));
+    properties.extend(from.response_topic.map(RawProperty::ResponseTopic));
+    properties.extend(from.correlation_data.map(RawProperty::CorrelationData));
+    properties.extend(from.user_properties.into_iter().map(RawProperty::User));
+    codec::RawPublish {
         topic: message.topic.as_str().to_owned(),
         payload: message.payload.clone(),
         qos: message.qos as u8,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{Message, QoS, ReasonCode, Subscription};
 
-use crate::inbound::{AckDecision, AckScope, ArrivalKind, InboundPublish, InboundState, Ticket};
+use crate::inbound::{AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState};
 use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
 use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState};
 use crate::output::OutputBuffer;
@@ -76,11 +76,11 @@ enum ConnectionPhase {
 #[derive(Debug)]
 pub enum ClientEvent<C> {
     /// The broker has accepted the connection.
-    Connected(Box<Welcome>),
+    Connected(Box<ConnectionParams>),
     /// The broker has refused the connection.
     Refused(Box<ConnAck>),
     /// A message has arrived. Without a ticket it needs no acknowledgement.
-    Message(Publish, Option<Ticket>),
+    Message(Publish, Option<AckTicket>),
     /// The broker has repeated a message that was already handed out. It must not be handed out
     /// again.
     Duplicate,
@@ -100,7 +100,7 @@ pub enum ClientEvent<C> {
 
 /// The parameters of a new connection.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Welcome {
+pub struct ConnectionParams {
     /// The CONNACK.
     pub connack: ConnAck,
     /// How many messages may be unanswered.
@@ -463,7 +463,7 @@ impl<C> Client<C> {
         }
     }
 
-    fn on_connack(&mut self, connack: ConnAck, follows: bool, now: Duration) -> Welcome {
+    fn on_connack(&mut self, connack: ConnAck, follows: bool, now: Duration) -> ConnectionParams {
         (self.phase, self.connected_at) = (ConnectionPhase::Up, now);
         let resumed = connack.session_present && follows;
         let repeats_all = connack.session_present && (!resumed || self.inbound.any_left());
@@ -481,7 +481,7 @@ impl<C> Client<C> {
         }
         let window = self.window.min(connack.receive_maximum).max(1);
         self.outbound.limit(window);
-        Welcome {
+        ConnectionParams {
             connack,
             window,
             repeats_all,
@@ -535,7 +535,7 @@ impl<C> Client<C> {
 
     /// Reports that a received message was settled or left. Acknowledgements are sent in the order
     /// in which the messages arrived, MQTT 5 §4.6.
-    pub fn settle(&mut self, ticket: Ticket, given: AckDecision, now: Duration) -> AckScope {
+    pub fn settle(&mut self, ticket: AckTicket, given: AckDecision, now: Duration) -> AckScope {
         let concern = self.inbound.settle(ticket, given);
         self.send_due_acks(now);
         concern

@@ -8,8 +8,8 @@ use bridge_core::{Message, QoS, Subscription, Topic, TopicFilter};
 use bytes::BytesMut;
 
 use crate::{
-    AckDecision, Client, ClientEvent, Connect, Decoder, OutputBuffer, Protocol, PublishResult,
-    Ticket,
+    AckDecision, AckTicket, Client, ClientEvent, Connect, Decoder, OutputBuffer, Protocol,
+    PublishResult,
 };
 
 /// The largest message that the client accepts.
@@ -70,7 +70,7 @@ struct FuzzSession {
     /// Published messages that are not answered yet.
     waiting: HashSet<usize>,
     /// Tickets of received messages that are not settled yet.
-    unsettled: Vec<Ticket>,
+    unsettled: Vec<AckTicket>,
     written: u64,
 }
 
@@ -210,13 +210,13 @@ impl FuzzSession {
 
 #[cfg(test)]
 mod tests {
-    use bridge_testkit::Chance;
+    use bridge_testkit::SeededRng;
 
     use super::*;
 
     #[test]
     fn i25_no_bytes_of_a_broker_make_a_client_panic_or_leave_anyone_waiting() {
-        let mut chance = Chance::new(9);
+        let mut chance = SeededRng::new(9);
         let mut below = |bound: usize| chance.below(bound as u64) as usize;
         for seed in SEEDS {
             for end in 0..=seed.len() {

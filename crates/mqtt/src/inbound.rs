@@ -56,7 +56,7 @@ pub(crate) struct InboundPublish {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ArrivalKind {
     /// Hand the message out.
-    New(Ticket),
+    New(AckTicket),
     /// The message was already handed out and not left. The broker gets its acknowledgement on this
     /// connection: at once, or when the ticket that was handed out is settled.
     Duplicate,
@@ -67,7 +67,7 @@ pub(crate) enum ArrivalKind {
 
 /// Identifies one message that was handed out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Ticket {
+pub struct AckTicket {
     packet_id: u16,
     number: u64,
 }
@@ -288,13 +288,13 @@ impl InboundState {
             qos,
             decision: None,
         });
-        ArrivalKind::New(Ticket { packet_id, number })
+        ArrivalKind::New(AckTicket { packet_id, number })
     }
 
     /// Records that a message is settled or left. A message that arrived on an earlier connection
     /// and was not repeated gets no acknowledgement: the current connection does not know its
     /// packet id.
-    pub(crate) fn settle(&mut self, ticket: Ticket, decision: AckDecision) -> AckScope {
+    pub(crate) fn settle(&mut self, ticket: AckTicket, decision: AckDecision) -> AckScope {
         let number = if ticket.number >= self.connection_start {
             ticket.number
         } else {

@@ -60,13 +60,13 @@ mod protocol;
 mod violation;
 mod wire;
 
-pub use client::{Client, ClientEvent, PublishResult, UnansweredClaim, Welcome};
+pub use client::{Client, ClientEvent, ConnectionParams, PublishResult, UnansweredClaim};
 pub use decode::Decoder;
 pub use encode::{Connect, Will, fits, publish_size};
-pub use inbound::{AckDecision, AckScope, Ticket};
+pub use inbound::{AckDecision, AckScope, AckTicket};
 pub use keep_alive::KeepAliveStatus;
 pub use output::OutputBuffer;
 pub use packet::{Ack, AckKind, ConnAck, Disconnect, Packet, Publish, SubAck, UnusableMessage};
 pub use progress::Timeouts;
-pub use protocol::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
+pub use protocol::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use violation::ProtocolViolation;

@@ -23,7 +23,7 @@ const WINDOW_311: NonZeroU16 = NonZeroU16::new(20).expect("20 is not 0");
 
 /// A feature that a protocol version does not support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Unsaid {
+pub struct UnsupportedFeature {
     /// A stable name for the feature.
     pub name: &'static str,
     /// Whether this matters for a session that publishes.
@@ -36,7 +36,7 @@ pub struct Unsaid {
 
 impl Protocol {
     /// The features that this version does not support, the most important first; none for MQTT 5.
-    pub const fn unsaid(self) -> &'static [Unsaid] {
+    pub const fn unsupported_features(self) -> &'static [UnsupportedFeature] {
         match self {
             Self::V5 => &[],
             Self::V311 => &UNSUPPORTED_IN_311,
@@ -67,8 +67,8 @@ impl fmt::Display for Protocol {
 /// ones.
 pub const PORTABLE_CLIENT_ID: usize = 23;
 
-const UNSUPPORTED_IN_311: [Unsaid; 8] = [
-    Unsaid {
+const UNSUPPORTED_IN_311: [UnsupportedFeature; 8] = [
+    UnsupportedFeature {
         name: "refusals",
         writing: true,
         reading: false,
@@ -76,19 +76,19 @@ const UNSUPPORTED_IN_311: [Unsaid; 8] = [
                   that it does not permit, so the bridge cannot see the loss; other brokers \
                   close the connection",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "message_expiry",
         writing: true,
         reading: true,
         meaning: "messages do not expire at the broker, and arrive without an expiry",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "properties",
         writing: true,
         reading: true,
         meaning: "content type, response topic, correlation data and user properties are left out",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "retain_as_published",
         writing: false,
         reading: true,
@@ -96,27 +96,27 @@ const UNSUPPORTED_IN_311: [Unsaid; 8] = [
                   for a new subscription, so the destination does not retain them; \
                   `bridge_bit` helps with brokers that support it",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "no_local",
         writing: false,
         reading: true,
         meaning: "a route whose filters match the session's own status topic receives that \
                   status too",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "shared_subscriptions",
         writing: false,
         reading: true,
         meaning: "$share is not part of the protocol: some brokers support it anyway, others \
                   grant the filter and send nothing",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "session_expiry",
         writing: false,
         reading: true,
         meaning: "the broker decides how long it keeps a persistent session, possibly for ever",
     },
-    Unsaid {
+    UnsupportedFeature {
         name: "takeover",
         writing: true,
         reading: true,

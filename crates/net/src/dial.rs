@@ -189,14 +189,14 @@ pub async fn connect<S: AsyncRead + AsyncWrite + Unpin>(
 
 #[cfg(test)]
 mod tests {
-    use bridge_testkit::Authority;
+    use bridge_testkit::CertificateAuthority;
 
     use super::*;
     use crate::keys::{ClientCertificate, Trust};
 
     #[tokio::test]
     async fn a_tls_configuration_is_built_again_only_when_its_files_change() {
-        let authority = Authority::new();
+        let authority = CertificateAuthority::new();
         let (old, new) = (authority.client("old"), authority.client("new"));
         let tls = Tls {
             trust: Trust::File(authority.certificate()),

@@ -132,6 +132,9 @@ impl Connector {
     /// Connects to the first host that can be written to. Several hosts share the time `within`
     /// equally. With a single host, the caller decides how long to wait. The first attempt goes to
     /// the host of the last success, or to the one after a host that did not answer in time.
+    ///
+    /// # Errors
+    /// No host can be reached and written to in time, or the login is refused.
     pub async fn connect(
         &self,
         within: Duration,

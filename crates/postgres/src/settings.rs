@@ -81,6 +81,9 @@ impl PostgresSettings {
     ///
     /// Without `sslmode`, connections are encrypted, except over loopback and Unix sockets. An
     /// encrypted connection always verifies the certificate and its host name.
+    ///
+    /// # Errors
+    /// The text is no PostgreSQL URL, or has a part that is not supported.
     pub fn parse(url: &str) -> Result<Self, InvalidPostgresUrl> {
         let rest = url
             .strip_prefix("postgres://")

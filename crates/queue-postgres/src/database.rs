@@ -1,12 +1,13 @@
 //! The transactions that the store needs from a database. Each call is one transaction.
-//! [`Sql`](crate::sql::Sql) is the real database; the simulator has one in memory.
+//! [`PostgresDatabase`](crate::sql::PostgresDatabase) is the real database; the simulator has one
+//! in memory.
 
 use std::fmt;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, BoxFuture, GivenUp, MessageId, Met, Moved, Placement, Quantity, ReadFrom,
-    ReadLimit, Seated, Seq, StoreError, StoredMessage, Timestamp, Topic,
+    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, Placement,
+    Quantity, ReadFrom, ReadLimit, Seq, StoreError, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 
 /// A block has 2²⁰ numbers. The messages of one block are in one table, which is dropped as a whole.
@@ -24,7 +25,7 @@ pub const fn numbers_of(block: u64) -> std::ops::Range<u64> {
 
 /// The owner of a set of queues. Only one process at a time may change them or send their messages.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Owner {
+pub struct QueueOwner {
     /// The name of the lease that the owner holds.
     pub name: String,
     /// The bridge. Its replicas see the same dead letters, and take over the queues of one another.
@@ -40,23 +41,24 @@ pub struct Owner {
 
 /// Why a transaction did not take place.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Refused<T = ()> {
+pub enum TransactionError<T = ()> {
     /// Another process owns the queues now.
     NotOwner,
     /// Nothing was changed.
     Failed(StoreError),
     /// The connection was lost during the commit, so the transaction may have taken place.
-    /// [`Database::last_batch`] shows whether it has. The second field is the result in that case.
-    Unsure(StoreError, T),
+    /// [`QueueDatabase::last_batch`] shows whether it has. The second field is the result in that
+    /// case.
+    InDoubt(StoreError, T),
 }
 
-impl<T> Refused<T> {
+impl<T> TransactionError<T> {
     /// Without the result.
-    pub fn plain(self) -> Refused {
+    pub fn plain(self) -> TransactionError {
         match self {
-            Self::NotOwner => Refused::NotOwner,
-            Self::Failed(error) => Refused::Failed(error),
-            Self::Unsure(error, _) => Refused::Unsure(error, ()),
+            Self::NotOwner => TransactionError::NotOwner,
+            Self::Failed(error) => TransactionError::Failed(error),
+            Self::InDoubt(error, _) => TransactionError::InDoubt(error, ()),
         }
     }
 
@@ -64,7 +66,7 @@ impl<T> Refused<T> {
     pub fn into_error(self) -> StoreError {
         match self {
             Self::NotOwner => StoreError::Closed,
-            Self::Failed(error) | Self::Unsure(error, _) => error,
+            Self::Failed(error) | Self::InDoubt(error, _) => error,
         }
     }
 }
@@ -74,7 +76,7 @@ pub type RetainedAt = (BindingKey, Topic, Timestamp);
 
 /// The retained messages that destinations have accepted from any replica.
 #[derive(Debug, Clone, Default)]
-pub struct Learnt {
+pub struct RetainedUpdates {
     /// The newest message of each topic at each binding.
     pub retained: Vec<RetainedAt>,
     /// Pass this as `since` to the next call. It is the number of a transaction.
@@ -83,7 +85,7 @@ pub struct Learnt {
 
 /// Everything that one transaction changes. It changes no entry twice.
 #[derive(Debug, Clone, Default)]
-pub struct Batch {
+pub struct TransactionBatch {
     /// Its number. The database remembers the latest one of each owner.
     pub number: u64,
     /// New messages. All are in one block.
@@ -91,11 +93,11 @@ pub struct Batch {
     /// Entries that move, and deferred messages with new refusal details.
     pub moved: Vec<MovedEntry>,
     /// Dead letters that go to the end of the queue.
-    pub redriven: Vec<Redriven>,
+    pub redriven: Vec<RedrivenDeadLetter>,
     /// Dead letters to delete.
     pub deleted: Vec<(BindingKey, u64)>,
     /// Settled entries of blocks.
-    pub done: Vec<Done>,
+    pub done: Vec<SettledRange>,
     /// Settled entries that leave the table of kept messages.
     pub done_kept: Vec<(BindingKey, u64)>,
     /// Messages that destinations have retained: binding, topic, and when the message was received.
@@ -128,7 +130,7 @@ pub struct MovedEntry {
 
 /// A dead letter that becomes a new message.
 #[derive(Debug, Clone)]
-pub struct Redriven {
+pub struct RedrivenDeadLetter {
     /// The binding.
     pub binding: BindingKey,
     /// The number of the dead letter.
@@ -141,7 +143,7 @@ pub struct Redriven {
 
 /// The entries of a binding from one number to another have left their block.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Done {
+pub struct SettledRange {
     /// The binding.
     pub binding: BindingKey,
     /// The first number.
@@ -152,16 +154,16 @@ pub struct Done {
 
 /// What became of the dead letters of a batch; `None` if there was no such dead letter.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Committed {
-    /// In the order of [`Batch::redriven`].
-    pub redriven: Vec<Option<Gone>>,
-    /// In the order of [`Batch::deleted`].
-    pub deleted: Vec<Option<Gone>>,
+pub struct CommitResult {
+    /// In the order of [`TransactionBatch::redriven`].
+    pub redriven: Vec<Option<RemovedDeadLetter>>,
+    /// In the order of [`TransactionBatch::deleted`].
+    pub deleted: Vec<Option<RemovedDeadLetter>>,
 }
 
 /// A dead letter that is not one any more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Gone {
+pub struct RemovedDeadLetter {
     /// The size of the message.
     pub size: u32,
     /// The size of the broker's reason string.
@@ -174,7 +176,7 @@ pub struct Gone {
 
 /// The dead letters of one binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Total {
+pub struct DeadLetterTotals {
     /// The dead letters of the owner. One owner also counts the dead letters of owners that no
     /// longer exist.
     pub own: Quantity,
@@ -184,18 +186,18 @@ pub struct Total {
 
 /// The content of the queues that an owner has opened, or has adopted from another owner.
 #[derive(Debug, Clone, Default)]
-pub struct Opened {
+pub struct OpenedQueues {
     /// The number of the latest batch.
     pub batch: u64,
-    /// The blocks, in order. [`Database::load`] reads each of them.
+    /// The blocks, in order. [`QueueDatabase::load`] reads each of them.
     pub blocks: Vec<u64>,
     /// Kept messages that are in the queue or deferred.
-    pub kept: Vec<Kept>,
+    pub kept: Vec<KeptEntry>,
 }
 
 /// A kept message in the queue or among the deferred ones.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Kept {
+pub struct KeptEntry {
     /// The binding.
     pub binding: BindingKey,
     /// The number.
@@ -210,120 +212,135 @@ pub struct Kept {
 
 /// The messages of a block without their content.
 #[derive(Debug, Clone, Default)]
-pub struct Content {
+pub struct BlockIndex {
     /// Each combination of bindings that messages of this block have.
     pub bindings: Vec<Vec<BindingKey>>,
     /// The messages, in order.
-    pub messages: Vec<Listed>,
+    pub messages: Vec<BlockIndexEntry>,
     /// Entries that have left the block.
-    pub done: Vec<Done>,
+    pub done: Vec<SettledRange>,
 }
 
 /// A message of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Listed {
+pub struct BlockIndexEntry {
     /// Its number.
     pub number: u64,
     /// When it was received.
     pub received: Timestamp,
     /// Its size.
     pub size: u32,
-    /// The index of its bindings in [`Content::bindings`].
+    /// The index of its bindings in [`BlockIndex::bindings`].
     pub bindings: u32,
 }
 
 /// The transactions of the store.
-pub trait Database: Send + Sync + fmt::Debug + fmt::Display {
+pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
     /// Opens the queues of `owner`. An earlier term cannot write from then on.
-    fn open<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Opened, Refused>>;
+    fn open<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError>>;
 
     /// Gives the queues of the owner `from`, whose lease the caller holds, to `owner`.
     fn adopt<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         from: &'a str,
-    ) -> BoxFuture<'a, Result<Opened, Refused<Opened>>>;
+    ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError<OpenedQueues>>>;
 
     /// Whether an adoption with an unknown result has given its blocks and messages to `owner`.
     fn has<'a>(
         &'a self,
-        owner: &'a Owner,
-        adopted: &'a Opened,
+        owner: &'a QueueOwner,
+        adopted: &'a OpenedQueues,
     ) -> BoxFuture<'a, Result<bool, StoreError>>;
 
     /// Lists the messages of a block.
-    fn load(&self, block: u64) -> BoxFuture<'_, Result<Content, StoreError>>;
+    fn load(&self, block: u64) -> BoxFuture<'_, Result<BlockIndex, StoreError>>;
 
     /// Makes an empty block.
-    fn new_block<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>>;
+    fn new_block<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<u64, TransactionError>>;
 
     /// Drops a block with everything that is left in it.
-    fn drop_block<'a>(&'a self, owner: &'a Owner, block: u64)
-    -> BoxFuture<'a, Result<(), Refused>>;
+    fn drop_block<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+        block: u64,
+    ) -> BoxFuture<'a, Result<(), TransactionError>>;
 
     /// Carries out a batch.
     fn commit<'a>(
         &'a self,
-        owner: &'a Owner,
-        batch: &'a Batch,
-    ) -> BoxFuture<'a, Result<Committed, Refused<Committed>>>;
+        owner: &'a QueueOwner,
+        batch: &'a TransactionBatch,
+    ) -> BoxFuture<'a, Result<CommitResult, TransactionError<CommitResult>>>;
 
     /// The number of the latest batch of `owner`. Waits for a batch that is being committed.
-    fn last_batch<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>>;
+    fn last_batch<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<u64, TransactionError>>;
 
     /// Forgets an owner that has nothing left.
-    fn leave<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<(), Refused>>;
+    fn leave<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), TransactionError>>;
 
     /// The names of the other owners of this bridge.
-    fn others<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Vec<String>, StoreError>>;
+    fn others<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<Vec<String>, StoreError>>;
 
     /// Reads entries of the queue or the deferred messages, in any order. Each number comes with
     /// whether the message is a kept one. Leaves out those that are not there any more.
     fn read<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         binding: &'a BindingKey,
         entries: &'a [(u64, bool)],
-    ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>>;
+    ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>>;
 
     /// Reads dead letters of a binding, from all replicas of the bridge.
     fn dead_letters<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         binding: &'a BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>>;
+    ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>>;
 
     /// Counts dead letters of a binding.
     fn count<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         binding: &'a BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
     ) -> BoxFuture<'a, Result<u64, StoreError>>;
 
     /// The dead letters of each binding.
     fn totals<'a>(
         &'a self,
-        owner: &'a Owner,
-    ) -> BoxFuture<'a, Result<Vec<(BindingKey, Total)>, StoreError>>;
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<Vec<(BindingKey, DeadLetterTotals)>, StoreError>>;
 
     /// When the newest retained message of each topic was received, at every binding. With `since`,
     /// only what was noted after an earlier call.
     fn retained<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         since: Option<u64>,
-    ) -> BoxFuture<'a, Result<Learnt, StoreError>>;
+    ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>>;
 
     /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show.
-    fn meet<'a>(
+    fn exchange_state<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         shown: &'a str,
-    ) -> BoxFuture<'a, Result<Met, StoreError>>;
+    ) -> BoxFuture<'a, Result<ClusterState, StoreError>>;
 
     /// Remembers for all replicas whether an operator has paused a binding. Returns whether this has
     /// changed.
@@ -338,9 +355,9 @@ pub trait Database: Send + Sync + fmt::Debug + fmt::Display {
     /// `to`, which this makes, and which nobody has a lease of: the other replica adopts it.
     fn redrive_for<'a>(
         &'a self,
-        to: &'a Owner,
+        to: &'a QueueOwner,
         binding: &'a BindingKey,
         letter: Seq,
         id: MessageId,
-    ) -> BoxFuture<'a, Result<Moved, StoreError>>;
+    ) -> BoxFuture<'a, Result<MoveResult, StoreError>>;
 }

@@ -21,5 +21,5 @@ mod watch;
 mod writer;
 
 pub use database::*;
-pub use sql::Sql;
+pub use sql::PostgresDatabase;
 pub use store::{Ownership, SharedStore};

@@ -11,8 +11,8 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bridge_core::{
-    BindingKey, BoxFuture, GivenUp, MessageId, Met, Moved, Quantity, ReadFrom, ReadLimit, Seated,
-    Seq, StoreError,
+    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, Quantity,
+    ReadFrom, ReadLimit, Seq, StoreError, StoredEntry,
 };
 use bridge_postgres::{Connection, Connector, Failure, PostgresSettings, Prepare, cause};
 use futures_util::future::{try_join, try_join3, try_join5};
@@ -25,7 +25,8 @@ use tokio_postgres::{Client, Error, Row};
 use self::changes::REFUSAL_COLUMNS;
 use self::message::SELECT_COLUMNS;
 use crate::database::{
-    Batch, Committed, Content, Database, Done, Kept, Learnt, Listed, Opened, Owner, Refused, Total,
+    BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, OpenedQueues,
+    QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch, TransactionError,
     block_of, numbers_of,
 };
 
@@ -60,7 +61,7 @@ const VERSION: i32 = 1;
 type SqlParameter<'a> = (&'a (dyn ToSql + Sync), Type);
 
 /// The queue in a PostgreSQL database.
-pub struct Sql {
+pub struct PostgresDatabase {
     connector: Connector,
     idle: Mutex<Vec<Connection>>,
     /// Limits the number of connections: a server does not accept many.
@@ -71,7 +72,7 @@ pub struct Sql {
     ready: AtomicBool,
 }
 
-impl Sql {
+impl PostgresDatabase {
     /// For the database with these settings. It makes the tables when it first connects.
     pub fn new(settings: PostgresSettings) -> Self {
         Self {
@@ -206,8 +207,8 @@ impl Sql {
     async fn transaction<T>(
         &self,
         work: impl AsyncFnOnce(Arc<Connection>) -> Result<Option<T>, Error>,
-    ) -> Result<T, Refused<T>> {
-        let connection = self.connection().await.map_err(Refused::Failed)?;
+    ) -> Result<T, TransactionError<T>> {
+        let connection = self.connection().await.map_err(TransactionError::Failed)?;
         let connection = Arc::new(connection);
         let worked = timeout(RESPONSE_TIMEOUT, work(connection.clone())).await;
         let unanswered = || self.unanswered("write to");
@@ -226,12 +227,12 @@ impl Sql {
                     Ok(Err(error)) => self.failure("write to", &error),
                     Err(_) => unanswered(),
                 };
-                return Err(Refused::Unsure(failure, result));
+                return Err(TransactionError::InDoubt(failure, result));
             }
-            Ok(Ok(None)) => Refused::NotOwner,
-            Ok(Err(error)) => Refused::Failed(self.failure("write to", &error)),
+            Ok(Ok(None)) => TransactionError::NotOwner,
+            Ok(Err(error)) => TransactionError::Failed(self.failure("write to", &error)),
             // Nothing was committed, and the server ends the transaction with the connection.
-            Err(_) => return Err(Refused::Failed(unanswered())),
+            Err(_) => return Err(TransactionError::Failed(unanswered())),
         };
         if timeout(RESPONSE_TIMEOUT, connection.batch_execute("ROLLBACK"))
             .await
@@ -244,13 +245,13 @@ impl Sql {
     }
 }
 
-impl fmt::Display for Sql {
+impl fmt::Display for PostgresDatabase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self.connector.settings(), f)
     }
 }
 
-impl fmt::Debug for Sql {
+impl fmt::Debug for PostgresDatabase {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Sql({self})")
     }
@@ -349,7 +350,11 @@ fn table(block: u64) -> String {
 
 /// Locks the row of the owner, and remembers the number of the batch. Returns whether the queues
 /// still belong to the owner.
-async fn lock_owner(client: &Client, owner: &Owner, batch: Option<u64>) -> Result<bool, Error> {
+async fn lock_owner(
+    client: &Client,
+    owner: &QueueOwner,
+    batch: Option<u64>,
+) -> Result<bool, Error> {
     let (token, batch) = (signed(owner.token), batch.map(signed));
     let rows = client
         .query_typed(
@@ -366,7 +371,7 @@ async fn lock_owner(client: &Client, owner: &Owner, batch: Option<u64>) -> Resul
 }
 
 /// Begins a transaction in which `owner` changes its queues.
-async fn begin(client: &Client, owner: &Owner, batch: Option<u64>) -> Result<bool, Error> {
+async fn begin(client: &Client, owner: &QueueOwner, batch: Option<u64>) -> Result<bool, Error> {
     let ((), owns) = try_join(
         client.batch_execute("BEGIN"),
         lock_owner(client, owner, batch),
@@ -381,7 +386,7 @@ fn keys(names: &str) -> Vec<BindingKey> {
     names.filter_map(|name| name.parse().ok()).collect()
 }
 
-fn kept(rows: &[Row]) -> Result<Vec<Kept>, Error> {
+fn kept(rows: &[Row]) -> Result<Vec<KeptEntry>, Error> {
     let mut all = Vec::with_capacity(rows.len());
     for row in rows {
         let (binding, place): (&str, &str) = (row.try_get("binding")?, row.try_get("place")?);
@@ -391,7 +396,7 @@ fn kept(rows: &[Row]) -> Result<Vec<Kept>, Error> {
         let Ok(binding) = binding.parse() else {
             continue;
         };
-        all.push(Kept {
+        all.push(KeptEntry {
             binding,
             number: unsigned(row.try_get("number")?),
             deferred: place == "deferred",
@@ -426,7 +431,7 @@ impl<'a> DeadLetterCondition<'a> {
         AND ($4::timestamptz IS NULL OR last_refusal >= $4) \
         AND ($5::timestamptz IS NULL OR last_refusal < $5)";
 
-    fn new(owner: &'a Owner, binding: &BindingKey, which: GivenUp) -> Self {
+    fn new(owner: &'a QueueOwner, binding: &BindingKey, which: DeadLetterSelector) -> Self {
         Self {
             bridge: &owner.bridge,
             binding: binding.to_string(),
@@ -447,12 +452,12 @@ impl<'a> DeadLetterCondition<'a> {
     }
 }
 
-impl Database for Sql {
-    fn meet<'a>(
+impl QueueDatabase for PostgresDatabase {
+    fn exchange_state<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         shown: &'a str,
-    ) -> BoxFuture<'a, Result<Met, StoreError>> {
+    ) -> BoxFuture<'a, Result<ClusterState, StoreError>> {
         Box::pin(self.exchange_status(owner, shown))
     }
 
@@ -467,15 +472,18 @@ impl Database for Sql {
 
     fn redrive_for<'a>(
         &'a self,
-        to: &'a Owner,
+        to: &'a QueueOwner,
         binding: &'a BindingKey,
         letter: Seq,
         id: MessageId,
-    ) -> BoxFuture<'a, Result<Moved, StoreError>> {
+    ) -> BoxFuture<'a, Result<MoveResult, StoreError>> {
         Box::pin(self.redrive_to(to, binding, letter, id))
     }
 
-    fn open<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Opened, Refused>> {
+    fn open<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError>> {
         Box::pin(async move {
             let token = signed(owner.token);
             let opened =
@@ -511,22 +519,22 @@ impl Database for Sql {
                             &name,
                         )
                         .await?;
-                    Ok(Some(Opened {
+                    Ok(Some(OpenedQueues {
                         batch: unsigned(batch),
                         blocks,
                         kept: kept(&found)?,
                     }))
                 });
             // If the answer was lost, the caller opens the queues again, which does no harm.
-            opened.await.map_err(Refused::plain)
+            opened.await.map_err(TransactionError::plain)
         })
     }
 
     fn adopt<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         from: &'a str,
-    ) -> BoxFuture<'a, Result<Opened, Refused<Opened>>> {
+    ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError<OpenedQueues>>> {
         Box::pin(self.transaction(async move |connection: Arc<Connection>| {
             if !begin(&connection, owner, None).await? {
                 return Ok(None);
@@ -553,7 +561,7 @@ impl Database for Sql {
                     &names,
                 )
                 .await?;
-            Ok(Some(Opened {
+            Ok(Some(OpenedQueues {
                 batch: 0,
                 blocks,
                 kept: kept(&found)?,
@@ -563,8 +571,8 @@ impl Database for Sql {
 
     fn has<'a>(
         &'a self,
-        owner: &'a Owner,
-        adopted: &'a Opened,
+        owner: &'a QueueOwner,
+        adopted: &'a OpenedQueues,
     ) -> BoxFuture<'a, Result<bool, StoreError>> {
         Box::pin(async move {
             let rows = self.query(async |connection: Arc<Connection>| {
@@ -591,9 +599,9 @@ impl Database for Sql {
         })
     }
 
-    fn load(&self, block: u64) -> BoxFuture<'_, Result<Content, StoreError>> {
+    fn load(&self, block: u64) -> BoxFuture<'_, Result<BlockIndex, StoreError>> {
         Box::pin(async move {
-            let mut content = Content::default();
+            let mut content = BlockIndex::default();
             let rows = self.query(async move |connection: Arc<Connection>| {
                 let block: [SqlParameter<'_>; 1] = [(&signed(block), Type::INT8)];
                 let query = "SELECT binding, first, last FROM bridge_done WHERE block = $1";
@@ -608,7 +616,7 @@ impl Database for Sql {
                 let (binding, first, last) =
                     read.map_err(|error| self.failure("read from", &error))?;
                 if let Ok(binding) = binding.parse() {
-                    content.done.push(Done {
+                    content.done.push(SettledRange {
                         binding,
                         first: unsigned(first),
                         last: unsigned(last),
@@ -641,7 +649,10 @@ impl Database for Sql {
         })
     }
 
-    fn new_block<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>> {
+    fn new_block<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<u64, TransactionError>> {
         Box::pin(async move {
             let made = self.transaction(async |connection: Arc<Connection>| {
                 if !begin(&connection, owner, None).await? {
@@ -670,15 +681,15 @@ impl Database for Sql {
                 Ok(Some(block))
             });
             // A block that was made without an answer stays empty, and is dropped with its owner.
-            made.await.map_err(Refused::plain)
+            made.await.map_err(TransactionError::plain)
         })
     }
 
     fn drop_block<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         block: u64,
-    ) -> BoxFuture<'a, Result<(), Refused>> {
+    ) -> BoxFuture<'a, Result<(), TransactionError>> {
         Box::pin(self.transaction(async move |connection: Arc<Connection>| {
             if !begin(&connection, owner, None).await? {
                 return Ok(None);
@@ -703,9 +714,9 @@ impl Database for Sql {
 
     fn commit<'a>(
         &'a self,
-        owner: &'a Owner,
-        batch: &'a Batch,
-    ) -> BoxFuture<'a, Result<Committed, Refused<Committed>>> {
+        owner: &'a QueueOwner,
+        batch: &'a TransactionBatch,
+    ) -> BoxFuture<'a, Result<CommitResult, TransactionError<CommitResult>>> {
         Box::pin(self.transaction(async move |connection: Arc<Connection>| {
             // The statements are sent together, in this order.
             let noted = changes::retained(&connection, owner, &batch.retained);
@@ -718,11 +729,14 @@ impl Database for Sql {
             );
             let begun = begin(&connection, owner, Some(batch.number));
             let (owns, ((), (), redriven, deleted, ()), ()) = try_join3(begun, work, noted).await?;
-            Ok(owns.then_some(Committed { redriven, deleted }))
+            Ok(owns.then_some(CommitResult { redriven, deleted }))
         }))
     }
 
-    fn last_batch<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>> {
+    fn last_batch<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<u64, TransactionError>> {
         Box::pin(async move {
             let token = signed(owner.token);
             let rows = self.query(async |connection: Arc<Connection>| {
@@ -735,14 +749,14 @@ impl Database for Sql {
                     )
                     .await
             });
-            let rows = rows.await.map_err(Refused::Failed)?;
-            let batch =
-                one(&rows, 0).map_err(|e| Refused::Failed(self.failure("read from", &e)))?;
-            batch.map(unsigned).ok_or(Refused::NotOwner)
+            let rows = rows.await.map_err(TransactionError::Failed)?;
+            let batch = one(&rows, 0)
+                .map_err(|e| TransactionError::Failed(self.failure("read from", &e)))?;
+            batch.map(unsigned).ok_or(TransactionError::NotOwner)
         })
     }
 
-    fn leave<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<(), Refused>> {
+    fn leave<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), TransactionError>> {
         Box::pin(self.transaction(async move |connection: Arc<Connection>| {
             if !begin(&connection, owner, None).await? {
                 return Ok(None);
@@ -760,7 +774,10 @@ impl Database for Sql {
         }))
     }
 
-    fn others<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
+    fn others<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             let rows = connection
                 .query_typed(
@@ -775,10 +792,10 @@ impl Database for Sql {
 
     fn read<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         binding: &'a BindingKey,
         entries: &'a [(u64, bool)],
-    ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>> {
         Box::pin(async move {
             let mut by_block: BTreeMap<Option<u64>, Vec<i64>> = BTreeMap::new();
             for (number, kept) in entries {
@@ -831,12 +848,12 @@ impl Database for Sql {
 
     fn dead_letters<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         binding: &'a BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>> {
         Box::pin(async move {
             let chosen = DeadLetterCondition::new(owner, binding, which);
             let (seq, side, order) = match from {
@@ -877,9 +894,9 @@ impl Database for Sql {
 
     fn count<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         binding: &'a BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
     ) -> BoxFuture<'a, Result<u64, StoreError>> {
         Box::pin(async move {
             let chosen = DeadLetterCondition::new(owner, binding, which);
@@ -899,8 +916,8 @@ impl Database for Sql {
 
     fn totals<'a>(
         &'a self,
-        owner: &'a Owner,
-    ) -> BoxFuture<'a, Result<Vec<(BindingKey, Total)>, StoreError>> {
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<Vec<(BindingKey, DeadLetterTotals)>, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             let rows = connection
                 .query_typed(
@@ -924,7 +941,7 @@ impl Database for Sql {
             let mut totals = Vec::new();
             for row in rows {
                 let binding: &str = row.try_get(0)?;
-                let total = Total {
+                let total = DeadLetterTotals {
                     own: Quantity {
                         entries: unsigned(row.try_get(2)?),
                         bytes: unsigned(row.try_get(3)?),
@@ -939,9 +956,9 @@ impl Database for Sql {
 
     fn retained<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         since: Option<u64>,
-    ) -> BoxFuture<'a, Result<Learnt, StoreError>> {
+    ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>> {
         Box::pin(self.query(async move |connection: Arc<Connection>| {
             // All transactions before `next` have ended. Those after `end` have not begun.
             let rows = connection
@@ -970,13 +987,13 @@ impl Database for Sql {
                     retained.push((binding, topic, message::timestamp(row.try_get(2)?)));
                 }
             }
-            Ok(Learnt { retained, next })
+            Ok(RetainedUpdates { retained, next })
         }))
     }
 }
 
-impl Sql {
-    fn add(&self, all: &mut Vec<Seated>, rows: &[Row], kept: bool) -> Result<(), StoreError> {
+impl PostgresDatabase {
+    fn add(&self, all: &mut Vec<StoredEntry>, rows: &[Row], kept: bool) -> Result<(), StoreError> {
         let place = self.to_string();
         for row in rows {
             let stored_entry = message::decode_entry(row, kept, &place);
@@ -991,7 +1008,7 @@ fn block_index_entry(
     row: &Row,
     known: &mut HashMap<String, u32>,
     bindings: &mut Vec<Vec<BindingKey>>,
-) -> Result<Listed, Error> {
+) -> Result<BlockIndexEntry, Error> {
     let names: &str = row.try_get(3)?;
     let at = if let Some(at) = known.get(names) {
         *at
@@ -1001,7 +1018,7 @@ fn block_index_entry(
         known.insert(names.to_owned(), at);
         at
     };
-    Ok(Listed {
+    Ok(BlockIndexEntry {
         number: unsigned(row.try_get(0)?),
         received: message::timestamp(row.try_get(1)?),
         size: size_of(row.try_get(2)?),

@@ -14,15 +14,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Destination, Move, Moved, Placement, ReadLimit, Seq, StoreError, StoredMessage,
-    Timestamp, Topic, Usage, View,
+    BindingKey, Move, MoveResult, Placement, PutTarget, ReadLimit, Seq, StoreError, StoreUsage,
+    StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 
 pub(crate) use self::blocks::waiting_in;
 use self::slot::{BindingState, EntryMetadata, view_of};
 use crate::database::{
-    Batch, Committed, Done, Gone, Learnt, MovedEntry, NewMessage, Redriven, block_of, numbers_of,
+    CommitResult, MovedEntry, NewMessage, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates,
+    SettledRange, TransactionBatch, block_of, numbers_of,
 };
 
 /// The most requests, and the most bytes of messages, that are written together.
@@ -51,14 +52,14 @@ pub(crate) type ResultSender<T> = oneshot::Sender<Result<T, StoreError>>;
 #[derive(Debug)]
 pub(crate) enum StoreRequest {
     Put(PendingPut),
-    Move(Move, ResultSender<Moved>),
+    Move(Move, ResultSender<MoveResult>),
     Flush(ResultSender<()>),
 }
 
 #[derive(Debug)]
 pub(crate) struct PendingPut {
     message: Arc<StoredMessage>,
-    to: Vec<Destination>,
+    to: Vec<PutTarget>,
     /// The epoch of each binding at the time of the call: see [`BindingState::epoch`].
     epochs: Vec<u64>,
     answer: ResultSender<Seq>,
@@ -109,7 +110,7 @@ pub(crate) enum WriterStep {
 /// A batch with its requests.
 #[derive(Debug, Default)]
 pub(crate) struct PendingBatch {
-    pub(crate) batch: Batch,
+    pub(crate) batch: TransactionBatch,
     requests: Vec<(StoreRequest, RequestOutcome)>,
     /// It only makes room, and fails if one of its messages cannot be read.
     pub(crate) only_compacts: bool,
@@ -132,7 +133,7 @@ pub(crate) struct QueueState {
     slots: HashMap<BindingKey, BindingState>,
     blocks: BTreeMap<u64, BlockState>,
     active_block: Option<ActiveBlock>,
-    /// The `since` for the next query of retained messages: see [`Learnt::next`].
+    /// The `since` for the next query of retained messages: see [`RetainedUpdates::next`].
     unknown_retained: Option<u64>,
     requests: VecDeque<StoreRequest>,
     /// The number of the latest batch.
@@ -153,12 +154,12 @@ impl QueueState {
     pub(crate) fn put(
         &mut self,
         message: Arc<StoredMessage>,
-        to: Vec<Destination>,
+        to: Vec<PutTarget>,
         answer: ResultSender<Seq>,
     ) {
         let size = message.message.size();
         let mut epochs = Vec::with_capacity(to.len());
-        for Destination { binding, placement } in &to {
+        for PutTarget { binding, placement } in &to {
             let slot = self.slots.entry(binding.clone()).or_default();
             if *placement == Placement::Queue {
                 slot.received.push_back(message.received);
@@ -227,7 +228,11 @@ impl QueueState {
     }
 
     /// Learns which retained messages all replicas have sent.
-    pub(crate) fn update_retained(&mut self, Learnt { retained, next }: Learnt, now: Timestamp) {
+    pub(crate) fn update_retained(
+        &mut self,
+        RetainedUpdates { retained, next }: RetainedUpdates,
+        now: Timestamp,
+    ) {
         self.unknown_retained = Some(next);
         for (binding, topic, received) in retained {
             let slot = self.slots.entry(binding).or_default();
@@ -266,14 +271,14 @@ impl QueueState {
         taken.collect()
     }
 
-    pub(crate) fn usage(&self, binding: &BindingKey) -> Usage {
+    pub(crate) fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let slot = self.slots.get(binding);
-        slot.map_or_else(Usage::default, BindingState::usage)
+        slot.map_or_else(StoreUsage::default, BindingState::usage)
     }
 
     pub(crate) fn bindings(&self) -> Vec<BindingKey> {
         let waits = |slot: &BindingState| {
-            let Usage {
+            let StoreUsage {
                 queue, deferred, ..
             } = slot.usage();
             queue.entries + deferred.entries + slot.dead.all > 0
@@ -332,7 +337,7 @@ impl QueueState {
                 WriterStep::NewBlock
             } else {
                 let draft = self.draft();
-                let Batch {
+                let TransactionBatch {
                     moved,
                     redriven,
                     deleted,
@@ -493,12 +498,12 @@ impl QueueState {
     }
 
     /// Adds the next request to the batch. Returns `None` if it needs a number and there is none.
-    fn plan(&mut self, batch: &mut Batch) -> Option<RequestOutcome> {
+    fn plan(&mut self, batch: &mut TransactionBatch) -> Option<RequestOutcome> {
         let change = match self.requests.front()? {
             StoreRequest::Flush(_) => return Some(RequestOutcome::Flushed),
             StoreRequest::Put(put) => {
                 let slots = &self.slots;
-                let is_behind = |(to, epoch): (&Destination, &u64)| {
+                let is_behind = |(to, epoch): (&PutTarget, &u64)| {
                     let slot = slots.get(&to.binding);
                     slot.is_some_and(|slot| slot.failed >= Some(*epoch))
                 };
@@ -519,7 +524,7 @@ impl QueueState {
             Move::DeadLetter { binding, seq, info } => (binding, seq, Placement::DeadLetter(info)),
             Move::Redrive { binding, seq, id } => {
                 let number = number(&mut self.active_block, 0)?;
-                batch.redriven.push(Redriven {
+                batch.redriven.push(RedrivenDeadLetter {
                     binding,
                     from: seq.get(),
                     number,
@@ -547,7 +552,7 @@ impl QueueState {
     }
 
     /// The requests of a batch are durable: applies them, and answers the callers.
-    pub(crate) fn complete_batch(&mut self, draft: PendingBatch, committed: &Committed) {
+    pub(crate) fn complete_batch(&mut self, draft: PendingBatch, committed: &CommitResult) {
         (self.disk_is_full, self.moves_in_flight) = (false, false);
         let PendingBatch {
             batch, requests, ..
@@ -579,18 +584,18 @@ impl QueueState {
         &mut self,
         change: &Move,
         outcome: RequestOutcome,
-        batch: &Batch,
-        committed: &Committed,
-    ) -> Moved {
+        batch: &TransactionBatch,
+        committed: &CommitResult,
+    ) -> MoveResult {
         let (binding, from) = match change {
             Move::Defer { seq, .. } | Move::DeadLetter { seq, .. } => {
                 let RequestOutcome::Moved(at) = outcome else {
-                    return Moved::NotThere;
+                    return MoveResult::NotFound;
                 };
                 if let Some(entry) = batch.moved.get(at) {
                     self.moved(entry);
                 }
-                return Moved::Done { seq: *seq };
+                return MoveResult::Done { seq: *seq };
             }
             Move::Redrive { binding, seq, .. } | Move::Delete { binding, seq } => (binding, *seq),
         };
@@ -599,14 +604,14 @@ impl QueueState {
             RequestOutcome::Deleted(at) => (committed.deleted.get(at), None),
             _ => (None, None),
         };
-        let Some(Some(Gone {
+        let Some(Some(RemovedDeadLetter {
             size,
             more,
             received,
             own,
         })) = gone.copied()
         else {
-            return Moved::NotThere;
+            return MoveResult::NotFound;
         };
         let slot = self.slots.entry(binding.clone()).or_default();
         if own {
@@ -618,7 +623,7 @@ impl QueueState {
             slot.dead_changes += 1;
         }
         let Some(redriven) = redriven else {
-            return Moved::Done { seq: from };
+            return MoveResult::Done { seq: from };
         };
         let row = EntryMetadata {
             received,
@@ -627,7 +632,7 @@ impl QueueState {
         };
         slot.queue.insert(redriven.number, row);
         count_added(&mut self.blocks, redriven.number);
-        Moved::Done {
+        MoveResult::Done {
             seq: Seq::new(redriven.number),
         }
     }
@@ -664,7 +669,7 @@ impl QueueState {
             size,
             kept: false,
         };
-        for Destination { binding, placement } in &put.to {
+        for PutTarget { binding, placement } in &put.to {
             let slot = self.slots.entry(binding.clone()).or_default();
             match placement {
                 Placement::Queue => {
@@ -685,7 +690,7 @@ impl QueueState {
     pub(crate) fn fail(&mut self, draft: PendingBatch, error: &StoreError) {
         self.moves_in_flight = false;
         self.disk_is_full = matches!(error, StoreError::Full { .. });
-        for Done {
+        for SettledRange {
             binding,
             first,
             last,
@@ -736,7 +741,7 @@ impl QueueState {
 
     fn put_ended(&mut self, put: &PendingPut) {
         let size = put.message.message.size();
-        for Destination { binding, placement } in &put.to {
+        for PutTarget { binding, placement } in &put.to {
             let Some(slot) = self.slots.get_mut(binding) else {
                 continue;
             };
@@ -751,12 +756,12 @@ impl QueueState {
     }
 }
 
-impl Batch {
+impl TransactionBatch {
     /// Adds a new message. If it is deferred or a dead letter at a binding, the same batch also
     /// moves it there.
     fn put(&mut self, number: u64, put: &PendingPut) {
         let mut queues = Vec::with_capacity(put.to.len());
-        for Destination { binding, placement } in &put.to {
+        for PutTarget { binding, placement } in &put.to {
             if *placement == Placement::Queue {
                 queues.push(binding.clone());
             } else {

@@ -6,15 +6,15 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, Destination, Durability, GivenUp, Move, Moved, Pending,
-    Permission, Permit, ReadFrom, ReadLimit, Seated, Seq, Store, StoreError, StoredMessage,
-    Timestamp, Topic, Usage, View, process_task,
+    BindingKey, BoxFuture, Clock, DeadLetterSelector, Durability, Move, MoveResult, Permission,
+    Permit, PutTarget, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage,
+    StoredEntry, StoredMessage, Timestamp, Topic, View, process_task,
 };
 use futures_channel::oneshot;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
-use crate::database::{Database, Opened, Owner, Refused};
+use crate::database::{OpenedQueues, QueueDatabase, QueueOwner, TransactionError};
 use crate::state::{QueueState, StoreRequest, waiting_in};
 use crate::watch::{DatabaseOutage, watch};
 use crate::writer::BatchWriter;
@@ -48,12 +48,12 @@ pub struct SharedStore {
 
 pub(crate) struct StoreShared {
     state: Mutex<QueueState>,
-    pub(crate) database: Arc<dyn Database>,
+    pub(crate) database: Arc<dyn QueueDatabase>,
     pub(crate) permit: Arc<dyn Permit>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) ownership: watch::Sender<Ownership>,
     /// The owner since the queues were opened.
-    owner: Mutex<Owner>,
+    owner: Mutex<QueueOwner>,
     /// The latest lease token for which the database has confirmed that this process owns the
     /// queues.
     known_for: watch::Sender<Option<u64>>,
@@ -71,8 +71,8 @@ impl SharedStore {
     /// # Panics
     /// Outside of a tokio runtime.
     pub fn new(
-        database: Arc<dyn Database>,
-        owner: Owner,
+        database: Arc<dyn QueueDatabase>,
+        owner: QueueOwner,
         permit: Arc<dyn Permit>,
         clock: Arc<dyn Clock>,
     ) -> Self {
@@ -150,7 +150,7 @@ impl SharedStore {
             let owner = self.shared.owner();
             match self.shared.database.last_batch(&owner).await {
                 Ok(_) => return false,
-                Err(Refused::NotOwner) => return true,
+                Err(TransactionError::NotOwner) => return true,
                 // Perhaps only this connection was broken.
                 Err(_) => tokio::time::sleep(RETRY_DELAY / 4).await,
             }
@@ -178,18 +178,18 @@ impl SharedStore {
     pub async fn adopt(&self, from: &str) -> Result<u64, StoreError> {
         let shared = &self.shared;
         let opened = match shared.database.adopt(&shared.owner(), from).await {
-            Err(Refused::Unsure(_, opened)) if self.has(&opened).await => opened,
-            opened => opened.map_err(Refused::into_error)?,
+            Err(TransactionError::InDoubt(_, opened)) if self.has(&opened).await => opened,
+            opened => opened.map_err(TransactionError::into_error)?,
         };
         let waiting = shared.load(opened).await;
         self.follow().await;
-        self.tell_of_more();
+        self.notify_new_entries();
         Ok(waiting)
     }
 
     /// Lets all later messages follow those that are in the database now. A binding that has read a
     /// message would not look for lower numbers any more. Messages that have lower numbers already are
-    /// in the queue when this ends: [`Self::tell_of_more`] lets the bindings find them.
+    /// in the queue when this ends: [`Self::notify_new_entries`] lets the bindings find them.
     pub async fn follow(&self) {
         let shared = &self.shared;
         self.end_block();
@@ -202,7 +202,7 @@ impl SharedStore {
     }
 
     /// Sends [`Ownership::Owned`] again, so that every binding reads its queue from the beginning.
-    pub fn tell_of_more(&self) {
+    pub fn notify_new_entries(&self) {
         self.shared.ownership.send_modify(|_| {});
     }
 
@@ -214,7 +214,7 @@ impl SharedStore {
     }
 
     /// Finds out whether an adoption took place whose answer is unknown.
-    async fn has(&self, adopted: &Opened) -> bool {
+    async fn has(&self, adopted: &OpenedQueues) -> bool {
         let shared = &self.shared;
         loop {
             // This waits until the transaction has ended.
@@ -224,7 +224,7 @@ impl SharedStore {
                         return has;
                     }
                 }
-                Err(Refused::NotOwner) => return false,
+                Err(TransactionError::NotOwner) => return false,
                 Err(_) => {}
             }
             tokio::time::sleep(RETRY_DELAY).await;
@@ -267,7 +267,7 @@ impl SharedStore {
     fn run<T: Send + 'static>(
         &self,
         work: impl Future<Output = Result<T, StoreError>> + Send + 'static,
-    ) -> Pending<T> {
+    ) -> StoreFuture<T> {
         let (answer, result) = oneshot::channel();
         let work = async move { drop(answer.send(work.await)) };
         self.handle
@@ -280,7 +280,7 @@ impl StoreShared {
     fn submit<T: Send + 'static>(
         &self,
         make: impl FnOnce(oneshot::Sender<Result<T, StoreError>>, &mut QueueState),
-    ) -> Pending<T> {
+    ) -> StoreFuture<T> {
         let (answer, result) = oneshot::channel();
         // The code that sets this then fails all waiting requests.
         let mut state = self.state();
@@ -293,7 +293,7 @@ impl StoreShared {
         answered(result)
     }
 
-    fn flush(&self) -> Pending<()> {
+    fn flush(&self) -> StoreFuture<()> {
         self.submit(|answer, state| state.submit(StoreRequest::Flush(answer)))
     }
 
@@ -301,7 +301,7 @@ impl StoreShared {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn owner(&self) -> Owner {
+    pub(crate) fn owner(&self) -> QueueOwner {
         let owner = self.owner.lock().unwrap_or_else(PoisonError::into_inner);
         owner.clone()
     }
@@ -323,7 +323,7 @@ impl StoreShared {
 
     /// Loads opened or adopted queues into the index. They belong to this owner already, so this
     /// retries until it succeeds. Returns how many messages wait in them.
-    pub(crate) async fn load(&self, opened: Opened) -> u64 {
+    pub(crate) async fn load(&self, opened: OpenedQueues) -> u64 {
         while let Err(failure) = self.refresh_retained().await {
             self.record_failure(&failure);
             if *self.closing.borrow() {
@@ -369,14 +369,14 @@ impl StoreShared {
         view: View,
         mut after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Result<Vec<Seated>, StoreError> {
+    ) -> Result<Vec<StoredEntry>, StoreError> {
         loop {
             let page = self.state().page(&binding, view, after, limit);
             let Some((last, _)) = page.last().copied() else {
                 return Ok(Vec::new());
             };
             let found = self.database.read(&self.owner(), &binding, &page).await?;
-            let mut found: HashMap<u64, Seated> = found
+            let mut found: HashMap<u64, StoredEntry> = found
                 .into_iter()
                 .map(|stored_entry| (stored_entry.seq.get(), stored_entry))
                 .collect();
@@ -403,9 +403,9 @@ impl StoreShared {
     }
 }
 
-fn missing(number: u64, database: &dyn Database) -> Seated {
+fn missing(number: u64, database: &dyn QueueDatabase) -> StoredEntry {
     let seq = Seq::new(number);
-    Seated {
+    StoredEntry {
         seq,
         message: Err(StoreError::Damaged {
             seq,
@@ -436,11 +436,11 @@ impl Drop for SharedStore {
     }
 }
 
-fn answered<T: Send + 'static>(answer: oneshot::Receiver<Result<T, StoreError>>) -> Pending<T> {
+fn answered<T: Send + 'static>(answer: oneshot::Receiver<Result<T, StoreError>>) -> StoreFuture<T> {
     Box::pin(async move { answer.await.unwrap_or(Err(StoreError::Closed)) })
 }
 
-fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
+fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> StoreFuture<T> {
     Box::pin(std::future::ready(result))
 }
 
@@ -449,7 +449,7 @@ impl Store for SharedStore {
         Durability::PowerLoss
     }
 
-    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let size = message.message.size();
         if size > MAX_MESSAGE_BYTES {
             return ready(Err(StoreError::TooLarge {
@@ -471,7 +471,7 @@ impl Store for SharedStore {
         }
     }
 
-    fn apply(&self, change: Move) -> Pending<Moved> {
+    fn apply(&self, change: Move) -> StoreFuture<MoveResult> {
         self.shared
             .submit(|answer, state| state.submit(StoreRequest::Move(change, answer)))
     }
@@ -482,10 +482,10 @@ impl Store for SharedStore {
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         if view == View::DeadLetters {
             let from = ReadFrom::After(after);
-            return self.read_dead_letters(binding, GivenUp::ALL, from, limit);
+            return self.read_dead_letters(binding, DeadLetterSelector::ALL, from, limit);
         }
         let (shared, binding) = (self.shared.clone(), binding.clone());
         self.run(async move { shared.read(binding, view, after, limit).await })
@@ -494,10 +494,10 @@ impl Store for SharedStore {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         let (shared, binding) = (self.shared.clone(), binding.clone());
         self.run(async move {
             let (database, owner) = (&shared.database, shared.owner());
@@ -507,7 +507,11 @@ impl Store for SharedStore {
         })
     }
 
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
         let (shared, binding) = (self.shared.clone(), binding.clone());
         self.run(async move {
             let (database, owner) = (&shared.database, shared.owner());
@@ -515,7 +519,7 @@ impl Store for SharedStore {
         })
     }
 
-    fn usage(&self, binding: &BindingKey) -> Usage {
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
         self.shared.state().usage(binding)
     }
 
@@ -536,7 +540,7 @@ impl Store for SharedStore {
         binding: &BindingKey,
         topic: &Topic,
         received: Timestamp,
-    ) -> Option<Pending<()>> {
+    ) -> Option<StoreFuture<()>> {
         self.shared.state().retained(binding, topic, received);
         let shared = self.shared.clone();
         let written = self.flush();
@@ -555,7 +559,7 @@ impl Store for SharedStore {
         self.shared.state().has_newer(binding, topic, received, now)
     }
 
-    fn flush(&self) -> Pending<()> {
+    fn flush(&self) -> StoreFuture<()> {
         self.shared.flush()
     }
 }

@@ -7,7 +7,7 @@ use bridge_core::{Permission, StoreError};
 use tokio::time::timeout;
 use tracing::{info, warn};
 
-use crate::database::{Opened, Owner, Refused};
+use crate::database::{OpenedQueues, QueueOwner, TransactionError};
 use crate::state::{PendingBatch, WriterStep};
 use crate::store::{COUNT_INTERVAL, Ownership, RETRY_DELAY, StoreShared};
 
@@ -85,7 +85,7 @@ impl BatchWriter {
                     self.shared.ownership.send_replace(Ownership::Owned);
                     return Ok(());
                 }
-                Err(Refused::NotOwner) => self.pause().await?,
+                Err(TransactionError::NotOwner) => self.pause().await?,
                 Err(refused) => self.refuse_and_back_off(&refused.into_error()).await?,
             }
         }
@@ -155,8 +155,8 @@ impl BatchWriter {
             },
             WriterStep::Drop(block) => match self.shared.database.drop_block(&owner, block).await {
                 Ok(()) => self.shared.state().dropped(block),
-                Err(Refused::Failed(_)) => self.shared.state().drop_later(now),
-                Err(refused @ Refused::Unsure(..)) => {
+                Err(TransactionError::Failed(_)) => self.shared.state().drop_later(now),
+                Err(refused @ TransactionError::InDoubt(..)) => {
                     self.refused(refused)?;
                     if self.was_dropped(&owner, block).await? {
                         self.shared.state().dropped(block);
@@ -206,15 +206,19 @@ impl BatchWriter {
         }
     }
 
-    async fn commit(&mut self, owner: &Owner, draft: PendingBatch) -> Result<(), WriterStopped> {
+    async fn commit(
+        &mut self,
+        owner: &QueueOwner,
+        draft: PendingBatch,
+    ) -> Result<(), WriterStopped> {
         let committed = self.shared.database.commit(owner, &draft.batch).await;
         let committed = match committed {
-            Err(Refused::Unsure(failure, committed)) => {
+            Err(TransactionError::InDoubt(failure, committed)) => {
                 self.shared.record_failure(&failure);
                 match self.has_committed(owner, draft.batch.number).await {
                     Ok(true) => Ok(committed),
-                    Ok(false) => Err(Refused::Failed(failure)),
-                    Err(WriterStopped) => Err(Refused::NotOwner),
+                    Ok(false) => Err(TransactionError::Failed(failure)),
+                    Err(WriterStopped) => Err(TransactionError::NotOwner),
                 }
             }
             other => other,
@@ -230,7 +234,7 @@ impl BatchWriter {
                 let failure = refused.clone().into_error();
                 let only_tidies = draft.only_compacts;
                 self.shared.state().fail(draft, &failure);
-                if only_tidies && matches!(refused, Refused::Failed(_)) {
+                if only_tidies && matches!(refused, TransactionError::Failed(_)) {
                     warn!(
                         event = "table_kept",
                         error = %failure,
@@ -246,11 +250,15 @@ impl BatchWriter {
 
     /// Finds out whether a batch took place whose answer is unknown. Until this is known, nobody
     /// gets an answer: a repetition could store the messages twice.
-    async fn has_committed(&mut self, owner: &Owner, number: u64) -> Result<bool, WriterStopped> {
+    async fn has_committed(
+        &mut self,
+        owner: &QueueOwner,
+        number: u64,
+    ) -> Result<bool, WriterStopped> {
         loop {
             match self.shared.database.last_batch(owner).await {
                 Ok(latest) => return Ok(latest >= number),
-                Err(Refused::NotOwner) => return Err(WriterStopped),
+                Err(TransactionError::NotOwner) => return Err(WriterStopped),
                 Err(refused) => self.shared.record_failure(&refused.into_error()),
             }
             tokio::time::sleep(RETRY_DELAY).await;
@@ -259,16 +267,16 @@ impl BatchWriter {
 
     /// Finds out whether a block was dropped although the answer was lost. No batch is written until
     /// this is known: it could add rows about the block, which nobody would ever delete.
-    async fn was_dropped(&mut self, owner: &Owner, block: u64) -> Result<bool, WriterStopped> {
-        let block = Opened {
+    async fn was_dropped(&mut self, owner: &QueueOwner, block: u64) -> Result<bool, WriterStopped> {
+        let block = OpenedQueues {
             blocks: vec![block],
-            ..Opened::default()
+            ..OpenedQueues::default()
         };
         loop {
             // `last_batch` waits for a transaction that is still being committed.
             let exists = match self.shared.database.last_batch(owner).await {
                 Ok(_) => self.shared.database.has(owner, &block).await,
-                Err(Refused::NotOwner) => return Err(WriterStopped),
+                Err(TransactionError::NotOwner) => return Err(WriterStopped),
                 Err(refused) => Err(refused.into_error()),
             };
             match exists {
@@ -281,8 +289,8 @@ impl BatchWriter {
         }
     }
 
-    fn refused(&mut self, refused: Refused) -> Result<(), WriterStopped> {
-        if refused == Refused::NotOwner {
+    fn refused(&mut self, refused: TransactionError) -> Result<(), WriterStopped> {
+        if refused == TransactionError::NotOwner {
             warn!(
                 event = "queue_lost",
                 "another replica has taken over the queue of this one, because it did not renew its \

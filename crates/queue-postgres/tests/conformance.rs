@@ -13,11 +13,11 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Clock, DeadLetterInfo, Destination, Message, MessageId, Move, Moved, Name,
-    Permission, Placement, Reason, Seq, Store, StoredMessage, SystemClock, Timestamp, Topic,
+    BindingKey, Clock, DeadLetterInfo, Message, MessageId, Move, MoveResult, Name, Permission,
+    Placement, PutTarget, Reason, Seq, Store, StoredMessage, SystemClock, Timestamp, Topic,
 };
 use bridge_postgres::{DatabasePassword, PostgresSettings};
-use bridge_queue_postgres::{Owner, SharedStore, Sql};
+use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
 use bridge_testkit::store_conformance::StoreUnderTest;
 use bridge_testkit::{Postgres, ScriptedPermit};
 use futures_executor::block_on;
@@ -26,7 +26,7 @@ use tokio::runtime::Runtime;
 struct UnderTest<'a> {
     server: &'a Postgres,
     runtime: &'a Runtime,
-    owner: Owner,
+    owner: QueueOwner,
     store: Option<SharedStore>,
 }
 
@@ -38,7 +38,7 @@ impl<'a> UnderTest<'a> {
         let mut test = Self {
             server,
             runtime,
-            owner: Owner {
+            owner: QueueOwner {
                 name: format!("replica-{number}"),
                 bridge: format!("bridge-{number}"),
                 replica: "test".to_owned(),
@@ -57,7 +57,7 @@ impl<'a> UnderTest<'a> {
         permit.grant(self.owner.token, Duration::MAX, Duration::ZERO);
         let settings = PostgresSettings::parse(&self.server.url()).unwrap();
         let password = DatabasePassword::File(self.server.password_file());
-        let database = Arc::new(Sql::new(settings.with_password(password)));
+        let database = Arc::new(PostgresDatabase::new(settings.with_password(password)));
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let _guard = self.runtime.enter();
         let store = SharedStore::new(database, self.owner.clone(), permit, clock);
@@ -75,7 +75,7 @@ impl<'a> UnderTest<'a> {
             received,
             message: Message::new(topic.clone(), "text"),
         };
-        let to = Destination {
+        let to = PutTarget {
             binding: binding.clone(),
             placement: Placement::Queue,
         };
@@ -138,7 +138,7 @@ fn i21_a_dead_letter_is_redriven_once_whichever_replica_is_asked() {
                 received: Timestamp::default(),
                 message: Message::new(Topic::parse("t").unwrap(), "x"),
             };
-            let to = Destination {
+            let to = PutTarget {
                 binding: binding.clone(),
                 placement: Placement::DeadLetter(info.clone()),
             };
@@ -164,7 +164,7 @@ fn i21_a_dead_letter_is_redriven_once_whichever_replica_is_asked() {
         .into_iter()
         .flatten()
         .map(|moved| block_on(moved).unwrap());
-    let moved = moved.filter(|moved| matches!(moved, Moved::Done { .. }));
+    let moved = moved.filter(|moved| matches!(moved, MoveResult::Done { .. }));
     assert_eq!(moved.count(), usize::from(LETTERS));
     let queued = [&one, &other].map(|test| test.store().usage(&binding).queue.entries);
     assert_eq!(queued.iter().sum::<u64>(), u64::from(LETTERS));

@@ -15,11 +15,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Clock, Destination, Message, MessageId, Name, Placement, ReadLimit, Store,
+    BindingKey, Clock, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Store,
     StoredMessage, SystemClock, Timestamp, Topic, View,
 };
 use bridge_postgres::PostgresSettings;
-use bridge_queue_postgres::{Owner, SharedStore, Sql};
+use bridge_queue_postgres::{PostgresDatabase, QueueOwner, SharedStore};
 use bridge_testkit::{Postgres, ScriptedPermit};
 use tokio_postgres::NoTls;
 
@@ -45,7 +45,7 @@ async fn store(server: &Postgres) -> SharedStore {
     let settings = PostgresSettings::parse(&server.socket_url(Postgres::USER)).unwrap();
     let permit = Arc::new(ScriptedPermit::default());
     permit.grant(1, Duration::MAX, Duration::ZERO);
-    let owner = Owner {
+    let owner = QueueOwner {
         name: "rate".to_owned(),
         bridge: "rate".to_owned(),
         replica: "rate".to_owned(),
@@ -53,7 +53,12 @@ async fn store(server: &Postgres) -> SharedStore {
         token: 0,
     };
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-    let store = SharedStore::new(Arc::new(Sql::new(settings)), owner, permit, clock);
+    let store = SharedStore::new(
+        Arc::new(PostgresDatabase::new(settings)),
+        owner,
+        permit,
+        clock,
+    );
     store.begin();
     store.opened().await;
     store
@@ -88,7 +93,7 @@ async fn fill(store: &SharedStore, messages: usize) -> (Duration, Duration) {
     let mut latencies = Vec::with_capacity(messages);
     let mut open = std::collections::VecDeque::new();
     for number in 0..messages {
-        let to = vec![Destination {
+        let to = vec![PutTarget {
             binding: binding(),
             placement: Placement::Queue,
         }];

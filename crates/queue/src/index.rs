@@ -9,8 +9,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, GivenUp, Placement, Quantity, ReadFrom, Seq, SeqMap, Timestamp,
-    View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, Placement, Quantity, ReadFrom, Seq, SeqMap,
+    Timestamp, View,
 };
 
 use crate::format::record::SeqRange;
@@ -267,7 +267,7 @@ impl JournalIndex {
         let mut seqs: Vec<u64> = queued.take_while(within).collect();
         let deferred = slot.deferred.iter_from(range.start).map(|(seq, _)| seq);
         seqs.extend(deferred.take_while(within));
-        let dead = slot.dead.iter_from(GivenUp::ALL, range.start);
+        let dead = slot.dead.iter_from(DeadLetterSelector::ALL, range.start);
         seqs.extend(dead.map(|(seq, _)| seq).take_while(within));
         for seq in seqs {
             self.remove(id, seq);
@@ -374,7 +374,7 @@ impl JournalIndex {
     }
 
     /// How many dead letters match `which`.
-    pub(crate) fn count_dead_letters(&self, id: SlotId, which: &GivenUp) -> u64 {
+    pub(crate) fn count_dead_letters(&self, id: SlotId, which: &DeadLetterSelector) -> u64 {
         let slot = self.slots.get(id.0);
         slot.map_or(0, |slot| slot.dead.count(which))
     }
@@ -404,7 +404,11 @@ impl JournalIndex {
             View::Queue => page.fill(slot.queue.iter_from(from).map(queued_row)),
             View::Deferred => page.fill(slot.deferred.iter_from(from).map(held_row)),
             View::DeadLetters => {
-                page.fill(slot.dead.iter_from(GivenUp::ALL, from).map(held_row));
+                page.fill(
+                    slot.dead
+                        .iter_from(DeadLetterSelector::ALL, from)
+                        .map(held_row),
+                );
             }
         }
         page.rows
@@ -415,7 +419,7 @@ impl JournalIndex {
     pub(crate) fn dead_letters(
         &self,
         id: SlotId,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         count: usize,
         bytes: u64,

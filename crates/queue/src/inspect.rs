@@ -1,4 +1,4 @@
-//! The results of inspecting a journal: see [`crate::Snapshot`].
+//! The results of inspecting a journal: see [`crate::JournalSnapshot`].
 
 use std::path::PathBuf;
 
@@ -81,9 +81,9 @@ pub struct Verification {
     /// The content of the journal.
     pub inspection: Inspection,
     /// How many entries could be read completely.
-    pub sound: u64,
+    pub readable: u64,
     /// The entries that cannot be read.
-    pub unreadable: Vec<Unreadable>,
+    pub unreadable: Vec<CorruptEntry>,
     /// How many entries disappeared during the check, because a running bridge moved or settled
     /// them and deleted their segment.
     pub moved: u64,
@@ -91,7 +91,7 @@ pub struct Verification {
 
 /// An entry that cannot be read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Unreadable {
+pub struct CorruptEntry {
     /// The binding of the entry.
     pub binding: BindingKey,
     /// The view that contains the entry.

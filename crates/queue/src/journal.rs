@@ -6,8 +6,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 
 use bridge_core::{
-    BindingKey, Destination, Durability, GivenUp, Move, Moved, Pending, Placement, Quantity,
-    ReadFrom, ReadLimit, Seated, Seq, Store, StoreError, StoredMessage, Usage, View,
+    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, Placement, PutTarget, Quantity,
+    ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry,
+    StoredMessage, View,
 };
 use futures_channel::oneshot;
 
@@ -73,7 +74,7 @@ impl Journal {
     ///
     /// # Errors
     ///
-    /// Returns [`OpenError::NotThere`] if the folder has no journal, [`OpenError::OfAnother`] if
+    /// Returns [`OpenError::NoJournal`] if the folder has no journal, [`OpenError::WrongOwner`] if
     /// the journal belongs to another user, and the errors of [`Journal::open`].
     pub fn open_existing(
         folder: &Path,
@@ -178,7 +179,7 @@ impl Journal {
         binding: &BindingKey,
         what: ReadSelection,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         self.submit_read(binding, |slot, answer| {
             ReaderJob::Read(ReadJob {
                 slot,
@@ -194,7 +195,7 @@ impl Journal {
         &self,
         binding: &BindingKey,
         job: impl FnOnce(SlotId, Responder<T>) -> ReaderJob,
-    ) -> Pending<T> {
+    ) -> StoreFuture<T> {
         let Some(slot) = self.shared.lock().index.slot_of(binding) else {
             return ready(Ok(T::default()));
         };
@@ -211,14 +212,14 @@ impl Journal {
         }
     }
 
-    fn usage_of(state: &mut JournalState, key: &BindingKey) -> Usage {
+    fn usage_of(state: &mut JournalState, key: &BindingKey) -> StoreUsage {
         let Some(slot) = state.index.slot_of(key) else {
-            return Usage::default();
+            return StoreUsage::default();
         };
         let [queue, deferred, dead] = state.index.quantities(slot);
         let head = state.index.head(slot).map(|entry| entry.received);
         let traffic = state.pending(slot);
-        Usage {
+        StoreUsage {
             queue: sum(queue, traffic.queued),
             deferred: sum(deferred, traffic.deferred),
             dead_letters: sum(dead, traffic.dead),
@@ -240,11 +241,11 @@ const fn sum(a: Quantity, b: Quantity) -> Quantity {
     }
 }
 
-fn answered<T: Send + 'static>(answer: oneshot::Receiver<Result<T, StoreError>>) -> Pending<T> {
+fn answered<T: Send + 'static>(answer: oneshot::Receiver<Result<T, StoreError>>) -> StoreFuture<T> {
     Box::pin(async move { answer.await.unwrap_or(Err(StoreError::Closed)) })
 }
 
-fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
+fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> StoreFuture<T> {
     Box::pin(std::future::ready(result))
 }
 
@@ -253,7 +254,7 @@ impl Store for Journal {
         Durability::PowerLoss
     }
 
-    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let size = message.message.size();
         let maximum = self.shared.options.max_message_bytes;
         if size > maximum {
@@ -268,7 +269,7 @@ impl Store for Journal {
             return ready(Err(StoreError::Closed));
         }
         let mut places = Vec::with_capacity(to.len());
-        for Destination { binding, placement } in to {
+        for PutTarget { binding, placement } in to {
             let slot = state.index.intern(&binding);
             let name = state.index.name(slot);
             let traffic = state.pending(slot);
@@ -331,7 +332,7 @@ impl Store for Journal {
         }
     }
 
-    fn apply(&self, change: Move) -> Pending<Moved> {
+    fn apply(&self, change: Move) -> StoreFuture<MoveResult> {
         let (binding, seq, change) = match change {
             Move::Defer { binding, seq, info } => (binding, seq, MoveKind::Defer(info)),
             Move::DeadLetter { binding, seq, info } => (binding, seq, MoveKind::DeadLetter(info)),
@@ -344,7 +345,7 @@ impl Store for Journal {
             return ready(Err(StoreError::Closed));
         }
         let Some(slot) = state.index.slot_of(&binding) else {
-            return ready(Ok(Moved::NotThere));
+            return ready(Ok(MoveResult::NotFound));
         };
         let seq = seq.get();
         *state.pending(slot).moving.entry(seq).or_insert(0) += 1;
@@ -365,21 +366,25 @@ impl Store for Journal {
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         self.read_page(binding, ReadSelection::View(view, after), limit)
     }
 
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         self.read_page(binding, ReadSelection::DeadLetters(which, from), limit)
     }
 
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
         self.submit_read(binding, |slot, answer| ReaderJob::CountDeadLetters {
             slot,
             which,
@@ -387,7 +392,7 @@ impl Store for Journal {
         })
     }
 
-    fn usage(&self, binding: &BindingKey) -> Usage {
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
         Self::usage_of(&mut self.shared.lock(), binding)
     }
 
@@ -395,7 +400,7 @@ impl Store for Journal {
         let mut state = self.shared.lock();
         let keys: Vec<BindingKey> = state.index.keys().map(|(_, key)| key.clone()).collect();
         let waits = |key: &BindingKey| {
-            let Usage {
+            let StoreUsage {
                 queue,
                 deferred,
                 dead_letters,
@@ -406,7 +411,7 @@ impl Store for Journal {
         keys.into_iter().filter(waits).collect()
     }
 
-    fn flush(&self) -> Pending<()> {
+    fn flush(&self) -> StoreFuture<()> {
         let (answer, result) = oneshot::channel();
         let mut state = self.shared.lock();
         if state.closing || state.closed {

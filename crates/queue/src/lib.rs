@@ -51,16 +51,16 @@ mod testing;
 mod write;
 
 pub use disk::OnSync;
-pub use disk::lock::Holder;
-pub use inspect::snapshot::Snapshot;
+pub use disk::lock::LockHolder;
+pub use inspect::snapshot::JournalSnapshot;
 pub use inspect::store::ReadOnlyStore;
 pub use inspect::{
-    BindingInfo, Inspection, QuarantineFile, SegmentInfo, Unreadable, Verification, ViewInfo,
+    BindingInfo, CorruptEntry, Inspection, QuarantineFile, SegmentInfo, Verification, ViewInfo,
 };
 pub use journal::Journal;
 pub use open::report::{Damage, DamageKind, RecoveryReport};
 pub use open::salvage::DamagedRecord;
-pub use open::{Locked, lock_folder};
+pub use open::{LockedFolder, lock_folder};
 pub use options::{JournalOptions, OpenError};
 pub use shared::JournalStats;
 #[cfg(any(test, fuzzing))]

@@ -33,13 +33,13 @@ pub(crate) struct RecoveredJournal {
 /// - [`OpenError::NotCreated`] if the folder cannot be created.
 /// - [`OpenError::Locked`] if another process uses the folder.
 /// - [`OpenError::Io`] if the lock file cannot be opened.
-pub fn lock_folder(folder: &Path) -> Result<Locked, OpenError> {
-    lock(&RealFileSystem::default(), folder).map(Locked)
+pub fn lock_folder(folder: &Path) -> Result<LockedFolder, OpenError> {
+    lock(&RealFileSystem::default(), folder).map(LockedFolder)
 }
 
 /// A locked folder. The lock ends with this value.
 #[derive(Debug)]
-pub struct Locked(#[expect(dead_code, reason = "it is held, not read")] FolderLock);
+pub struct LockedFolder(#[expect(dead_code, reason = "it is held, not read")] FolderLock);
 
 fn lock(disk: &dyn FileSystem, folder: &Path) -> Result<FolderLock, OpenError> {
     disk.create_folder(folder)

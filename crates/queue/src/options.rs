@@ -76,7 +76,7 @@ pub enum OpenError {
     },
     /// The folder contains no journal, and none is to be created.
     #[error("there is no journal in {}", place.display())]
-    NotThere {
+    NoJournal {
         /// The folder.
         place: PathBuf,
     },
@@ -85,7 +85,7 @@ pub enum OpenError {
         "{} belongs to the user with id {owner}, but this command runs as the user with id {own}; \
          run it as the owner", place.display()
     )]
-    OfAnother {
+    WrongOwner {
         /// A file of the journal.
         place: PathBuf,
         /// The user id of the owner.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::mpsc::Receiver;
 
-use bridge_core::{GivenUp, ReadFrom, ReadLimit, Seated, Seq, View};
+use bridge_core::{DeadLetterSelector, ReadFrom, ReadLimit, Seq, StoredEntry, View};
 
 use crate::index::entry::{EntryLocation, FrameLocation};
 use crate::index::{JournalIndex, SlotId, seq_after};
@@ -20,7 +20,7 @@ pub(crate) enum ReaderJob {
     Read(ReadJob),
     CountDeadLetters {
         slot: SlotId,
-        which: GivenUp,
+        which: DeadLetterSelector,
         answer: Responder<u64>,
     },
 }
@@ -31,7 +31,7 @@ pub(crate) struct ReadJob {
     pub(crate) slot: SlotId,
     pub(crate) what: ReadSelection,
     pub(crate) limit: ReadLimit,
-    pub(crate) answer: Responder<Vec<Seated>>,
+    pub(crate) answer: Responder<Vec<StoredEntry>>,
 }
 
 /// The entries that a page is read from.
@@ -39,7 +39,7 @@ pub(crate) struct ReadJob {
 pub(crate) enum ReadSelection {
     /// The entries of a view, after the given one.
     View(View, Option<Seq>),
-    DeadLetters(GivenUp, ReadFrom),
+    DeadLetters(DeadLetterSelector, ReadFrom),
 }
 
 impl ReadSelection {
@@ -145,7 +145,7 @@ impl JournalReader {
 }
 
 /// Reads a page. The result is empty only if no entries are left.
-fn read(shared: &JournalShared, fetcher: &mut FrameFetcher, job: &ReadJob) -> Vec<Seated> {
+fn read(shared: &JournalShared, fetcher: &mut FrameFetcher, job: &ReadJob) -> Vec<StoredEntry> {
     let mut what = job.what;
     loop {
         let (rows, page) = page(shared, fetcher, job, what);
@@ -165,7 +165,7 @@ fn page(
     fetcher: &mut FrameFetcher,
     job: &ReadJob,
     what: ReadSelection,
-) -> (Vec<PageRow>, Vec<Seated>) {
+) -> (Vec<PageRow>, Vec<StoredEntry>) {
     let ReadLimit { entries, bytes } = job.limit;
     let state = shared.lock();
     let index = &state.index;
@@ -211,7 +211,7 @@ fn read_entry(
     job: &ReadJob,
     name: &str,
     mut row: PageRow,
-) -> Option<Seated> {
+) -> Option<StoredEntry> {
     let seq = row.entry.seq;
     loop {
         let error = match fetch(fetcher, name, &row) {
@@ -241,7 +241,7 @@ fn read_entry(
     }
 }
 
-fn fetch(fetcher: &mut FrameFetcher, name: &str, row: &PageRow) -> Result<Seated, FetchError> {
+fn fetch(fetcher: &mut FrameFetcher, name: &str, row: &PageRow) -> Result<StoredEntry, FetchError> {
     let message = row.message.ok_or(FetchError::Gone)?;
     let reason = match row.info {
         InfoAddress::Nowhere => None,

@@ -8,7 +8,7 @@ use std::thread::{self, Thread};
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, Moved, Placement, Quantity, Seq, StoreError,
+    DeadLetterInfo, DeferInfo, MessageId, MoveResult, Placement, Quantity, Seq, StoreError,
     StoredMessage, Timestamp,
 };
 use futures_channel::oneshot;
@@ -34,7 +34,7 @@ pub(crate) enum WriteRequest {
         slot: SlotId,
         seq: u64,
         change: MoveKind,
-        answer: Responder<Moved>,
+        answer: Responder<MoveResult>,
     },
     /// A settle of an entry with a pending move. It is handled after the move.
     Settle {

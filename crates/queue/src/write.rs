@@ -37,14 +37,14 @@ const MAX_POOLED_BUFFER: usize = 8 << 20;
 /// When the next call of the writer is due.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[allow(unreachable_pub, reason = "the feature `simulation` makes it public")]
-pub enum Rest {
+pub enum NextWake {
     /// At once, because there is more to do.
-    No,
+    Now,
     /// When a new request arrives or a batch is finished, and at this time at the latest, if there
     /// is one.
     Until(Option<Duration>),
     /// Never: the journal is closed, and all earlier requests are written.
-    ForGood,
+    Never,
 }
 
 /// Requests and settles that could not be written, and the error.
@@ -103,18 +103,18 @@ impl JournalWriter {
         self.shared.register_waker();
         loop {
             match self.step(clock.monotonic()) {
-                Rest::No => {}
-                Rest::Until(None) => thread::park(),
-                Rest::Until(Some(due)) => {
+                NextWake::Now => {}
+                NextWake::Until(None) => thread::park(),
+                NextWake::Until(Some(due)) => {
                     thread::park_timeout(due.saturating_sub(clock.monotonic()));
                 }
-                Rest::ForGood => return,
+                NextWake::Never => return,
             }
         }
     }
 
     /// Does the next piece of work, up to the next batch for the disk.
-    pub(crate) fn step(&mut self, now: Duration) -> Rest {
+    pub(crate) fn step(&mut self, now: Duration) -> NextWake {
         self.now = now;
         for (batch, appended) in self.pipeline.take_done() {
             self.complete_batch(batch, appended);
@@ -125,7 +125,7 @@ impl JournalWriter {
         drop(stages);
         let tidies = self.needs_compaction(!idle || !self.work.is_empty());
         if broken {
-            return Rest::ForGood;
+            return NextWake::Never;
         }
         if !idle {
             return self.draft_while_busy(tidies);
@@ -137,11 +137,11 @@ impl JournalWriter {
             self.write_pending();
         } else if closing {
             self.end();
-            return Rest::ForGood;
+            return NextWake::Never;
         } else if !(tidies || self.background_step()) {
-            return Rest::Until(self.due_at());
+            return NextWake::Until(self.due_at());
         }
-        Rest::No
+        NextWake::Now
     }
 
     /// Takes the new requests. Returns whether the journal is closing, and whether the settles are

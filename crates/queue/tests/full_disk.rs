@@ -9,13 +9,14 @@
     reason = "test code should fail loudly"
 )]
 
+use std::io::Write as _;
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Destination, Message, MessageId, Name, Placement, ReadLimit, Seq, Store as _,
+    BindingKey, Message, MessageId, Name, Placement, PutTarget, ReadLimit, Seq, Store as _,
     StoreError, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions};
@@ -46,7 +47,7 @@ fn try_put(journal: &Journal, number: u64) -> Result<Seq, StoreError> {
         received: Timestamp::from_millis(number),
         message: Message::new(Topic::parse("t").unwrap(), vec![7; 1000]),
     };
-    let to = Destination {
+    let to = PutTarget {
         binding: key(),
         placement: Placement::Queue,
     };
@@ -71,7 +72,7 @@ fn waiting(journal: &Journal) -> Vec<Seq> {
         bytes: u64::MAX,
     };
     let page = block_on(journal.read(&key(), View::Queue, None, limit)).unwrap();
-    let whole = |stored_entry: &bridge_core::Seated| stored_entry.message.is_ok();
+    let whole = |stored_entry: &bridge_core::StoredEntry| stored_entry.message.is_ok();
     assert!(page.iter().all(whole), "something cannot be read");
     page.into_iter()
         .map(|stored_entry| stored_entry.seq)

@@ -10,9 +10,9 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Cause, DeadLetterInfo, DeferInfo, Destination, Message, MessageId, Move, Moved,
-    Name, Placement, ReadLimit, Reason, ReasonCode, Seated, Seq, Store, StoreError, StoredMessage,
-    Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Move, MoveResult, Name, Placement,
+    PutTarget, ReadLimit, Reason, ReasonCode, RedriveOrigin, Seq, Store, StoreError, StoredEntry,
+    StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{DamageKind, Journal, JournalOptions, OpenError, RecoveryReport};
 use futures_executor::block_on;
@@ -45,8 +45,8 @@ fn message(number: u64) -> Arc<StoredMessage> {
     })
 }
 
-fn queue(key: &BindingKey) -> Destination {
-    Destination {
+fn queue(key: &BindingKey) -> PutTarget {
+    PutTarget {
         binding: key.clone(),
         placement: Placement::Queue,
     }
@@ -57,12 +57,12 @@ fn put(journal: &Journal, number: u64, keys: &[&BindingKey]) -> Seq {
     block_on(journal.put(message(number), to)).unwrap()
 }
 
-fn read(journal: &Journal, key: &BindingKey, view: View) -> Vec<Seated> {
+fn read(journal: &Journal, key: &BindingKey, view: View) -> Vec<StoredEntry> {
     block_on(journal.read(key, view, None, ALL)).unwrap()
 }
 
 fn payloads(journal: &Journal, key: &BindingKey, view: View) -> Vec<String> {
-    let text = |stored_entry: Seated| {
+    let text = |stored_entry: StoredEntry| {
         String::from_utf8(stored_entry.message.unwrap().message.payload.to_vec()).unwrap()
     };
     read(journal, key, view).into_iter().map(text).collect()
@@ -122,7 +122,7 @@ fn a_message_comes_back_whole() {
     let folder = tempfile::tempdir().unwrap();
     let key = binding("r/a");
     let mut stored = (*message(7)).clone();
-    stored.cause = Some(Cause {
+    stored.cause = Some(RedriveOrigin {
         id: stored.id,
         redrives: 1,
     });
@@ -167,20 +167,26 @@ fn i09_every_move_survives_and_leaves_a_message_in_one_place() {
     };
     assert_eq!(
         apply(&journal, defer(seqs[0])),
-        Moved::Done { seq: seqs[0] }
+        MoveResult::Done { seq: seqs[0] }
     );
-    assert_eq!(apply(&journal, dead(seqs[1])), Moved::Done { seq: seqs[1] });
-    assert_eq!(apply(&journal, dead(seqs[0])), Moved::Done { seq: seqs[0] });
-    assert_eq!(apply(&journal, defer(seqs[0])), Moved::NotThere);
+    assert_eq!(
+        apply(&journal, dead(seqs[1])),
+        MoveResult::Done { seq: seqs[1] }
+    );
+    assert_eq!(
+        apply(&journal, dead(seqs[0])),
+        MoveResult::Done { seq: seqs[0] }
+    );
+    assert_eq!(apply(&journal, defer(seqs[0])), MoveResult::NotFound);
     assert_eq!(
         apply(&journal, defer(seqs[2])),
-        Moved::Done { seq: seqs[2] }
+        MoveResult::Done { seq: seqs[2] }
     );
-    let Moved::Done { seq: redriven } = apply(&journal, redrive(seqs[1])) else {
+    let MoveResult::Done { seq: redriven } = apply(&journal, redrive(seqs[1])) else {
         panic!("not redriven");
     };
     assert!(redriven > seqs[4]);
-    assert_eq!(apply(&journal, redrive(seqs[1])), Moved::NotThere);
+    assert_eq!(apply(&journal, redrive(seqs[1])), MoveResult::NotFound);
     let check = |journal: &Journal| {
         assert_eq!(
             payloads(journal, &key, View::Queue),
@@ -189,7 +195,7 @@ fn i09_every_move_survives_and_leaves_a_message_in_one_place() {
         let last = read(journal, &key, View::Queue).pop().unwrap();
         assert_eq!(last.seq, redriven);
         let last = last.message.unwrap();
-        let cause = Cause {
+        let cause = RedriveOrigin {
             id: message(1).id,
             redrives: 1,
         };
@@ -209,7 +215,7 @@ fn i09_every_move_survives_and_leaves_a_message_in_one_place() {
         binding: key.clone(),
         seq: seqs[0],
     };
-    assert_eq!(apply(&journal, delete), Moved::Done { seq: seqs[0] });
+    assert_eq!(apply(&journal, delete), MoveResult::Done { seq: seqs[0] });
     journal.settle(&key, &[seqs[2], redriven]);
     drop(journal);
     let (journal, _) = open(folder.path());
@@ -226,7 +232,7 @@ fn i21_of_two_redrives_at_once_exactly_one_moves_the_entry() {
     let folder = tempfile::tempdir().unwrap();
     let key = binding("r/a");
     let (journal, _) = open(folder.path());
-    let dead = Destination {
+    let dead = PutTarget {
         binding: key.clone(),
         placement: Placement::DeadLetter(given_up()),
     };
@@ -239,7 +245,7 @@ fn i21_of_two_redrives_at_once_exactly_one_moves_the_entry() {
         })
     };
     let both = [redrive(1), redrive(2)].map(|pending| block_on(pending).unwrap());
-    let done = both.iter().filter(|moved| **moved != Moved::NotThere);
+    let done = both.iter().filter(|moved| **moved != MoveResult::NotFound);
     assert_eq!(done.count(), 1, "{both:?}");
     assert_eq!(journal.usage(&key).queue.entries, 1);
     assert_eq!(journal.usage(&key).dead_letters.entries, 0);

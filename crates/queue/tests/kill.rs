@@ -19,11 +19,11 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Destination, Message, MessageId, Move, Moved, Name,
-    Placement, ReadLimit, Reason, ReasonCode, Seated, Seq, Store, StoredMessage, Timestamp, Topic,
-    View,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Move, MoveResult, Name, Placement,
+    PutTarget, ReadLimit, Reason, ReasonCode, Seq, Store, StoredEntry, StoredMessage, Timestamp,
+    Topic, View,
 };
-use bridge_queue::{Holder, Journal, JournalOptions, Snapshot};
+use bridge_queue::{Journal, JournalOptions, JournalSnapshot, LockHolder};
 use futures_executor::block_on;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
@@ -64,7 +64,7 @@ fn open(folder: &Path) -> Journal {
 /// The view and the entry of each message, by binding and number.
 type Found = BTreeMap<(usize, u64), (&'static str, Seq)>;
 
-fn places_by(mut read: impl FnMut(&BindingKey, View) -> Vec<Seated>) -> Found {
+fn places_by(mut read: impl FnMut(&BindingKey, View) -> Vec<StoredEntry>) -> Found {
     let number = |id: MessageId| u64::from_be_bytes(*id.to_bytes().last_chunk().unwrap());
     let mut places = Found::new();
     for binding in 0..BINDINGS {
@@ -93,8 +93,8 @@ fn places(journal: &Journal) -> Found {
 
 /// The same without opening the journal, so that nothing is repaired.
 fn places_as_they_lie(folder: &Path) -> Found {
-    let mut snapshot = Snapshot::of(folder).unwrap();
-    assert_eq!(snapshot.holder(), &Holder::Nobody);
+    let mut snapshot = JournalSnapshot::of(folder).unwrap();
+    assert_eq!(snapshot.holder(), &LockHolder::Nobody);
     let report = snapshot.inspection().report;
     assert!(report.is_clean(), "{report:?}");
     places_by(|binding, view| {
@@ -155,7 +155,7 @@ fn work(folder: &Path, seed: u64) {
                     vec![number.to_le_bytes()[0]; random.random_range(0..600)],
                 ),
             };
-            let destination = |binding: &usize| Destination {
+            let destination = |binding: &usize| PutTarget {
                 binding: key(*binding),
                 placement: if dead {
                     Placement::DeadLetter(given_up())
@@ -188,7 +188,7 @@ fn work(folder: &Path, seed: u64) {
                     say(format!("redrive? {what} {new}"));
                     let id = id(new);
                     let moved = journal.apply(Move::Redrive { binding, seq, id });
-                    let Moved::Done { seq } = block_on(moved).unwrap() else {
+                    let MoveResult::Done { seq } = block_on(moved).unwrap() else {
                         panic!("a dead letter was not there");
                     };
                     say(format!("redrive {what} {new}"));
@@ -199,7 +199,7 @@ fn work(folder: &Path, seed: u64) {
                 ("dead", _) => {
                     say(format!("delete? {what}"));
                     let moved = journal.apply(Move::Delete { binding, seq });
-                    assert_eq!(block_on(moved).unwrap(), Moved::Done { seq });
+                    assert_eq!(block_on(moved).unwrap(), MoveResult::Done { seq });
                     say(format!("delete {what}"));
                     places.remove(&at);
                 }
@@ -207,7 +207,7 @@ fn work(folder: &Path, seed: u64) {
                     say(format!("defer? {what}"));
                     let info = refused();
                     let moved = journal.apply(Move::Defer { binding, seq, info });
-                    assert_eq!(block_on(moved).unwrap(), Moved::Done { seq });
+                    assert_eq!(block_on(moved).unwrap(), MoveResult::Done { seq });
                     say(format!("defer {what}"));
                     places.insert(at, ("deferred", seq));
                 }
@@ -215,7 +215,7 @@ fn work(folder: &Path, seed: u64) {
                     say(format!("dead? {what}"));
                     let info = given_up();
                     let moved = journal.apply(Move::DeadLetter { binding, seq, info });
-                    assert_eq!(block_on(moved).unwrap(), Moved::Done { seq });
+                    assert_eq!(block_on(moved).unwrap(), MoveResult::Done { seq });
                     say(format!("dead {what}"));
                     places.insert(at, ("dead", seq));
                 }

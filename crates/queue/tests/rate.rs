@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, Destination, Message, MessageId, Name, Placement, Store as _, StoredMessage,
+    BindingKey, Message, MessageId, Name, Placement, PutTarget, Store as _, StoredMessage,
     Timestamp, Topic,
 };
 use bridge_queue::{Journal, JournalOptions};
@@ -41,7 +41,7 @@ fn rate(size: usize) -> f64 {
     let start = Instant::now();
     while start.elapsed() < ROUND {
         while open.len() < OPEN {
-            let to = Destination {
+            let to = PutTarget {
                 binding: binding.clone(),
                 placement: Placement::Queue,
             };

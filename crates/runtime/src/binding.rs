@@ -10,8 +10,8 @@ use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{
-    BindingKey, Clock, Destination, Name, Pending, Placement, Seq, Sink, Store, StoredMessage,
-    Timestamp, Usage,
+    BindingKey, Clock, Name, Placement, PutTarget, Seq, Sink, Store, StoreFuture, StoreUsage,
+    StoredMessage, Timestamp,
 };
 use futures_util::future::FutureExt;
 use tokio::sync::Notify;
@@ -31,7 +31,7 @@ pub(crate) struct RunningBinding {
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
     /// Puts that the worker does not know of yet.
-    puts: Mutex<Vec<(EntryHandle, Pending<Seq>)>>,
+    puts: Mutex<Vec<(EntryHandle, StoreFuture<Seq>)>>,
     lane: Mutex<Lane>,
     sink_slots: Mutex<SinkSlots>,
 }
@@ -102,7 +102,7 @@ impl RunningBinding {
         self.lock().config().clone()
     }
 
-    pub(crate) fn usage(&self) -> Usage {
+    pub(crate) fn usage(&self) -> StoreUsage {
         self.store.usage(&self.key)
     }
 
@@ -132,18 +132,18 @@ impl RunningBinding {
         placement: Placement,
     ) {
         let binding = self.key.clone();
-        let to = vec![Destination { binding, placement }];
+        let to = vec![PutTarget { binding, placement }];
         self.track_put(handle, self.store.put(message, to));
     }
 
     /// Tells the worker to await the answer to a put.
-    fn track_put(&self, handle: EntryHandle, pending: Pending<Seq>) {
+    fn track_put(&self, handle: EntryHandle, pending: StoreFuture<Seq>) {
         let mut puts = self.puts.lock().unwrap_or_else(PoisonError::into_inner);
         puts.push((handle, pending));
     }
 
     /// Returns the puts since the last call, in their order.
-    pub(crate) fn take_puts(&self) -> Vec<(EntryHandle, Pending<Seq>)> {
+    pub(crate) fn take_puts(&self) -> Vec<(EntryHandle, StoreFuture<Seq>)> {
         std::mem::take(&mut *self.puts.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
@@ -169,7 +169,7 @@ pub(crate) fn dispatch(
         let mut lane = binding.lane();
         let (handle, is_stored) = lane.arrive(message, token, &|| binding.usage());
         if is_stored {
-            destinations.push(Destination {
+            destinations.push(PutTarget {
                 binding: binding.key.clone(),
                 placement: Placement::Queue,
             });
@@ -185,7 +185,7 @@ pub(crate) fn dispatch(
 /// Stores one message for several bindings, as one record.
 fn put(
     message: &Arc<StoredMessage>,
-    destinations: Vec<Destination>,
+    destinations: Vec<PutTarget>,
     parts: &[(Arc<RunningBinding>, EntryHandle)],
 ) {
     match parts {

@@ -26,26 +26,27 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-pub use self::change::{MOST_AT_ONCE, RedriveOptions, Selection};
+pub use self::change::{MAX_PER_CALL, RedriveOptions, Selection};
 pub use self::dead_letter::{DeadLetter, DeadLetterSummary, EntryId, InvalidEntryId};
-pub use self::export::{Export, Exported};
+pub use self::export::{DeadLetterExport, Exported};
 pub use self::filter::DeadLetterFilter;
 pub use self::find::{
-    FindCursor, FoundMessage, FoundPage, InvalidCursor, MessageFilter, MessageState, Whereabouts,
+    FindCursor, FoundMessage, FoundPage, InvalidCursor, MessageFilter, MessageLocation,
+    MessageState,
 };
 use self::import::RecentImports;
-pub use self::import::{Import, Importer};
+pub use self::import::{DeadLetterImport, Importer};
 pub use self::inject::{InjectReport, InjectTarget};
 use self::job::JobTable;
-pub use self::job::{Job, JobId, JobKind, JobObserver, JobStall, JobState};
-pub use self::list::{Cursor, Page, Total};
+pub use self::job::{JobId, JobKind, JobObserver, JobStall, JobState, JobStatus};
+pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
-pub use self::offline::AtRest;
-pub use self::outcome::{EntryResult, Outcome, RedriveVerdict};
+pub use self::offline::OfflineRuntime;
+pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
 use crate::metrics::RuntimeMetrics;
 use crate::tap::Taps;
 use crate::topology::SharedTopology;
-use crate::{TapFilter, Tapped};
+use crate::{TapFilter, TapReceiver};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
@@ -85,7 +86,7 @@ pub enum ControlError {
     NoSuchBinding,
     /// The route does not take messages of this topic.
     #[error("no topic filter of the route matches this topic")]
-    NotTaken,
+    TopicNotMatched,
     /// No binding of the route can make a valid topic from this one.
     #[error("no binding can publish this message: the topic at the destination would be invalid")]
     TopicInvalid,
@@ -100,7 +101,7 @@ pub enum ControlError {
     Busy,
     /// Only one import can run at a time.
     #[error("another import is running; try again when it has ended")]
-    ImportUnderWay,
+    ImportInProgress,
     /// The highest number of taps is open.
     #[error("{0} taps are open, and more are not possible; close one first")]
     TooManyTaps(usize),
@@ -189,7 +190,7 @@ impl ControlShared {
     /// configuration.
     fn bindings(&self, filter: &DeadLetterFilter) -> Vec<BindingKey> {
         let mut bindings = self.store.bindings();
-        bindings.retain(|key| filter.takes_binding(key));
+        bindings.retain(|key| filter.matches_binding(key));
         bindings.retain(|key| self.store.has_dead_letters(key));
         bindings
     }
@@ -220,10 +221,10 @@ impl ControlShared {
         asked: usize,
         work: impl Future<Output = Result<T, ControlError>> + Send + 'static,
     ) -> Result<T, ControlError> {
-        if asked > MOST_AT_ONCE {
+        if asked > MAX_PER_CALL {
             return Err(ControlError::TooMany {
                 asked,
-                most: MOST_AT_ONCE,
+                most: MAX_PER_CALL,
             });
         }
         let share = u32::try_from(asked).unwrap_or(u32::MAX);
@@ -280,7 +281,7 @@ impl Control {
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
     /// [`ControlError::TooManyTaps`] if no further tap may be opened.
-    pub fn tap(&self, filter: TapFilter, most: u32) -> Result<Tapped, ControlError> {
+    pub fn tap(&self, filter: TapFilter, most: u32) -> Result<TapReceiver, ControlError> {
         self.running()?.taps.open(filter, most)
     }
 
@@ -291,8 +292,8 @@ impl Control {
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
     /// [`ControlError::TooManyTaps`] if no further tap may be opened.
-    pub fn ends(&self, waiting: usize) -> Result<Tapped, ControlError> {
-        self.running()?.taps.ends(waiting)
+    pub fn tap_outcomes(&self, waiting: usize) -> Result<TapReceiver, ControlError> {
+        self.running()?.taps.tap_outcomes(waiting)
     }
 
     fn running(&self) -> Result<Arc<ControlShared>, ControlError> {

@@ -6,8 +6,8 @@ use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use bridge_core::{
-    Backoff, BindingKey, Delivery, MessageIds, Name, NotOwned, QoS, Remainder, Source,
-    StoredMessage, Subscription, Topic, TopicFilter,
+    Backoff, BindingKey, Delivery, MarkOwnedError, MessageIds, Name, QoS, Source, StoredMessage,
+    Subscription, Topic, TopicFilter, UnsettledMessages,
 };
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, Semaphore};
@@ -100,7 +100,7 @@ pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
 }
 
 fn bindings_for(routes: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> {
-    let routes = routes.iter().filter(|(route, _)| route.takes(topic));
+    let routes = routes.iter().filter(|(route, _)| route.matches(topic));
     routes
         .flat_map(|(_, bindings)| bindings.iter().cloned())
         .collect()
@@ -202,7 +202,7 @@ impl Intake {
     }
 
     /// Tells the source that only the lanes count attempts (I19).
-    async fn mark_subscriptions(&self) -> Result<(), (TopicFilter, NotOwned)> {
+    async fn mark_subscriptions(&self) -> Result<(), (TopicFilter, MarkOwnedError)> {
         let subscriptions = subscriptions_of(self.router.routes().iter().map(|(route, _)| route));
         for Subscription { filter, .. } in subscriptions {
             let marked = self
@@ -217,7 +217,7 @@ impl Intake {
     /// Returns when the intake should take nothing more.
     async fn stopped(&self, stop: &IntakeStop) {
         stop.begun.cancelled().await;
-        if self.source.wind_down() == Remainder::Kept {
+        if self.source.begin_drain() == UnsettledMessages::Kept {
             return;
         }
         stop.deadline_passed.cancelled().await;

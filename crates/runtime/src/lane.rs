@@ -41,8 +41,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, Link, Outgoing, Placement, ReadLimit, Seq, StoredMessage, Usage,
-    View,
+    DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Seq, StoreUsage,
+    StoredMessage, View,
 };
 
 pub(crate) use self::config::LaneConfig;
@@ -71,7 +71,7 @@ use crate::settlement::SettlementToken;
 const MAX_IDLE: Duration = Duration::from_secs(30);
 
 /// Returns what the binding has in the store now.
-pub(crate) type UsageFn<'a> = &'a dyn Fn() -> Usage;
+pub(crate) type UsageFn<'a> = &'a dyn Fn() -> StoreUsage;
 
 /// A step that the worker carries out for a lane.
 #[derive(Debug)]
@@ -127,7 +127,7 @@ impl Lane {
         config: Arc<LaneConfig>,
         session: SessionShare,
         time: AgeTracker,
-        usage: &Usage,
+        usage: &StoreUsage,
     ) -> Self {
         Self {
             time,
@@ -229,7 +229,7 @@ impl Lane {
     }
 
     /// Updates the state of the link.
-    pub(crate) fn set_link(&mut self, link: Link) {
+    pub(crate) fn set_link(&mut self, link: LinkState) {
         if link == self.link.get() {
             return;
         }
@@ -278,7 +278,7 @@ impl Lane {
         &mut self,
         config: Arc<LaneConfig>,
         session: SessionShare,
-        usage: &Usage,
+        usage: &StoreUsage,
     ) {
         (self.scheduler, self.deferrals, self.window, self.head) = Default::default();
         (self.link, self.session) = (LinkTracker::new(), session);

@@ -30,23 +30,24 @@ mod tap;
 mod topology;
 mod worker;
 
-pub use bridge_trail::{Gap as TrailGap, Outcome as MessageOutcome, Query as TrailQuery, Trail};
+pub use bridge_trail::{MessageOutcome, Trail, TrailGap, TrailQuery};
 pub use control::{
-    AtRest, Control, ControlError, Cursor, DeadLetter, DeadLetterFilter, DeadLetterSummary,
-    EntryId, EntryResult, Export, Exported, FindCursor, FoundMessage, FoundPage, Import, Importer,
-    InjectReport, InjectTarget, InvalidCursor, InvalidEntryId, Job, JobId, JobKind, JobObserver,
-    JobStall, JobState, MOST_AT_ONCE, MessageFilter, MessageState, Outcome, Page, RedriveOptions,
-    RedriveVerdict, Selection, Total, Whereabouts,
+    Control, ControlError, DeadLetter, DeadLetterExport, DeadLetterFilter, DeadLetterImport,
+    DeadLetterSummary, EntryId, EntryOutcome, EntryResult, Exported, FindCursor, FoundMessage,
+    FoundPage, Importer, InjectReport, InjectTarget, InvalidCursor, InvalidEntryId, JobId, JobKind,
+    JobObserver, JobStall, JobState, JobStatus, ListCursor, ListPage, MAX_PER_CALL, MatchCount,
+    MessageFilter, MessageLocation, MessageState, OfflineRuntime, RedriveOptions, RedriveVerdict,
+    Selection,
 };
 pub use head_refusals::HeadRefusals;
 pub use intake::subscriptions_of;
 pub use obstacle::Obstacle;
 pub use runtime::{
-    Annotate, BindingStatus, Overview, Parts, Runtime, RuntimeFailure, RuntimeStartError, Status,
-    Stopped,
+    Annotate, BindingStatus, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError,
+    RuntimeStatus, ShutdownReport, StatusReader,
 };
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,
 };
-pub use tap::{Passage, Passed, TapFilter, Tapped};
+pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

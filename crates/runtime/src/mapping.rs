@@ -4,8 +4,8 @@
 use std::num::NonZeroU8;
 
 use bridge_core::{
-    Expiry, Limits, Message, Name, Outgoing, Reason, StoredMessage, TemplateContext, TextTemplate,
-    Timestamp, Topic,
+    ConnectionLimits, Expiry, Message, Name, Outgoing, Reason, StoredMessage, TemplateContext,
+    TextTemplate, Timestamp, Topic,
 };
 
 use crate::BindingSpec;
@@ -29,7 +29,7 @@ pub(crate) fn outgoing(
     topic: Option<Topic>,
     route: &Name,
     binding: &BindingSpec,
-    limits: &Limits,
+    limits: &ConnectionLimits,
     now: Timestamp,
 ) -> Result<Outgoing, MappingError> {
     let mut properties = stored.message.properties.clone();
@@ -129,7 +129,7 @@ mod tests {
         QueueBounds, RetainPolicy,
     };
 
-    const LIMITS: Limits = Limits {
+    const LIMITS: ConnectionLimits = ConnectionLimits {
         window: 10,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Name, Reason, Usage};
+use bridge_core::{BindingKey, Name, Reason, StoreUsage};
 use bridge_trail::DropPolicy;
 use prometheus::core::{Collector, MetricVec, MetricVecBuilder};
 use prometheus::proto::MetricFamily;
@@ -529,7 +529,7 @@ impl BindingMetrics {
 
     /// Sets how many messages the binding had when the process started. The sum of all counters is
     /// checked against it.
-    pub(crate) fn set_carried_over(&self, usage: &Usage) {
+    pub(crate) fn set_carried_over(&self, usage: &StoreUsage) {
         let all = usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries;
         self.all
             .carried_over
@@ -548,7 +548,7 @@ impl BindingMetrics {
     /// Updates the gauges.
     pub(crate) fn set_usage(
         &self,
-        usage: &Usage,
+        usage: &StoreUsage,
         oldest_age: u64,
         blocked: bool,
         status: &LaneStatus,
@@ -565,7 +565,7 @@ impl BindingMetrics {
         set(&self.all.queue_deferred_bytes, usage.deferred.bytes);
         set(&self.all.dead_letters, usage.dead_letters.entries);
         set(&self.all.dead_letter_bytes, usage.dead_letters.bytes);
-        set(&self.all.dead_letters_held, status.unburied);
+        set(&self.all.dead_letters_held, status.held_dead_letters);
         set(&self.all.counted_attempts, status.counted);
         set(&self.all.in_progress, status.open);
         set(&self.all.paused, u64::from(status.paused.is_some()));

@@ -4,7 +4,7 @@ use std::fmt;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 
-use bridge_core::{Link, Name, Outage, Timestamp, Usage};
+use bridge_core::{LinkState, Name, Outage, StoreUsage, Timestamp};
 
 use crate::HeadRefusals;
 use crate::binding::RunningBinding;
@@ -57,7 +57,7 @@ impl Obstacle {
     pub(crate) fn of(
         served: &Topology,
         binding: &RunningBinding,
-        usage: &Usage,
+        usage: &StoreUsage,
         status: &LaneStatus,
     ) -> Option<Self> {
         let config = binding.config();
@@ -72,12 +72,12 @@ impl Obstacle {
         {
             let session = spec.sink.clone();
             return Some(match (sink.link(), sink.outage()) {
-                (Link::Overloaded, Some(outage)) => Self::Overloaded { session, outage },
+                (LinkState::Overloaded, Some(outage)) => Self::Overloaded { session, outage },
                 (_, outage) => Self::NotConnected { session, outage },
             });
         }
-        if let Some(since) = status.unburied_since {
-            let messages = status.unburied;
+        if let Some(since) = status.held_dead_letters_since {
+            let messages = status.held_dead_letters;
             return Some(Self::NoDeadLetters { messages, since });
         }
         if usage.queue.entries > 0 && !binding.store.may_send(&binding.key) {

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, Link, Name, Outage, Sink, Source, SourceState, Store, StoreError,
-    StoredMessage, TopicFilter, Usage,
+    Backoff, BindingKey, Clock, LinkState, Name, Outage, Sink, Source, SourceState, Store,
+    StoreError, StoreUsage, StoredMessage, TopicFilter,
 };
 use bridge_trail::Trail;
 use futures_util::future::join_all;
@@ -37,7 +37,7 @@ const INTAKE_SHARE: f64 = 0.75;
 
 /// Everything that a runtime needs.
 #[derive(Debug)]
-pub struct Parts {
+pub struct RuntimeParts {
     /// The routes. Every session that they name is in `sources` or `sinks`.
     pub routes: Vec<RouteSpec>,
     /// The source sessions. They have the subscriptions that [`crate::subscriptions_of`] returns
@@ -94,7 +94,7 @@ pub enum RuntimeFailure {
 
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Debug, Clone)]
-pub struct Overview {
+pub struct StatusReader {
     topology: SharedTopology,
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
@@ -104,7 +104,7 @@ pub struct Overview {
 /// Running routes.
 #[derive(Debug)]
 pub struct Runtime {
-    overview: Overview,
+    overview: StatusReader,
     control: Arc<ControlShared>,
     store: Arc<dyn Store>,
     backoff: Backoff,
@@ -131,14 +131,14 @@ struct IntakeHandle {
 /// The status of the bridge, for health checks and the API. The default describes a bridge without
 /// sessions and bindings.
 #[derive(Debug, Clone, Default)]
-pub struct Status {
+pub struct RuntimeStatus {
     /// The source sessions.
     pub sources: BTreeMap<Name, SourceState>,
     /// The topic filters of each route that the source refuses, if there are any. Such a route is
     /// degraded. Other routes of the same session run.
     pub refused: BTreeMap<Name, Vec<TopicFilter>>,
     /// The link of each destination session.
-    pub sinks: BTreeMap<Name, Link>,
+    pub sinks: BTreeMap<Name, LinkState>,
     /// Why source sessions have no connection.
     pub source_outages: BTreeMap<Name, Outage>,
     /// Why destination sessions have no connection.
@@ -164,11 +164,11 @@ pub struct BindingStatus {
     /// What prevents the binding from sending, or slows it down.
     pub obstacle: Option<Obstacle>,
     /// The messages that wait there, and their size.
-    pub usage: Usage,
+    pub usage: StoreUsage,
     /// Messages that are being sent, or have not settled.
     pub open: u64,
     /// Messages that were given up and wait until they can be stored as dead letters.
-    pub unburied: u64,
+    pub held_dead_letters: u64,
     /// Whether an operator has paused the binding. Messages that are being sent still settle.
     /// Nothing more is sent until the binding is resumed or the bridge restarts.
     pub paused: bool,
@@ -176,7 +176,7 @@ pub struct BindingStatus {
 
 /// How a runtime ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Stopped {
+pub struct ShutdownReport {
     /// Messages that were being sent or had not settled when the time was over. They are still at
     /// their sources, or in the queue if they came from there.
     pub unsettled: u64,
@@ -184,14 +184,14 @@ pub struct Stopped {
     pub queued: u64,
 }
 
-impl Overview {
+impl StatusReader {
     /// The current status.
-    pub fn status(&self) -> Status {
+    pub fn status(&self) -> RuntimeStatus {
         let topology = self.topology.current();
         let bindings = topology
             .in_order()
             .map(|binding| binding_status(&topology, binding));
-        Status {
+        RuntimeStatus {
             bindings: bindings.collect(),
             removed: removed(&topology, &*self.store),
             sources: topology
@@ -268,13 +268,13 @@ fn binding_status(topology: &Topology, binding: &RunningBinding) -> BindingStatu
         obstacle,
         usage,
         open: status.open,
-        unburied: status.unburied,
+        held_dead_letters: status.held_dead_letters,
         paused: status.paused.is_some(),
     }
 }
 
 /// Whether the first message of a queue could not be published (I12).
-pub(crate) const fn is_blocked(usage: &Usage, status: &LaneStatus) -> bool {
+pub(crate) const fn is_blocked(usage: &StoreUsage, status: &LaneStatus) -> bool {
     usage.queue.entries > 0 && status.head_failed && status.paused.is_none()
 }
 
@@ -307,7 +307,7 @@ impl Runtime {
     /// Returns [`RuntimeStartError::NoSuchSession`] if a route names a session that `parts` does
     /// not have, or [`RuntimeStartError::Metrics`] if the registry already has the metrics of a
     /// runtime.
-    pub fn start(parts: Parts) -> Result<Self, RuntimeStartError> {
+    pub fn start(parts: RuntimeParts) -> Result<Self, RuntimeStartError> {
         let metrics = RuntimeMetrics::register(&parts.registry)?;
         let topology = SharedTopology::default();
         let control = ControlShared::new(
@@ -319,7 +319,7 @@ impl Runtime {
             true,
         );
         let mut runtime = Self {
-            overview: Overview {
+            overview: StatusReader {
                 topology,
                 store: parts.store.clone(),
                 clock: parts.clock,
@@ -347,7 +347,7 @@ impl Runtime {
     }
 
     /// The status of the runtime.
-    pub fn overview(&self) -> Overview {
+    pub fn overview(&self) -> StatusReader {
         self.overview.clone()
     }
 
@@ -385,7 +385,7 @@ impl Runtime {
     /// The error of [`Store::flush`], or [`StoreError::Unanswered`] if the flush times out. The
     /// sessions are closed in both cases. Messages that do not settle in time are not an error: the
     /// result counts them.
-    pub async fn shutdown(mut self, drain: Duration) -> Result<Stopped, StoreError> {
+    pub async fn shutdown(mut self, drain: Duration) -> Result<ShutdownReport, StoreError> {
         info!(
             event = "stopping",
             "no more messages are received; waiting until the current ones have settled"
@@ -434,7 +434,7 @@ impl Runtime {
             .values()
             .map(|binding| binding.usage().queue.entries)
             .sum();
-        flushed.map(|()| Stopped { unsettled, queued })
+        flushed.map(|()| ShutdownReport { unsettled, queued })
     }
 
     /// Ends the intakes. The workers continue, because a source that is emptied waits until all its

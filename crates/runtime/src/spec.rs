@@ -27,7 +27,7 @@ pub struct RouteSpec {
 
 impl RouteSpec {
     /// Whether the route takes messages of this topic.
-    pub fn takes(&self, topic: &Topic) -> bool {
+    pub fn matches(&self, topic: &Topic) -> bool {
         let mut wanted = self.subscriptions.iter();
         let mut except = self.except.iter();
         wanted.any(|wanted| wanted.filter.matches(topic))

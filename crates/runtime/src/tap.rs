@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, Reason, StoredMessage, Timestamp, Topic, TopicSearch};
-use bridge_trail::Outcome;
+use bridge_trail::MessageOutcome;
 use bytes::Bytes;
 use tokio::sync::mpsc;
 
@@ -32,7 +32,7 @@ pub struct TapFilter {
 
 /// A message at a binding, with the event that has just happened to it.
 #[derive(Debug, Clone)]
-pub struct Passed {
+pub struct TapRecord {
     /// The time of the event.
     pub at: Timestamp,
     /// The message as the bridge received it.
@@ -49,24 +49,24 @@ pub struct Passed {
     /// letter there; `None` if it was never in the queue.
     pub queued: Option<Duration>,
     /// The event.
-    pub event: Passage,
+    pub event: TapEventKind,
     /// The number of messages that were omitted before this one.
     pub left_out: u64,
 }
 
 /// An event of a message while it passes the bridge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Passage {
+pub enum TapEventKind {
     /// The message was queued.
     Queued,
     /// The destination refused the message, or an older one of its topic. The bridge retries it for
     /// some minutes.
     Deferred(Reason),
     /// The message has left the binding.
-    Ended(Outcome),
+    Ended(MessageOutcome),
 }
 
-impl fmt::Display for Passage {
+impl fmt::Display for TapEventKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Queued => f.write_str("queued"),
@@ -78,14 +78,14 @@ impl fmt::Display for Passage {
 
 /// The messages of an open tap. Dropping it closes the tap.
 #[derive(Debug)]
-pub struct Tapped {
-    passed: mpsc::Receiver<Passed>,
+pub struct TapReceiver {
+    passed: mpsc::Receiver<TapRecord>,
     left_out: Arc<AtomicU64>,
 }
 
-impl Tapped {
+impl TapReceiver {
     /// The next message; `None` when the bridge ends.
-    pub async fn next(&mut self) -> Option<Passed> {
+    pub async fn next(&mut self) -> Option<TapRecord> {
         self.passed.recv().await
     }
 
@@ -121,7 +121,7 @@ struct TapSender {
     filter: TapFilter,
     /// Whether it only shows messages that a binding is done with.
     only_ended: bool,
-    to: mpsc::Sender<Passed>,
+    to: mpsc::Sender<TapRecord>,
     /// How many messages are shown per second at most.
     max_per_second: u32,
     /// The current second, and how many messages were shown in it.
@@ -135,12 +135,12 @@ impl Taps {
         &self,
         filter: TapFilter,
         max_per_second: u32,
-    ) -> Result<Tapped, ControlError> {
+    ) -> Result<TapReceiver, ControlError> {
         self.add(filter, false, max_per_second, BUFFER_SIZE)
     }
 
     /// Opens a tap that shows every message that a binding is done with. At most `waiting` of them wait for the reader.
-    pub(crate) fn ends(&self, waiting: usize) -> Result<Tapped, ControlError> {
+    pub(crate) fn tap_outcomes(&self, waiting: usize) -> Result<TapReceiver, ControlError> {
         self.add(TapFilter::default(), true, u32::MAX, waiting)
     }
 
@@ -150,7 +150,7 @@ impl Taps {
         only_ended: bool,
         max_per_second: u32,
         waiting: usize,
-    ) -> Result<Tapped, ControlError> {
+    ) -> Result<TapReceiver, ControlError> {
         let (to, passed) = mpsc::channel(waiting);
         let left_out = Arc::<AtomicU64>::default();
         let mut open = self.lock();
@@ -167,7 +167,7 @@ impl Taps {
             left_out: left_out.clone(),
         });
         self.0.are_open.store(true, Ordering::Relaxed);
-        Ok(Tapped { passed, left_out })
+        Ok(TapReceiver { passed, left_out })
     }
 
     pub(crate) fn are_open(&self) -> bool {
@@ -175,7 +175,7 @@ impl Taps {
     }
 
     /// Shows a message in all taps whose filter matches.
-    pub(crate) fn show(&self, passed: &Passed) {
+    pub(crate) fn show(&self, passed: &TapRecord) {
         let mut open = self.lock();
         open.retain_mut(|tap| tap.show(passed));
         self.0.are_open.store(!open.is_empty(), Ordering::Relaxed);
@@ -188,7 +188,7 @@ impl Taps {
 
 impl TapSender {
     /// Shows a message if the filter matches. Returns whether the tap is still open.
-    fn show(&mut self, passed: &Passed) -> bool {
+    fn show(&mut self, passed: &TapRecord) -> bool {
         let TapFilter {
             route,
             binding,
@@ -197,11 +197,11 @@ impl TapSender {
         } = &self.filter;
         let is = |wanted: &Option<Name>, name| wanted.as_ref().is_none_or(|wanted| wanted == name);
         let topic = &passed.stored.message.topic;
-        let has_ended = matches!(passed.event, Passage::Ended(_));
+        let has_ended = matches!(passed.event, TapEventKind::Ended(_));
         if (self.only_ended && !has_ended)
             || !is(route, &passed.binding.route)
             || !is(binding, &passed.binding.binding)
-            || !topics.take(topic, Some(&passed.sent_to))
+            || !topics.matches_either(topic, Some(&passed.sent_to))
         {
             return !self.to.is_closed();
         }
@@ -219,7 +219,7 @@ impl TapSender {
             Err(mpsc::error::TrySendError::Closed(())) => return false,
         };
         self.second.1 += 1;
-        let mut shown = Passed {
+        let mut shown = TapRecord {
             left_out: self.left_out.swap(0, Ordering::Relaxed),
             ..passed.clone()
         };
@@ -240,10 +240,10 @@ mod tests {
 
     use super::*;
 
-    fn passed(topic: &str, at: u64) -> Passed {
+    fn passed(topic: &str, at: u64) -> TapRecord {
         let at = Timestamp::from_millis(at);
         let topic = Topic::parse(topic).unwrap();
-        Passed {
+        TapRecord {
             at,
             stored: Arc::new(StoredMessage {
                 id: MessageId::new(at, [0; 10]),
@@ -257,7 +257,7 @@ mod tests {
             size: 1,
             took: Duration::ZERO,
             queued: None,
-            event: Passage::Ended(Outcome::Delivered),
+            event: TapEventKind::Ended(MessageOutcome::Delivered),
             left_out: 0,
         }
     }
@@ -283,12 +283,12 @@ mod tests {
     #[test]
     fn a_tap_of_ends_shows_all_of_them_and_what_waits_when_it_closes() {
         let taps = Taps::default();
-        let mut tap = taps.ends(100).unwrap();
+        let mut tap = taps.tap_outcomes(100).unwrap();
         for _ in 0..101 {
             taps.show(&passed("a", 500));
         }
-        taps.show(&Passed {
-            event: Passage::Queued,
+        taps.show(&TapRecord {
+            event: TapEventKind::Queued,
             ..passed("a", 500)
         });
         assert_eq!(tap.left_out(), 1);

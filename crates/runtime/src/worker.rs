@@ -15,8 +15,8 @@ use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bridge_core::{
-    Admitted, BoxFuture, Link, Move, Moved, NotAdmitted, Outgoing, Pending, Seated, Seq, Sink,
-    StoreError, StoredMessage, Topic,
+    AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, Seq, Sink,
+    StoreError, StoreFuture, StoredEntry, StoredMessage, Topic,
 };
 use futures_util::future::{FutureExt, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -30,13 +30,16 @@ use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
 use crate::settlement::SettlementToken;
 
 /// A message that waits for a free place in the window of the destination.
-type Admission<'a> = (EntryHandle, BoxFuture<'a, Result<Admitted, NotAdmitted>>);
+type Admission<'a> = (
+    EntryHandle,
+    BoxFuture<'a, Result<AnswerFuture, AdmissionError>>,
+);
 
 struct BindingWorker<'a> {
     binding: &'a RunningBinding,
     sink: &'a dyn Sink,
     /// The state of the link that the lane knows.
-    link: Link,
+    link: LinkState,
     admission: Option<Admission<'a>>,
     in_flight: InFlight<EntryHandle>,
     store: &'a mut StoreRequests,
@@ -48,18 +51,18 @@ struct BindingWorker<'a> {
 #[derive(Default)]
 struct StoreRequests {
     /// In the order of the queue, in which the store also answers them.
-    puts: VecDeque<(EntryHandle, Pending<Seq>)>,
+    puts: VecDeque<(EntryHandle, StoreFuture<Seq>)>,
     others: FuturesUnordered<BoxFuture<'static, Completion>>,
     /// Set after a retained message has left the store. Completes when that is durable.
-    flush: Option<Shared<Pending<()>>>,
+    flush: Option<Shared<StoreFuture<()>>>,
 }
 
 /// The result of an [`LaneEffect`].
 enum Completion {
-    Offer(EntryHandle, Result<bridge_core::Answer, NotAdmitted>),
+    Offer(EntryHandle, Result<bridge_core::Answer, AdmissionError>),
     Store(EntryHandle, Result<Option<Seq>, StoreError>),
     Defer(DeferralId, Result<(), StoreError>),
-    Read(Result<Vec<Seated>, StoreError>),
+    Read(Result<Vec<StoredEntry>, StoreError>),
     /// No older value can replace a retained message any more. Without a token, the store has
     /// failed: the source sends the message again.
     Retained(Option<SettlementToken>),
@@ -82,7 +85,7 @@ pub(crate) async fn run(binding: Arc<RunningBinding>, stopping: CancellationToke
         let worker = BindingWorker {
             binding: &binding,
             sink: &*sink,
-            link: Link::Down,
+            link: LinkState::Down,
             admission: None,
             in_flight: InFlight::new(),
             store: &mut store,
@@ -214,7 +217,7 @@ impl BindingWorker<'_> {
                     self.track(moved, move |moved| {
                         Completion::Store(
                             handle,
-                            moved.map(|moved| (moved != Moved::NotThere).then_some(seq)),
+                            moved.map(|moved| (moved != MoveResult::NotFound).then_some(seq)),
                         )
                     });
                 }
@@ -254,7 +257,7 @@ impl BindingWorker<'_> {
 
     fn track<T: 'static>(
         &self,
-        request: Pending<T>,
+        request: StoreFuture<T>,
         completion: impl FnOnce(Result<T, StoreError>) -> Completion + Send + 'static,
     ) {
         self.store.others.push(Box::pin(request.map(completion)));
@@ -273,7 +276,7 @@ impl BindingWorker<'_> {
             None => self.admission = Some((handle, admission)),
             Some(Ok(answer)) => self.in_flight.push(handle, answer),
             Some(Err(why)) => {
-                let is_connected = why != NotAdmitted::LinkDown;
+                let is_connected = why != AdmissionError::LinkDown;
                 lane.answered(handle, Err(why));
                 return is_connected;
             }

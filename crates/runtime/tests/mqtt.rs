@@ -14,11 +14,13 @@ use bridge_core::{
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Parts, QueueBounds, RetainPolicy, RouteSpec,
-    Runtime,
+    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime,
+    RuntimeParts,
 };
-use bridge_testkit::{MemoryStore, Metrics, Mosquitto, Publish, RawClient, wait_until};
-use bridge_transport::{Address, Brokers, Endpoint, Reader, SessionConfig, Writer, WriterIdentity};
+use bridge_testkit::{MemoryStore, Mosquitto, RawClient, RawPublish, ScrapedMetrics, wait_until};
+use bridge_transport::{
+    Address, Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, WriterIdentity,
+};
 use prometheus::{Registry, TextEncoder};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -97,19 +99,19 @@ impl Line {
         let source = Mosquitto::start().await;
         let destination = Mosquitto::builder().acl(ACL).start().await;
         let clock = Arc::new(SystemClock::new());
-        let reader = Reader::start(
+        let reader = MqttReader::start(
             session(&source, READER),
             vec![subscription()],
             clock.clone(),
         );
-        let writer = Writer::start(
+        let writer = MqttWriter::start(
             session(&destination, "outage-writer"),
             WriterIdentity::ClientId,
             clock.clone(),
         );
         let store = Arc::new(MemoryStore::new());
         let registry = Registry::new();
-        let runtime = Runtime::start(Parts {
+        let runtime = Runtime::start(RuntimeParts {
             routes: vec![RouteSpec {
                 name: name("route"),
                 source: name("source"),
@@ -151,7 +153,7 @@ impl Line {
     }
 
     async fn publish(&mut self, topic: &str) {
-        let code = self.publisher.publish(Publish::new(topic, "x")).await;
+        let code = self.publisher.publish(RawPublish::new(topic, "x")).await;
         assert!(code.unwrap() < 0x80);
     }
 
@@ -163,7 +165,7 @@ impl Line {
     fn metric(&self, name: &str) -> u64 {
         self.runtime.overview().refresh_metrics(&|_| false);
         let text = TextEncoder::new().encode_to_string(&self.registry.gather());
-        let metrics = Metrics::parse(&text.unwrap()).unwrap();
+        let metrics = ScrapedMetrics::parse(&text.unwrap()).unwrap();
         metrics.whole(name, &[]).unwrap_or(0)
     }
 

@@ -33,10 +33,10 @@ pub enum ServiceError {
     Listen(#[from] bridge_dlq_admin::StartError),
     /// The routes cannot be started.
     #[error(transparent)]
-    Routes(#[from] bridge_runtime::StartError),
+    Routes(#[from] bridge_runtime::RuntimeStartError),
     /// A route or a source has failed, which is a defect.
     #[error(transparent)]
-    Runtime(#[from] bridge_runtime::Failure),
+    Runtime(#[from] bridge_runtime::RuntimeFailure),
     /// A listener has ended, which is a defect.
     #[error("the {0} listener failed")]
     Listener(&'static str, #[source] Option<JoinError>),

@@ -8,8 +8,8 @@ use bridge_config::{Config, LeaseStore as Configured};
 use bridge_core::{Clock, Name, Permit};
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_lease::{
-    FileLease, InvalidOwner, Keeper, LeaseSettings, LeaseStats, LeaseStore, Owner, PostgresLease,
-    Role,
+    FileLease, InvalidOwner, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStats, LeaseStore,
+    PostgresLease, Role,
 };
 use tracing::info;
 
@@ -19,11 +19,11 @@ use crate::metrics::{Metric, Samples};
 pub(crate) struct Lease {
     store: Arc<dyn LeaseStore>,
     name: Name,
-    owner: Owner,
+    owner: LeaseOwner,
     settings: LeaseSettings,
     clock: Arc<dyn Clock>,
     sessions: RwLock<BTreeSet<Name>>,
-    keeper: OnceLock<Arc<Keeper>>,
+    keeper: OnceLock<Arc<LeaseKeeper>>,
 }
 
 impl Lease {
@@ -46,7 +46,7 @@ impl Lease {
         Ok(Some(Self {
             store,
             name: lease.name.clone(),
-            owner: Owner::new(lease.instance_id.as_str())?,
+            owner: LeaseOwner::new(lease.instance_id.as_str())?,
             settings: lease.settings,
             clock: clock.clone(),
             sessions: RwLock::new(exclusive(config)),
@@ -60,7 +60,7 @@ impl Lease {
         self.keeper().clone()
     }
 
-    fn keeper(&self) -> &Arc<Keeper> {
+    fn keeper(&self) -> &Arc<LeaseKeeper> {
         self.keeper.get_or_init(|| {
             info!(
                 event = "lease",
@@ -72,7 +72,7 @@ impl Lease {
                 "the exclusive sessions wait for the lease: this replica is on standby until it has it"
             );
             let (store, name, owner) = (self.store.clone(), self.name.clone(), self.owner.clone());
-            Keeper::start(store, name, owner, self.settings, self.clock.clone())
+            LeaseKeeper::start(store, name, owner, self.settings, self.clock.clone())
         })
     }
 
@@ -94,7 +94,7 @@ impl Lease {
 
     /// The state of the lease for the monitor and the admin API.
     pub(crate) fn facts(&self) -> LeaseStatus {
-        let held = |owner: &Owner, token| LeaseHolder {
+        let held = |owner: &LeaseOwner, token| LeaseHolder {
             owner: owner.instance().to_owned(),
             token,
         };

@@ -11,7 +11,7 @@ use bridge_dlq_admin::{
     BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, ReloadError, ReloadPlan,
     SessionSummary,
 };
-use bridge_runtime::{Obstacle, Overview, Status};
+use bridge_runtime::{Obstacle, RuntimeStatus, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};
 use prometheus::proto::MetricFamily;
 
@@ -25,7 +25,7 @@ use crate::storage::Storage;
 
 /// Reads the status and the metrics of a service.
 pub struct Observer {
-    overview: Overview,
+    overview: StatusReader,
     /// The metrics of the routes.
     metrics: prometheus::Registry,
     storage: Arc<dyn Storage>,
@@ -69,7 +69,7 @@ impl Applied {
 impl Observer {
     pub(crate) fn new(
         environment: &Environment,
-        overview: Overview,
+        overview: StatusReader,
         metrics: prometheus::Registry,
         (storage, lease): (Arc<dyn Storage>, Option<Arc<Lease>>),
         (config, sessions): (&Config, &Sessions),
@@ -95,7 +95,7 @@ impl Observer {
     }
 
     /// The state of all sessions and bindings, also on standby and during a stop.
-    pub fn snapshot(&self) -> Status {
+    pub fn snapshot(&self) -> RuntimeStatus {
         self.overview.status()
     }
 
@@ -168,7 +168,7 @@ impl fmt::Debug for Observer {
 }
 
 impl ManagedBridge for Observer {
-    fn status(&self) -> Option<Status> {
+    fn status(&self) -> Option<RuntimeStatus> {
         if self.stopping.load(Ordering::SeqCst) {
             return None;
         }

@@ -4,7 +4,7 @@ use std::pin::pin;
 
 use bridge_config::ConfigErrors;
 use bridge_dlq_admin::ReloadError;
-use bridge_runtime::Stopped;
+use bridge_runtime::ShutdownReport;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::error;
 
@@ -22,7 +22,7 @@ impl Service {
     /// # Errors
     /// A part of the service has failed, the new start has failed, or the store could not be written
     /// during the stop.
-    pub async fn run_until(mut self, stop: impl Future) -> Result<Stopped, ServiceError> {
+    pub async fn run_until(mut self, stop: impl Future) -> Result<ShutdownReport, ServiceError> {
         let mut stop = pin!(stop);
         let environment = self.environment().clone();
         let file = environment.file.as_ref();
@@ -40,7 +40,7 @@ impl Service {
                         let config = self.stop_without_queue().await;
                         self = tokio::select! {
                             started = Self::start(config, environment.clone()) => started?,
-                            _ = &mut stop => return Ok(Stopped::default()),
+                            _ = &mut stop => return Ok(ShutdownReport::default()),
                         };
                         continue;
                     }

@@ -9,8 +9,8 @@ use std::{fmt, io};
 use bridge_config::{Config, Suffix};
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Permit, Store};
 use bridge_dlq_admin::{Admin, Monitor};
-use bridge_runtime::{Control, Parts, Runtime, Stopped};
-use bridge_trail::{Keeper, Trail};
+use bridge_runtime::{Control, Runtime, RuntimeParts, ShutdownReport};
+use bridge_trail::{Trail, TrailThread};
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
@@ -68,7 +68,7 @@ pub struct Service {
     /// Stops the export of traces.
     traces: Option<BoxFuture<'static, ()>>,
     /// These write to the data folder until they are dropped, which may block.
-    files: (Option<ClockRecorder>, Option<Keeper>),
+    files: (Option<ClockRecorder>, Option<TrailThread>),
 }
 
 impl Service {
@@ -126,7 +126,7 @@ impl Service {
         let mut sessions = Sessions::default();
         start_sessions(&mut sessions, &config, &clock, &*storage, lease.as_deref());
         let metrics = prometheus::Registry::new();
-        let runtime = Runtime::start(Parts {
+        let runtime = Runtime::start(RuntimeParts {
             routes: config.routes.clone(),
             sources: sessions.sources(),
             sinks: sessions.sinks(),
@@ -276,7 +276,7 @@ impl Service {
     ///
     /// # Errors
     /// The store could not be flushed or closed. The sources keep what was not written.
-    pub async fn shutdown(self) -> Result<Stopped, ServiceError> {
+    pub async fn shutdown(self) -> Result<ShutdownReport, ServiceError> {
         let drain_timeout = self.observer.config().drain_timeout;
         self.stop(drain_timeout).await
     }
@@ -294,7 +294,7 @@ impl Service {
         config
     }
 
-    async fn stop(self, drain_timeout: Duration) -> Result<Stopped, ServiceError> {
+    async fn stop(self, drain_timeout: Duration) -> Result<ShutdownReport, ServiceError> {
         self.observer.set_stopping();
         let stopped = self.runtime.shutdown(drain_timeout).await;
         self.storage.hand_over().await;
@@ -356,7 +356,7 @@ async fn paused(storage: &dyn Storage) -> Vec<BindingKey> {
     let Some(replicas) = storage.replicas() else {
         return Vec::new();
     };
-    match timeout(PAUSES_TIMEOUT, replicas.meet("[]")).await {
+    match timeout(PAUSES_TIMEOUT, replicas.exchange_state("[]")).await {
         Ok(Ok(met)) => met.paused,
         Ok(Err(_)) | Err(_) => Vec::new(),
     }
@@ -385,7 +385,7 @@ fn log_start(config: &Config) {
 }
 
 /// Opens the trail. If this fails, the bridge runs without a trail.
-async fn open_trail(config: &Config, clock: &Arc<dyn Clock>) -> (Trail, Option<Keeper>) {
+async fn open_trail(config: &Config, clock: &Arc<dyn Clock>) -> (Trail, Option<TrailThread>) {
     let Some(limits) = config.trail else {
         return (Trail::default(), None);
     };

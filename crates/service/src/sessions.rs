@@ -8,7 +8,9 @@ use std::time::Duration;
 use bridge_config::Config;
 use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
 use bridge_runtime::{RouteSpec, Runtime, subscriptions_of};
-use bridge_transport_kit::{Roles, SessionReader, SessionUse, SessionWriter, Side, Wanted};
+use bridge_transport_kit::{
+    DesiredSubscriptions, Roles, SessionReader, SessionUse, SessionWriter, Side,
+};
 use futures_util::future::join_all;
 use tokio::time::timeout;
 
@@ -50,7 +52,8 @@ impl Sessions {
         // broker would continue to collect messages for it.
         let unused = reading.iter().filter(|name| !roles(new, name).source);
         let unused = unused.filter_map(|name| self.readers.get(name));
-        join_all(unused.map(|reader| resubscribe(&**reader, Wanted::default()))).await;
+        join_all(unused.map(|reader| resubscribe(&**reader, DesiredSubscriptions::default())))
+            .await;
         runtime.end_sources(&reading, old.drain_timeout).await;
         self.readers.retain(|name, _| !reading.contains(name));
         for name in writing {
@@ -125,7 +128,7 @@ impl Sessions {
 }
 
 /// Without an answer the reload continues, and `/readyz` shows the session as not subscribed.
-async fn resubscribe(reader: &dyn SessionReader, wanted: Wanted) {
+async fn resubscribe(reader: &dyn SessionReader, wanted: DesiredSubscriptions) {
     let _ = timeout(SUBSCRIBE_TIMEOUT, reader.resubscribe(wanted)).await;
 }
 
@@ -175,10 +178,10 @@ fn client_ids(config: &Config, name: &Name) -> [Option<String>; 2] {
 }
 
 /// The subscriptions of a session, and the bindings behind each topic filter.
-pub(crate) fn wanted(config: &Config, name: &Name) -> Wanted {
+pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     let routes = config.routes.iter().filter(|route| route.source == *name);
     let subscriptions = subscriptions_of(routes.clone());
-    Wanted {
+    DesiredSubscriptions {
         audiences: audiences(&subscriptions, &routes),
         subscriptions,
     }

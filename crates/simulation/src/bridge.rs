@@ -12,14 +12,14 @@ use bridge_core::{
 };
 use bridge_lease::LeaseSettings;
 use bridge_postgres::PostgresSettings;
-use bridge_queue::simulation::{Fatal, SimDisk, Steps};
+use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
 use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::{
     BindingSpec, CatchUp, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec, JobKind,
-    OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Status,
+    OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
 use bridge_service::{Config, Environment, Interruption, Observer, Registry, Service};
-use bridge_testkit::{Chance, Metrics, Protocol};
+use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network as Lines, SessionConfig, SessionKind};
 use prometheus::TextEncoder;
 use tokio::task::AbortHandle;
@@ -72,11 +72,11 @@ pub struct Bridge {
     disk: SimDisk,
     disk_is_full: bool,
     journal: JournalOptions,
-    chance: Chance,
+    chance: SeededRng,
     routes: Vec<RouteSpec>,
     longest_sync: Duration,
     /// The metrics at some moments.
-    samples: Vec<(Instant, Metrics)>,
+    samples: Vec<(Instant, ScrapedMetrics)>,
     /// The writes that [`Self::writes`] does not count.
     earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
@@ -104,14 +104,14 @@ fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
 }
 
-fn protocol(protocol: Protocol) -> bridge_transport::Protocol {
+fn protocol(protocol: ProtocolLevel) -> bridge_transport::Protocol {
     match protocol {
-        Protocol::V311 => bridge_transport::Protocol::V311,
-        Protocol::V5 => bridge_transport::Protocol::V5,
+        ProtocolLevel::V311 => bridge_transport::Protocol::V311,
+        ProtocolLevel::V5 => bridge_transport::Protocol::V5,
     }
 }
 
-fn session(host: &str, client_id: &str, speaks: Protocol) -> SessionConfig {
+fn session(host: &str, client_id: &str, speaks: ProtocolLevel) -> SessionConfig {
     let address = Address {
         host: host.to_owned(),
         port: 1883,
@@ -227,7 +227,7 @@ impl Bridge {
                 slack_bytes: 0,
                 ..JournalOptions::default()
             },
-            chance: Chance::new(plan.seed),
+            chance: SeededRng::new(plan.seed),
             routes: routes.filter(|route| !route.bindings.is_empty()).collect(),
             longest_sync: plan.longest_sync,
             samples: Vec::new(),
@@ -397,7 +397,7 @@ impl Bridge {
     async fn start_journal(&mut self, clock: &Arc<ProcessClock>) -> (Arc<SimJournal>, AbortHandle) {
         self.fill_disk(self.disk_is_full);
         let (journal, steps) = self.open_journal().await;
-        let chance = Chance::new(self.chance.below(u64::MAX));
+        let chance = SeededRng::new(self.chance.below(u64::MAX));
         let work = disk::work(steps, clock.clone(), chance, self.longest_sync);
         let work = tokio::spawn(process_task(clock.clone(), work));
         SimJournal::new(journal, work)
@@ -427,7 +427,7 @@ impl Bridge {
     }
 
     /// Opens the journal. If the disk fails at that moment, the process ends and is started again.
-    async fn open_journal(&mut self) -> (Journal, Steps) {
+    async fn open_journal(&mut self) -> (Journal, JournalDriver) {
         let mut failures = 0;
         loop {
             let opened = Journal::open_in_steps(&self.disk, Path::new(DATA_DIR), self.journal);
@@ -464,8 +464,8 @@ impl Bridge {
             sleep(Duration::from_millis(self.chance.below(10))).await;
         } else {
             match self.chance.below(4) {
-                0 => self.disk.power_off_on(Fatal::FailingSync),
-                1 => self.disk.power_off_on(Fatal::BeforeFolderSync),
+                0 => self.disk.power_off_on(CrashPoint::FailingSync),
+                1 => self.disk.power_off_on(CrashPoint::BeforeFolderSync),
                 _ => {
                     let last = self.disk.operations() + 1 + self.chance.below(MOST_OPERATIONS);
                     self.disk.power_off_at(last);
@@ -573,7 +573,7 @@ impl Bridge {
         }
     }
 
-    fn count_dropped(&mut self, metrics: &Metrics) {
+    fn count_dropped(&mut self, metrics: &ScrapedMetrics) {
         for binding in &self.bindings {
             *self.dropped.entry(binding).or_default() += dropped(metrics, binding);
         }
@@ -593,7 +593,7 @@ impl Bridge {
     }
 
     /// The metrics of the running process.
-    pub fn metrics(&self) -> Option<Metrics> {
+    pub fn metrics(&self) -> Option<ScrapedMetrics> {
         Some(read(&self.running.as_ref()?.service.observer()))
     }
 
@@ -604,7 +604,7 @@ impl Bridge {
     }
 
     /// The metrics that [`Self::sample`] has kept.
-    pub fn samples(&self) -> &[(Instant, Metrics)] {
+    pub fn samples(&self) -> &[(Instant, ScrapedMetrics)] {
         &self.samples
     }
 
@@ -625,7 +625,7 @@ impl Bridge {
     }
 
     /// The status of the running process.
-    pub fn status(&self) -> Option<Status> {
+    pub fn status(&self) -> Option<RuntimeStatus> {
         Some(self.running.as_ref()?.service.observer().snapshot())
     }
 
@@ -635,14 +635,14 @@ impl Bridge {
     }
 }
 
-fn dropped(metrics: &Metrics, binding: &str) -> u64 {
+fn dropped(metrics: &ScrapedMetrics, binding: &str) -> u64 {
     let labels = [("binding", binding)];
     let counters = ["bridge_dropped_total", "bridge_dead_letters_deleted_total"];
     let counts = counters.map(|counter| metrics.whole(counter, &labels).unwrap_or(0));
     counts.iter().sum()
 }
 
-fn read(observer: &Observer) -> Metrics {
+fn read(observer: &Observer) -> ScrapedMetrics {
     let text = TextEncoder::new().encode_to_string(&observer.metrics());
-    Metrics::parse(&text.expect("metrics as text")).expect("metrics that can be read")
+    ScrapedMetrics::parse(&text.expect("metrics as text")).expect("metrics that can be read")
 }

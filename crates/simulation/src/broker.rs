@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_testkit::codec::{Property, Publish};
+use bridge_testkit::codec::{RawProperty, RawPublish};
 use tokio::time::Instant;
 
 use crate::network::{End, Host};
@@ -42,7 +42,7 @@ struct State {
     policy: Policy,
     sessions: BTreeMap<String, Session>,
     /// The retained messages by topic, with the time at which they were published.
-    retained: BTreeMap<String, (Instant, Publish)>,
+    retained: BTreeMap<String, (Instant, RawPublish)>,
     /// The number of connections so far.
     connections: u64,
     record: Record,
@@ -79,7 +79,7 @@ impl Broker {
     }
 
     /// The retained messages by topic, including expired ones.
-    pub fn retained(&self) -> BTreeMap<String, Publish> {
+    pub fn retained(&self) -> BTreeMap<String, RawPublish> {
         let state = self.state();
         let retained = state.retained.iter();
         retained
@@ -88,7 +88,7 @@ impl Broker {
     }
 
     /// Publishes a message directly at this broker, without the simulated network.
-    pub fn publish(&self, publish: &Publish) {
+    pub fn publish(&self, publish: &RawPublish) {
         self.state().distribute(publish);
     }
 
@@ -126,7 +126,7 @@ impl Host for Broker {
 
 impl State {
     /// Retains a message if necessary, and adds it to every session with a matching subscription.
-    fn distribute(&mut self, publish: &Publish) {
+    fn distribute(&mut self, publish: &RawPublish) {
         self.retain(publish);
         let (limit, now) = (self.policy.queue_limit, Instant::now());
         let mut wanted = false;
@@ -138,7 +138,7 @@ impl State {
         }
     }
 
-    fn retain(&mut self, publish: &Publish) {
+    fn retain(&mut self, publish: &RawPublish) {
         if !publish.retain {
             return;
         }
@@ -159,10 +159,10 @@ pub fn number_of(payload: &[u8]) -> Option<u64> {
 }
 
 /// The Message Expiry Interval of a message.
-pub fn expiry_of(publish: &Publish) -> Option<Duration> {
+pub fn expiry_of(publish: &RawPublish) -> Option<Duration> {
     let mut properties = publish.properties.iter();
     properties.find_map(|property| match property {
-        Property::MessageExpiry(seconds) => Some(Duration::from_secs((*seconds).into())),
+        RawProperty::MessageExpiry(seconds) => Some(Duration::from_secs((*seconds).into())),
         _ => None,
     })
 }

@@ -6,7 +6,7 @@ use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bridge_core::{Clock, Timestamp};
-use bridge_testkit::Chance;
+use bridge_testkit::SeededRng;
 use tokio::time::Instant;
 
 /// The first time of the wall clock: a date in December 2026.
@@ -84,7 +84,7 @@ impl ProcessClock {
     }
 
     /// Continues the process. All missed wake-ups happen now, in random order.
-    pub fn go_on(&self, chance: &mut Chance) {
+    pub fn go_on(&self, chance: &mut SeededRng) {
         let mut tasks = self.halted().take().unwrap_or_default();
         while !tasks.is_empty() {
             let next = usize::try_from(chance.below(tasks.len() as u64)).unwrap_or(0);

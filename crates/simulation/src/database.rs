@@ -12,13 +12,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, GivenUp, MessageId, Met, Moved, ReadFrom, ReadLimit, Seated, Seq,
-    StoreError,
+    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, ReadFrom,
+    ReadLimit, Seq, StoreError, StoredEntry,
 };
 use bridge_queue_postgres::{
-    Batch, Committed, Content, Database, Learnt, Opened, Owner, Refused, Total,
+    BlockIndex, CommitResult, DeadLetterTotals, OpenedQueues, QueueDatabase, QueueOwner,
+    RetainedUpdates, TransactionBatch, TransactionError,
 };
-use bridge_testkit::Chance;
+use bridge_testkit::SeededRng;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
 
@@ -47,7 +48,7 @@ pub struct SimDatabase {
 /// How well the database can be reached.
 #[derive(Debug)]
 struct Access {
-    chance: Chance,
+    chance: SeededRng,
     reach: Reach,
     loses_answers: bool,
 }
@@ -60,7 +61,7 @@ impl SimDatabase {
             tables: Mutex::default(),
             writing: tokio::sync::Mutex::default(),
             access: Mutex::new(Access {
-                chance: Chance::new(seed),
+                chance: SeededRng::new(seed),
                 reach: Reach::Open,
                 loses_answers: false,
             }),
@@ -114,18 +115,18 @@ impl SimDatabase {
     async fn carry_out<T>(
         &self,
         work: impl FnOnce(&mut Tables) -> Option<T>,
-        answer: oneshot::Sender<Result<T, Refused<T>>>,
+        answer: oneshot::Sender<Result<T, TransactionError<T>>>,
     ) {
         sleep(self.way()).await;
         let _alone = self.writing.lock().await;
         if !self.access().loses_answers {
             // A copy for each transaction would be slow with a long queue.
-            let _ = answer.send(work(&mut self.tables()).ok_or(Refused::NotOwner));
+            let _ = answer.send(work(&mut self.tables()).ok_or(TransactionError::NotOwner));
             return;
         }
         let mut tables = self.tables().clone();
         let Some(result) = work(&mut tables) else {
-            let _ = answer.send(Err(Refused::NotOwner));
+            let _ = answer.send(Err(TransactionError::NotOwner));
             return;
         };
         let Some((takes_place, after)) = self.loses() else {
@@ -138,7 +139,7 @@ impl SimDatabase {
             format_args!("loses an answer; the transaction takes place: {takes_place}"),
         );
         let error = failure("the connection was lost during the commit");
-        let _ = answer.send(Err(Refused::Unsure(error, result)));
+        let _ = answer.send(Err(TransactionError::InDoubt(error, result)));
         sleep(after).await;
         if takes_place {
             *self.tables() = tables;
@@ -205,9 +206,9 @@ impl DatabaseLine {
     /// Carries out `work` if `owner` still owns its queues.
     async fn transaction<T: Send + 'static>(
         &self,
-        owner: &Owner,
+        owner: &QueueOwner,
         work: impl FnOnce(&mut Tables) -> T + Send + 'static,
-    ) -> Result<T, Refused<T>> {
+    ) -> Result<T, TransactionError<T>> {
         let owner = owner.clone();
         self.database.transactions.fetch_add(1, Ordering::Relaxed);
         self.send(move |tables| tables.owns(&owner).then(|| work(tables)))
@@ -217,8 +218,8 @@ impl DatabaseLine {
     async fn send<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Tables) -> Option<T> + Send + 'static,
-    ) -> Result<T, Refused<T>> {
-        self.connect().await.map_err(Refused::Failed)?;
+    ) -> Result<T, TransactionError<T>> {
+        self.connect().await.map_err(TransactionError::Failed)?;
         let database = self.database.clone();
         let (answer, answered) = oneshot::channel();
         tokio::spawn(async move { database.carry_out(work, answer).await });
@@ -229,8 +230,12 @@ impl DatabaseLine {
     }
 }
 
-impl Database for DatabaseLine {
-    fn meet<'a>(&'a self, _: &'a Owner, _: &'a str) -> BoxFuture<'a, Result<Met, StoreError>> {
+impl QueueDatabase for DatabaseLine {
+    fn exchange_state<'a>(
+        &'a self,
+        _: &'a QueueOwner,
+        _: &'a str,
+    ) -> BoxFuture<'a, Result<ClusterState, StoreError>> {
         unreachable!("only the admin API asks this, and a world has none")
     }
 
@@ -245,72 +250,81 @@ impl Database for DatabaseLine {
 
     fn redrive_for<'a>(
         &'a self,
-        to: &'a Owner,
+        to: &'a QueueOwner,
         binding: &'a BindingKey,
         letter: Seq,
         id: MessageId,
-    ) -> BoxFuture<'a, Result<Moved, StoreError>> {
+    ) -> BoxFuture<'a, Result<MoveResult, StoreError>> {
         let (to, key) = (to.clone(), (binding.clone(), letter.get()));
         Box::pin(async move {
             let sent = self.send(move |tables| Some(tables.redrive_for(&to, &key, id)));
-            let seq = sent.await.map_err(Refused::into_error)?.map(Seq::new);
-            Ok(seq.map_or(Moved::NotThere, |seq| Moved::Done { seq }))
+            let seq = sent
+                .await
+                .map_err(TransactionError::into_error)?
+                .map(Seq::new);
+            Ok(seq.map_or(MoveResult::NotFound, |seq| MoveResult::Done { seq }))
         })
     }
 
-    fn open<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Opened, Refused>> {
+    fn open<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError>> {
         let new = owner.clone();
         Box::pin(async {
             let opened = self.send(move |tables| tables.open(&new)).await;
-            opened.map_err(Refused::plain)
+            opened.map_err(TransactionError::plain)
         })
     }
 
     fn adopt<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         from: &'a str,
-    ) -> BoxFuture<'a, Result<Opened, Refused<Opened>>> {
+    ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError<OpenedQueues>>> {
         let (to, from) = (owner.name.clone(), from.to_owned());
         Box::pin(self.transaction(owner, move |tables| tables.adopt(&to, &from)))
     }
 
     fn has<'a>(
         &'a self,
-        owner: &'a Owner,
-        adopted: &'a Opened,
+        owner: &'a QueueOwner,
+        adopted: &'a OpenedQueues,
     ) -> BoxFuture<'a, Result<bool, StoreError>> {
         Box::pin(self.query(|tables| tables.has(&owner.name, adopted)))
     }
 
-    fn load(&self, block: u64) -> BoxFuture<'_, Result<Content, StoreError>> {
+    fn load(&self, block: u64) -> BoxFuture<'_, Result<BlockIndex, StoreError>> {
         Box::pin(async move {
             let content = self.query(|tables| tables.load(block)).await?;
             content.ok_or_else(|| failure("there is no such block"))
         })
     }
 
-    fn new_block<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>> {
+    fn new_block<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<u64, TransactionError>> {
         let name = owner.name.clone();
         Box::pin(async {
             let made = self.transaction(owner, move |tables| tables.new_block(name));
-            made.await.map_err(Refused::plain)
+            made.await.map_err(TransactionError::plain)
         })
     }
 
     fn drop_block<'a>(
         &'a self,
-        owner: &'a Owner,
+        owner: &'a QueueOwner,
         block: u64,
-    ) -> BoxFuture<'a, Result<(), Refused>> {
+    ) -> BoxFuture<'a, Result<(), TransactionError>> {
         Box::pin(self.transaction(owner, move |tables| tables.drop_block(block)))
     }
 
     fn commit<'a>(
         &'a self,
-        owner: &'a Owner,
-        batch: &'a Batch,
-    ) -> BoxFuture<'a, Result<Committed, Refused<Committed>>> {
+        owner: &'a QueueOwner,
+        batch: &'a TransactionBatch,
+    ) -> BoxFuture<'a, Result<CommitResult, TransactionError<CommitResult>>> {
         let (name, batch) = (owner.name.clone(), batch.clone());
         self.database.trace.note(
             "database",
@@ -333,66 +347,72 @@ impl Database for DatabaseLine {
         Box::pin(self.transaction(owner, move |tables| tables.commit(&name, batch)))
     }
 
-    fn last_batch<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<u64, Refused>> {
+    fn last_batch<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<u64, TransactionError>> {
         let owner = owner.clone();
         Box::pin(async {
             // The fencing asks this all the time, so it does not count as a write.
             let read = self
                 .send(move |tables| tables.owns(&owner).then(|| tables.last_batch(&owner.name)));
-            read.await.map_err(Refused::plain)
+            read.await.map_err(TransactionError::plain)
         })
     }
 
-    fn leave<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<(), Refused>> {
+    fn leave<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), TransactionError>> {
         let name = owner.name.clone();
         Box::pin(self.transaction(owner, move |tables| tables.leave(&name)))
     }
 
-    fn others<'a>(&'a self, owner: &'a Owner) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
+    fn others<'a>(
+        &'a self,
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<Vec<String>, StoreError>> {
         Box::pin(self.query(|tables| tables.others(&owner.name)))
     }
 
     fn read<'a>(
         &'a self,
-        _: &'a Owner,
+        _: &'a QueueOwner,
         binding: &'a BindingKey,
         entries: &'a [(u64, bool)],
-    ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>> {
         Box::pin(self.query(|tables| tables.read(binding, entries)))
     }
 
     fn dead_letters<'a>(
         &'a self,
-        _: &'a Owner,
+        _: &'a QueueOwner,
         binding: &'a BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> BoxFuture<'a, Result<Vec<Seated>, StoreError>> {
+    ) -> BoxFuture<'a, Result<Vec<StoredEntry>, StoreError>> {
         Box::pin(self.query(move |tables| tables.dead_letters(binding, which, from, limit)))
     }
 
     fn count<'a>(
         &'a self,
-        _: &'a Owner,
+        _: &'a QueueOwner,
         binding: &'a BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
     ) -> BoxFuture<'a, Result<u64, StoreError>> {
         Box::pin(self.query(move |tables| tables.chosen(binding, which).count() as u64))
     }
 
     fn totals<'a>(
         &'a self,
-        owner: &'a Owner,
-    ) -> BoxFuture<'a, Result<Vec<(BindingKey, Total)>, StoreError>> {
+        owner: &'a QueueOwner,
+    ) -> BoxFuture<'a, Result<Vec<(BindingKey, DeadLetterTotals)>, StoreError>> {
         Box::pin(self.query(|tables| tables.totals(&owner.name)))
     }
 
     fn retained<'a>(
         &'a self,
-        _: &'a Owner,
+        _: &'a QueueOwner,
         _: Option<u64>,
-    ) -> BoxFuture<'a, Result<Learnt, StoreError>> {
+    ) -> BoxFuture<'a, Result<RetainedUpdates, StoreError>> {
         Box::pin(self.query(Tables::retained))
     }
 }

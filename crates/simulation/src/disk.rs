@@ -8,16 +8,16 @@ use std::task::Poll;
 use std::time::Duration;
 
 use bridge_core::Clock;
-use bridge_queue::simulation::{Rest, Steps};
-use bridge_testkit::Chance;
+use bridge_queue::simulation::{JournalDriver, NextWake};
+use bridge_testkit::SeededRng;
 use tokio::time::{Instant, Sleep, sleep_until};
 
 /// Works until the journal is closed. If this future is dropped, the journal stops like in a killed
 /// process.
 pub async fn work(
-    mut steps: Steps,
+    mut steps: JournalDriver,
     clock: Arc<dyn Clock>,
-    mut chance: Chance,
+    mut chance: SeededRng,
     longest_sync: Duration,
 ) {
     let longest_sync = u64::try_from(longest_sync.as_micros()).unwrap_or(u64::MAX);
@@ -28,22 +28,22 @@ pub async fn work(
         steps.wake(cx.waker());
         loop {
             let rest = steps.step(clock.monotonic());
-            if steps.at_disk().is_some() {
+            if steps.unsynced_bytes().is_some() {
                 let sync = syncing.get_or_insert_with(|| {
                     let takes = Duration::from_micros(chance.below(longest_sync));
                     Box::pin(sleep_until(Instant::now() + takes))
                 });
                 if sync.as_mut().poll(cx).is_ready() {
                     syncing = None;
-                    steps.land();
+                    steps.complete_write();
                     continue;
                 }
             }
             match rest {
-                Rest::No => {}
-                Rest::ForGood => return Poll::Ready(()),
-                Rest::Until(None) => return Poll::Pending,
-                Rest::Until(Some(due)) => {
+                NextWake::Now => {}
+                NextWake::Never => return Poll::Ready(()),
+                NextWake::Until(None) => return Poll::Pending,
+                NextWake::Until(Some(due)) => {
                     let rest = resting.insert(Box::pin(sleep_until(begun + due)));
                     if rest.as_mut().poll(cx).is_pending() {
                         return Poll::Pending;

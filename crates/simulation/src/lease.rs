@@ -9,7 +9,8 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name};
 use bridge_lease::{
-    AcquireError, Claim, Holder, LeaseStore, Owner, StoreFailure, TenureError, Token,
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseOwner, LeaseStore, LeaseStoreError,
+    RenewError,
 };
 use tokio::time::{Instant, sleep};
 
@@ -30,7 +31,7 @@ pub struct SimLeases {
 #[derive(Debug, Default)]
 struct State {
     /// The latest token of all leases.
-    latest: Token,
+    latest: FencingToken,
     tenures: BTreeMap<Name, Tenure>,
     /// The first process that wrote to a broker without the lease of the pair, and when.
     unleased_write: Option<(u32, Instant)>,
@@ -38,10 +39,10 @@ struct State {
 
 #[derive(Debug)]
 struct Tenure {
-    owner: Owner,
+    owner: LeaseOwner,
     /// The number of the owner's process.
     life: u32,
-    token: Token,
+    token: FencingToken,
     until: Instant,
 }
 
@@ -86,13 +87,13 @@ impl fmt::Display for LeaseLine {
 }
 
 impl LeaseLine {
-    async fn ask<T>(&self, answer: impl FnOnce(&mut State) -> T) -> Result<T, StoreFailure> {
+    async fn ask<T>(&self, answer: impl FnOnce(&mut State) -> T) -> Result<T, LeaseStoreError> {
         sleep(DELAY).await;
         if self.uplink.is_dead() {
             return std::future::pending().await;
         }
         if self.leases.away.load(Ordering::Relaxed) {
-            return Err(StoreFailure::Unreachable {
+            return Err(LeaseStoreError::Unreachable {
                 store: self.to_string(),
                 why: "it cannot be reached".to_owned(),
             });
@@ -110,9 +111,12 @@ impl LeaseLine {
 }
 
 impl LeaseStore for LeaseLine {
-    fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
+    fn acquire<'a>(
+        &'a self,
+        claim: &'a LeaseClaim,
+    ) -> BoxFuture<'a, Result<FencingToken, AcquireError>> {
         let acquired = self.ask(|state| match state.tenures.get(&claim.name) {
-            Some(tenure) if tenure.owner != claim.owner => Err(AcquireError::Held(Holder {
+            Some(tenure) if tenure.owner != claim.owner => Err(AcquireError::Held(CurrentHolder {
                 owner: tenure.owner.clone(),
                 token: tenure.token,
                 remaining: tenure.until.saturating_duration_since(Instant::now()),
@@ -134,30 +138,30 @@ impl LeaseStore for LeaseLine {
 
     fn renew<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         let renewed = self.ask(move |state| match state.tenures.get_mut(&claim.name) {
             Some(tenure) if tenure.token == token => {
                 tenure.until = Instant::now() + claim.ttl;
                 Ok(())
             }
-            _ => Err(TenureError::Lost),
+            _ => Err(RenewError::Lost),
         });
         Box::pin(async { renewed.await? })
     }
 
     fn release<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         let released = self.ask(move |state| match state.tenures.get(&claim.name) {
             Some(tenure) if tenure.token == token => {
                 state.tenures.remove(&claim.name);
                 Ok(())
             }
-            _ => Err(TenureError::Lost),
+            _ => Err(RenewError::Lost),
         });
         Box::pin(async { released.await? })
     }

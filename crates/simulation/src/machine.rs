@@ -14,7 +14,7 @@ use std::cell::{Cell, RefCell};
 use std::mem::MaybeUninit;
 use std::time::Duration;
 
-use bridge_testkit::Chance;
+use bridge_testkit::SeededRng;
 use rustix::rand::GetRandomFlags;
 use rustix::time::{ClockId, Timespec};
 use tokio::time::Instant;
@@ -23,14 +23,14 @@ use tokio::time::Instant;
 const BEGINNING: Duration = Duration::from_secs(1_797_000_000);
 
 thread_local! {
-    static CHANCE: RefCell<Option<Chance>> = const { RefCell::new(None) };
+    static CHANCE: RefCell<Option<SeededRng>> = const { RefCell::new(None) };
     /// When the clocks of this thread began to follow the virtual time.
     static BEGUN: Cell<Option<Instant>> = const { Cell::new(None) };
 }
 
 /// From now on, random numbers in this thread come from `seed`.
 pub fn seed(seed: u64) {
-    CHANCE.set(Some(Chance::new(seed)));
+    CHANCE.set(Some(SeededRng::new(seed)));
 }
 
 /// From now on, the clocks of this thread follow the virtual time. Call this within the tokio

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
-use bridge_testkit::Chance;
+use bridge_testkit::SeededRng;
 use bridge_transport::{Dialer, Duplex, Place};
 use tokio::time::sleep;
 
@@ -71,7 +71,7 @@ pub struct Network {
 
 #[derive(Debug)]
 struct State {
-    chance: Chance,
+    chance: SeededRng,
     hosts: BTreeMap<String, Site>,
     /// The numbers of the processes that have ended.
     dead: BTreeSet<u32>,
@@ -91,7 +91,7 @@ impl Network {
         Self {
             trace,
             state: Mutex::new(State {
-                chance: Chance::new(seed),
+                chance: SeededRng::new(seed),
                 hosts: BTreeMap::new(),
                 dead: BTreeSet::new(),
             }),

@@ -9,8 +9,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
-use bridge_testkit::codec::{Property, Publish};
-use bridge_testkit::{Chance, Protocol};
+use bridge_testkit::codec::{RawProperty, RawPublish};
+use bridge_testkit::{ProtocolLevel, SeededRng};
 use bytes::Bytes;
 
 use crate::broker::{Refusal, Rule, Which};
@@ -45,7 +45,7 @@ pub struct Plan {
     /// When the source is acknowledged.
     pub mode: DeliveryMode,
     /// The MQTT version of the source session.
-    pub source_protocol: Protocol,
+    pub source_protocol: ProtocolLevel,
     /// How many unacknowledged messages the source may send.
     pub receive_maximum: u16,
     /// Whether the source session ends with each connection.
@@ -53,7 +53,7 @@ pub struct Plan {
     /// How many messages the source keeps for the bridge.
     pub source_limit: usize,
     /// The MQTT version for each destination.
-    pub protocols: [Protocol; 2],
+    pub protocols: [ProtocolLevel; 2],
     /// The Maximum Packet Size that the destinations announce on MQTT 5.
     pub max_packet_size: Option<u32>,
     /// The links that differ from the default, by host.
@@ -72,7 +72,7 @@ pub struct Plan {
     pub segment_bytes: u64,
     /// The messages, with the times at which they are published at the source. The number of a
     /// message is its index in this list.
-    pub messages: Vec<(Duration, Publish)>,
+    pub messages: Vec<(Duration, RawPublish)>,
     /// The faults.
     pub faults: Vec<Fault>,
 }
@@ -182,7 +182,7 @@ pub enum Trouble {
 
 impl Binding {
     /// Whether the route of the binding takes this topic of the source.
-    pub fn takes(&self, topic: &str) -> bool {
+    pub fn matches(&self, topic: &str) -> bool {
         topic.starts_with("t/") == (self.route == ROUTES[0])
     }
 
@@ -233,7 +233,7 @@ impl Trouble {
 }
 
 /// Generates random parts of a plan.
-struct Draw(Chance);
+struct Draw(SeededRng);
 
 impl Draw {
     fn one_in(&mut self, many: u64) -> bool {
@@ -275,12 +275,12 @@ impl Plan {
         if let Some(bottleneck) = Bottleneck::of(seed) {
             return bottleneck.plan(seed);
         }
-        let mut draw = Draw(Chance::new(seed));
+        let mut draw = Draw(SeededRng::new(seed));
         let protocol = |draw: &mut Draw| {
             if draw.one_in(3) {
-                Protocol::V311
+                ProtocolLevel::V311
             } else {
-                Protocol::V5
+                ProtocolLevel::V5
             }
         };
         let mode = match draw.between(0, 7) {
@@ -304,7 +304,7 @@ impl Plan {
             faults = draw.refused_backlog(bindings[0].host, span);
         }
         // Numbers of their own, so that all other choices are the same with both stores.
-        let mut draw_store = Draw(Chance::new(!seed));
+        let mut draw_store = Draw(SeededRng::new(!seed));
         let shared = draw_store.one_in(3);
         if shared {
             draw_store.database_faults(&mut faults, span);
@@ -413,7 +413,7 @@ impl Draw {
         }
     }
 
-    fn messages(&mut self, topics: u64, span: Duration) -> Vec<(Duration, Publish)> {
+    fn messages(&mut self, topics: u64, span: Duration) -> Vec<(Duration, RawPublish)> {
         let count = self.between(1, 200);
         let retains = self.one_in(2);
         let span = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
@@ -422,7 +422,7 @@ impl Draw {
         let numbered = (0..).zip(times);
         let message = |(number, at): (u64, u64)| {
             let size = if self.one_in(10) { 20_000 } else { 20 };
-            let mut publish = Publish::new(
+            let mut publish = RawPublish::new(
                 format!("t/{}", self.0.below(topics)),
                 format!("{number} {}", "x".repeat(size)),
             );
@@ -434,7 +434,7 @@ impl Draw {
             }
             if self.one_in(20) {
                 let seconds = u32::try_from(self.between(1, 3600)).unwrap_or(1);
-                publish.properties.push(Property::MessageExpiry(seconds));
+                publish.properties.push(RawProperty::MessageExpiry(seconds));
             }
             (Duration::from_millis(at), publish)
         };

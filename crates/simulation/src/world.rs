@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_runtime::JobKind;
-use bridge_testkit::codec::Publish;
+use bridge_testkit::codec::RawPublish;
 use futures_util::future::select_all;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -90,7 +90,7 @@ async fn live(plan: &Plan, shown: bool) -> Outcome {
         mended: Instant::now(),
     };
     for number in plan.witnesses() {
-        around.publish_one(&Publish::new("t/witness", number.to_string()));
+        around.publish_one(&RawPublish::new("t/witness", number.to_string()));
         attend(&mut bridges, Instant::now() + PACE).await;
     }
     let quiet = plan.bottleneck.map_or(QUIET, |_| QUIET_AFTER_LOAD);
@@ -172,7 +172,7 @@ impl Surroundings {
         }
     }
 
-    fn publish_one(&self, publish: &Publish) {
+    fn publish_one(&self, publish: &RawPublish) {
         self.trace.note("publisher", format_args!("{publish:?}"));
         if let Some(source) = self.brokers.get(SOURCE) {
             source.publish(publish);

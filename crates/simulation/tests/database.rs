@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Clock, Destination, Message, MessageId, Pending, Placement, Seq, Store, StoreError,
+    Clock, Message, MessageId, Placement, PutTarget, Seq, Store, StoreError, StoreFuture,
     StoredMessage, Timestamp,
 };
-use bridge_queue_postgres::{Owner, SharedStore};
+use bridge_queue_postgres::{QueueOwner, SharedStore};
 use bridge_simulation::clock::SimClock;
 use bridge_simulation::database::{DatabaseLine, SimDatabase};
 use bridge_simulation::network::{Network, Reach, Uplink};
@@ -32,7 +32,7 @@ fn database(seed: u64) -> Arc<SimDatabase> {
 fn begin(database: &Arc<SimDatabase>, token: u64) -> SharedStore {
     let permit = Arc::new(ScriptedPermit::default());
     permit.grant(token, Duration::MAX, Duration::ZERO);
-    let owner = Owner {
+    let owner = QueueOwner {
         name: "process".to_owned(),
         bridge: "bridge".to_owned(),
         replica: "test".to_owned(),
@@ -103,7 +103,7 @@ impl StoreUnderTest for UnderTest {
 
 bridge_testkit::store_conformance_tests!(UnderTest::new());
 
-fn put(store: &SharedStore, bindings: &[&str]) -> Pending<Seq> {
+fn put(store: &SharedStore, bindings: &[&str]) -> StoreFuture<Seq> {
     let message = StoredMessage {
         id: MessageId::new(Timestamp::default(), [0; 10]),
         cause: None,
@@ -111,7 +111,7 @@ fn put(store: &SharedStore, bindings: &[&str]) -> Pending<Seq> {
         received: Timestamp::default(),
         message: Message::new("t".parse().unwrap(), vec![0; 9]),
     };
-    let to = bindings.iter().map(|binding| Destination {
+    let to = bindings.iter().map(|binding| PutTarget {
         binding: binding.parse().unwrap(),
         placement: Placement::Queue,
     });

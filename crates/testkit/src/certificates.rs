@@ -18,16 +18,16 @@ const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
 /// A certificate and its key, as PEM files.
 ///
-/// The files belong to the [`Authority`] that issued them.
+/// The files belong to the [`CertificateAuthority`] that issued them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Identity {
+pub struct CertifiedKeyFiles {
     /// The certificate.
     pub certificate: PathBuf,
     /// Its private key (PKCS #8).
     pub key: PathBuf,
 }
 
-impl Identity {
+impl CertifiedKeyFiles {
     /// The certificate's bytes (DER).
     ///
     /// # Panics
@@ -64,19 +64,19 @@ fn replace(path: &Path, by: &Path) {
 
 /// A certificate authority with its own folder, which is deleted on drop.
 #[derive(Debug)]
-pub struct Authority {
+pub struct CertificateAuthority {
     folder: TempDir,
     issuer: Issuer<'static, KeyPair>,
     issued: AtomicUsize,
 }
 
-impl Default for Authority {
+impl Default for CertificateAuthority {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl Authority {
+impl CertificateAuthority {
     /// A new authority, which is independent of all others.
     ///
     /// # Panics
@@ -109,43 +109,43 @@ impl Authority {
     }
 
     /// A certificate for a server on this machine: `localhost`, `127.0.0.1` and `::1`.
-    pub fn server(&self) -> Identity {
+    pub fn server(&self) -> CertifiedKeyFiles {
         self.server_named(&LOCAL_NAMES)
     }
 
     /// A certificate for a server with other names: DNS names or addresses.
-    pub fn server_named(&self, names: &[&str]) -> Identity {
+    pub fn server_named(&self, names: &[&str]) -> CertifiedKeyFiles {
         self.issue(&server(names))
     }
 
     /// A certificate for a server on this machine that expired at the end of 2020.
-    pub fn expired_server(&self) -> Identity {
+    pub fn expired_server(&self) -> CertifiedKeyFiles {
         self.issue(&expired(server(&LOCAL_NAMES)))
     }
 
     /// A certificate for a client with the common name `name`.
-    pub fn client(&self, name: &str) -> Identity {
+    pub fn client(&self, name: &str) -> CertifiedKeyFiles {
         self.issue(&client(name))
     }
 
     /// A certificate for a client that expired at the end of 2020.
-    pub fn expired_client(&self, name: &str) -> Identity {
+    pub fn expired_client(&self, name: &str) -> CertifiedKeyFiles {
         self.issue(&expired(client(name)))
     }
 
     /// A certificate for a client that is valid until the beginning of this day in UTC.
-    pub fn client_until(&self, name: &str, year: i32, month: u8, day: u8) -> Identity {
+    pub fn client_until(&self, name: &str, year: i32, month: u8, day: u8) -> CertifiedKeyFiles {
         let mut params = client(name);
         params.not_after = date_time_ymd(year, month, day);
         self.issue(&params)
     }
 
-    fn issue(&self, params: &CertificateParams) -> Identity {
+    fn issue(&self, params: &CertificateParams) -> CertifiedKeyFiles {
         let key = KeyPair::generate().expect("a key");
         let certificate = params.signed_by(&key, &self.issuer).expect("a certificate");
         let number = self.issued.fetch_add(1, Ordering::Relaxed);
         let path = |suffix: &str| self.folder.path().join(format!("{number}.{suffix}"));
-        let identity = Identity {
+        let identity = CertifiedKeyFiles {
             certificate: path("pem"),
             key: path("key"),
         };

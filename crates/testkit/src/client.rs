@@ -15,8 +15,8 @@ pub use options::ClientOptions;
 pub use report::PublishReport;
 
 use crate::codec::{
-    Ack, AckKind, ConnAck, Disconnect, Frame, MalformedPacket, Packet, Property, Protocol, Publish,
-    Subscribe, Unsubscribe,
+    MalformedPacket, ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawDisconnect, RawFrame,
+    RawPacket, RawProperty, RawPublish, RawSubscribe, RawUnsubscribe,
 };
 use crate::frames::FrameReader;
 use crate::socket::SharedSocket;
@@ -37,17 +37,17 @@ pub struct RawClient {
     /// Encoded packets, written up to `written`.
     out: Vec<u8>,
     written: usize,
-    protocol: Protocol,
-    connack: ConnAck,
+    protocol: ProtocolLevel,
+    connack: RawConnAck,
     manual_acks: bool,
     /// Received messages that the test has not taken yet.
-    inbox: VecDeque<Publish>,
+    inbox: VecDeque<RawPublish>,
     /// Answers to requests other than PUBLISH.
-    control: VecDeque<Packet>,
+    control: VecDeque<RawPacket>,
     /// Received QoS 2 messages that the broker has not released.
     unreleased: HashSet<u16>,
     sent: PublishTracker,
-    disconnected: Option<Disconnect>,
+    disconnected: Option<RawDisconnect>,
 }
 
 /// The published messages and their answers.
@@ -71,7 +71,7 @@ impl RawClient {
     }
 
     /// The CONNACK of the broker.
-    pub const fn connack(&self) -> &ConnAck {
+    pub const fn connack(&self) -> &RawConnAck {
         &self.connack
     }
 
@@ -79,7 +79,7 @@ impl RawClient {
     pub fn receive_maximum(&self) -> usize {
         let properties = self.connack.properties.iter();
         let mut maxima = properties.filter_map(|property| match property {
-            Property::ReceiveMaximum(maximum) => Some(usize::from(*maximum)),
+            RawProperty::ReceiveMaximum(maximum) => Some(usize::from(*maximum)),
             _ => None,
         });
         maxima.next().unwrap_or(usize::from(u16::MAX))
@@ -95,7 +95,7 @@ impl RawClient {
     pub async fn subscribe(&mut self, filters: &[(&str, u8)]) -> io::Result<Vec<u8>> {
         let id = self.sent.next_id();
         let filters = filters.iter();
-        Packet::Subscribe(Subscribe {
+        RawPacket::Subscribe(RawSubscribe {
             id,
             properties: Vec::new(),
             filters: filters
@@ -104,7 +104,7 @@ impl RawClient {
         })
         .put_as(&mut self.out, self.protocol);
         self.answer("SUBACK", |packet| match packet {
-            Packet::SubAck(ack) if ack.id == id => Some(ack.codes.clone()),
+            RawPacket::SubAck(ack) if ack.id == id => Some(ack.codes.clone()),
             _ => None,
         })
         .await
@@ -118,14 +118,14 @@ impl RawClient {
     /// an invalid packet.
     pub async fn unsubscribe(&mut self, filters: &[&str]) -> io::Result<Vec<u8>> {
         let id = self.sent.next_id();
-        Packet::Unsubscribe(Unsubscribe {
+        RawPacket::Unsubscribe(RawUnsubscribe {
             id,
             properties: Vec::new(),
             filters: filters.iter().map(|&filter| filter.to_owned()).collect(),
         })
         .put_as(&mut self.out, self.protocol);
         self.answer("UNSUBACK", |packet| match packet {
-            Packet::UnsubAck(ack) if ack.id == id => Some(ack.codes.clone()),
+            RawPacket::UnsubAck(ack) if ack.id == id => Some(ack.codes.clone()),
             _ => None,
         })
         .await
@@ -138,9 +138,9 @@ impl RawClient {
     /// Fails if the PINGRESP does not arrive in time, or if the connection ends or the broker sends
     /// an invalid packet.
     pub async fn ping(&mut self) -> io::Result<()> {
-        Packet::PingReq.put_as(&mut self.out, self.protocol);
+        RawPacket::PingReq.put_as(&mut self.out, self.protocol);
         self.answer("PINGRESP", |packet| {
-            (*packet == Packet::PingResp).then_some(())
+            (*packet == RawPacket::PingResp).then_some(())
         })
         .await
     }
@@ -150,7 +150,7 @@ impl RawClient {
     /// # Errors
     ///
     /// Fails if the answer does not arrive. A refusal is not an error: its code is returned.
-    pub async fn publish(&mut self, message: Publish) -> io::Result<u8> {
+    pub async fn publish(&mut self, message: RawPublish) -> io::Result<u8> {
         let report = self.publish_all([message], 1).await;
         match (report.codes.first(), report.lost) {
             (Some(Some(code)), _) => Ok(*code),
@@ -166,7 +166,7 @@ impl RawClient {
     /// If there are more than 2³² messages.
     pub async fn publish_all(
         &mut self,
-        messages: impl IntoIterator<Item = Publish>,
+        messages: impl IntoIterator<Item = RawPublish>,
         window: usize,
     ) -> PublishReport {
         let began = Instant::now();
@@ -181,7 +181,7 @@ impl RawClient {
 
     async fn pump_all(
         &mut self,
-        mut messages: impl Iterator<Item = Publish>,
+        mut messages: impl Iterator<Item = RawPublish>,
         window: usize,
     ) -> io::Result<()> {
         let window = window.min(self.receive_maximum());
@@ -209,7 +209,7 @@ impl RawClient {
     ///
     /// Fails with the kind `TimedOut` if no message arrives in time. Also fails if the connection
     /// ends or the broker sends an invalid packet.
-    pub async fn recv(&mut self, within: Duration) -> io::Result<Publish> {
+    pub async fn recv(&mut self, within: Duration) -> io::Result<RawPublish> {
         let received = async {
             loop {
                 if !self.inbox.is_empty() {
@@ -232,7 +232,7 @@ impl RawClient {
     ///
     /// Fails if the time runs out or the connection ends first. The error says how many messages
     /// have arrived.
-    pub async fn collect(&mut self, count: usize, within: Duration) -> io::Result<Vec<Publish>> {
+    pub async fn collect(&mut self, count: usize, within: Duration) -> io::Result<Vec<RawPublish>> {
         let mut collected = Vec::with_capacity(count);
         let all = async {
             while collected.len() < count {
@@ -260,7 +260,7 @@ impl RawClient {
     /// # Errors
     ///
     /// Fails if the connection ends or the broker sends an invalid packet.
-    pub async fn collect_until_quiet(&mut self, quiet: Duration) -> io::Result<Vec<Publish>> {
+    pub async fn collect_until_quiet(&mut self, quiet: Duration) -> io::Result<Vec<RawPublish>> {
         let mut collected = Vec::new();
         loop {
             match self.recv(quiet).await {
@@ -277,7 +277,7 @@ impl RawClient {
     /// # Errors
     ///
     /// Fails if the connection ends or the broker sends an invalid packet.
-    pub async fn recv_batch(&mut self) -> io::Result<VecDeque<Publish>> {
+    pub async fn recv_batch(&mut self) -> io::Result<VecDeque<RawPublish>> {
         while self.inbox.is_empty() {
             self.step().await?;
         }
@@ -290,11 +290,13 @@ impl RawClient {
     /// # Errors
     ///
     /// Fails if the connection ends before the acknowledgement is written.
-    pub async fn ack(&mut self, message: &Publish, code: u8) -> io::Result<()> {
+    pub async fn ack(&mut self, message: &RawPublish, code: u8) -> io::Result<()> {
         match message.qos {
             0 => return Ok(()),
-            1 => Ack::new(AckKind::PubAck, message.id, code).put_as(&mut self.out, self.protocol),
-            _ => Ack::new(AckKind::PubRec, message.id, code).put_as(&mut self.out, self.protocol),
+            1 => RawAck::new(RawAckKind::PubAck, message.id, code)
+                .put_as(&mut self.out, self.protocol),
+            _ => RawAck::new(RawAckKind::PubRec, message.id, code)
+                .put_as(&mut self.out, self.protocol),
         }
         self.flush().await
     }
@@ -315,10 +317,10 @@ impl RawClient {
     ///
     /// Fails if no packet arrives in time, or if the connection ends or the broker sends an invalid
     /// packet.
-    pub async fn read_packet(&mut self, within: Duration) -> io::Result<Packet> {
+    pub async fn read_packet(&mut self, within: Duration) -> io::Result<RawPacket> {
         let next = with_timeout("a packet", within, self.reader.next()).await?;
         match next {
-            Some(frame) => Ok(Packet::decode_as(frame, self.protocol)?),
+            Some(frame) => Ok(RawPacket::decode_as(frame, self.protocol)?),
             None => Err(self.end_of_stream()),
         }
     }
@@ -329,7 +331,7 @@ impl RawClient {
     ///
     /// Fails if the connection ends before the DISCONNECT is written.
     pub async fn disconnect(mut self) -> io::Result<()> {
-        Packet::Disconnect(Disconnect::default()).put_as(&mut self.out, self.protocol);
+        RawPacket::Disconnect(RawDisconnect::default()).put_as(&mut self.out, self.protocol);
         self.flush().await
     }
 
@@ -339,7 +341,7 @@ impl RawClient {
     }
 
     /// The DISCONNECT of the broker, if it sent one.
-    pub const fn disconnected(&self) -> Option<&Disconnect> {
+    pub const fn disconnected(&self) -> Option<&RawDisconnect> {
         self.disconnected.as_ref()
     }
 
@@ -359,7 +361,7 @@ impl RawClient {
     async fn answer<T>(
         &mut self,
         what: &'static str,
-        pick: impl Fn(&Packet) -> Option<T>,
+        pick: impl Fn(&RawPacket) -> Option<T>,
     ) -> io::Result<T> {
         let answered = async {
             loop {
@@ -431,51 +433,53 @@ impl RawClient {
         )
     }
 
-    fn take(&mut self, frame: Frame) -> Result<(), MalformedPacket> {
+    fn take(&mut self, frame: RawFrame) -> Result<(), MalformedPacket> {
         match frame.first {
             0x30..=0x3F => {
-                let message = Publish::get(frame.first, frame.body, self.protocol)?;
+                let message = RawPublish::get(frame.first, frame.body, self.protocol)?;
                 self.receive(message);
             }
-            0x40 => self.sent.finish(&Ack::get(
-                AckKind::PubAck,
+            0x40 => self.sent.finish(&RawAck::get(
+                RawAckKind::PubAck,
                 &mut { frame.body },
                 self.protocol,
             )?),
             0x50 => {
-                let ack = Ack::get(AckKind::PubRec, &mut { frame.body }, self.protocol)?;
+                let ack = RawAck::get(RawAckKind::PubRec, &mut { frame.body }, self.protocol)?;
                 if ack.code >= 0x80 {
                     self.sent.finish(&ack);
                 } else {
-                    Ack::new(AckKind::PubRel, ack.id, 0).put_as(&mut self.out, self.protocol);
+                    RawAck::new(RawAckKind::PubRel, ack.id, 0).put_as(&mut self.out, self.protocol);
                 }
             }
             0x62 => {
-                let ack = Ack::get(AckKind::PubRel, &mut { frame.body }, self.protocol)?;
+                let ack = RawAck::get(RawAckKind::PubRel, &mut { frame.body }, self.protocol)?;
                 self.unreleased.remove(&ack.id);
-                Ack::new(AckKind::PubComp, ack.id, 0).put_as(&mut self.out, self.protocol);
+                RawAck::new(RawAckKind::PubComp, ack.id, 0).put_as(&mut self.out, self.protocol);
             }
-            0x70 => self.sent.finish(&Ack::get(
-                AckKind::PubComp,
+            0x70 => self.sent.finish(&RawAck::get(
+                RawAckKind::PubComp,
                 &mut { frame.body },
                 self.protocol,
             )?),
-            _ => match Packet::decode_as(frame, self.protocol)? {
-                Packet::Disconnect(disconnect) => self.disconnected = Some(disconnect),
+            _ => match RawPacket::decode_as(frame, self.protocol)? {
+                RawPacket::Disconnect(disconnect) => self.disconnected = Some(disconnect),
                 other => self.control.push_back(other),
             },
         }
         Ok(())
     }
 
-    fn receive(&mut self, message: Publish) {
+    fn receive(&mut self, message: RawPublish) {
         // §4.3.3: a QoS 2 message that arrives again before its release is the same message.
         let again = message.qos == 2 && !self.unreleased.insert(message.id);
         if !self.manual_acks {
             match message.qos {
                 0 => {}
-                1 => Ack::new(AckKind::PubAck, message.id, 0).put_as(&mut self.out, self.protocol),
-                _ => Ack::new(AckKind::PubRec, message.id, 0).put_as(&mut self.out, self.protocol),
+                1 => RawAck::new(RawAckKind::PubAck, message.id, 0)
+                    .put_as(&mut self.out, self.protocol),
+                _ => RawAck::new(RawAckKind::PubRec, message.id, 0)
+                    .put_as(&mut self.out, self.protocol),
             }
         }
         if !again {
@@ -518,7 +522,7 @@ impl PublishTracker {
         id
     }
 
-    fn finish(&mut self, ack: &Ack) {
+    fn finish(&mut self, ack: &RawAck) {
         if let Some(number) = self.open[usize::from(ack.id)].take() {
             self.in_flight -= 1;
             if let Some(code) = self.codes.get_mut(number as usize) {

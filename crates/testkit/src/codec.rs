@@ -10,17 +10,18 @@ mod wire;
 mod tests;
 
 pub use packet::{
-    Ack, AckKind, ConnAck, Connect, Disconnect, Packet, SubAck, Subscribe, Unsubscribe, Will,
+    RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket, RawSubAck, RawSubscribe,
+    RawUnsubscribe, RawWill,
 };
-pub use property::{Property, RawProperties};
-pub use publish::Publish;
+pub use property::{RawProperties, RawProperty};
+pub use publish::RawPublish;
 pub use wire::MalformedPacket;
 
 use bytes::{Buf, Bytes, BytesMut};
 
 /// A version of the protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub enum Protocol {
+pub enum ProtocolLevel {
     /// MQTT 3.1.1: it has no properties, and reason codes only in CONNACK and SUBACK. If a packet
     /// contains others, they are left out when it is encoded.
     V311,
@@ -29,7 +30,7 @@ pub enum Protocol {
     V5,
 }
 
-impl Protocol {
+impl ProtocolLevel {
     /// The protocol level in CONNECT.
     pub const fn level(self) -> u8 {
         match self {
@@ -42,14 +43,14 @@ impl Protocol {
 /// A control packet as a frame: the first byte of the fixed header, and everything after the
 /// remaining length.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Frame {
+pub struct RawFrame {
     /// The packet type in the high half of the byte, and the flags in the low half.
     pub first: u8,
     /// Variable header and payload.
     pub body: Bytes,
 }
 
-impl Frame {
+impl RawFrame {
     /// Removes the next frame from the buffer; `None` if it is incomplete.
     ///
     /// # Errors

@@ -8,8 +8,8 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep};
 
 use crate::client::{ClientOptions, RawClient};
-use crate::codec::Publish;
-use crate::numbered::{Tally, number_of};
+use crate::codec::RawPublish;
+use crate::numbered::{ArrivalCounts, number_of};
 use crate::wait::wait_until;
 
 /// The pause between two attempts to connect.
@@ -18,12 +18,12 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The time is kept for this many arrivals, so that long runs need little memory.
 const TIMED: usize = 10_000;
-/// The topic for [`Collector::barrier`].
+/// The topic for [`MessageCollector::barrier`].
 const BARRIER: &str = "testkit/barrier";
 
 #[derive(Debug, Default)]
 struct CollectorState {
-    tally: Tally,
+    tally: ArrivalCounts,
     /// The number and the time of the first [`TIMED`] arrivals.
     arrivals: Vec<(u64, Instant)>,
     barriers: u64,
@@ -35,13 +35,13 @@ struct CollectorState {
 /// It reconnects by itself after the broker was away. It has its own session, in which the broker
 /// keeps the messages in the meantime.
 #[derive(Debug)]
-pub struct Collector {
+pub struct MessageCollector {
     port: u16,
     shared: Arc<Mutex<CollectorState>>,
     task: JoinHandle<()>,
 }
 
-impl Collector {
+impl MessageCollector {
     /// Subscribes to `filter` with QoS 1 at this port of 127.0.0.1.
     ///
     /// # Panics
@@ -61,7 +61,7 @@ impl Collector {
     }
 
     /// The messages so far.
-    pub fn tally(&self) -> Tally {
+    pub fn tally(&self) -> ArrivalCounts {
         lock(&self.shared).tally.clone()
     }
 
@@ -119,7 +119,7 @@ impl Collector {
         let mut client = RawClient::connect(self.port, "testkit-barrier")
             .await
             .expect("the broker accepts");
-        let code = client.publish(Publish::new(BARRIER, "")).await;
+        let code = client.publish(RawPublish::new(BARRIER, "")).await;
         assert!(code.expect("PUBACK") < 0x80);
         wait_until("the barrier comes", TIMEOUT, || {
             lock(&self.shared).barriers > before
@@ -128,7 +128,7 @@ impl Collector {
     }
 }
 
-impl Drop for Collector {
+impl Drop for MessageCollector {
     fn drop(&mut self) {
         self.task.abort();
     }

@@ -11,10 +11,10 @@ use std::time::Duration;
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 pub use outcome::{CrossingReport, DuplicateCauses};
 
-use crate::collector::Collector;
-use crate::feeder::{Feeder, Load};
-use crate::installation::{BridgeConfig, Installation};
-use crate::ledger::Ledger;
+use crate::collector::MessageCollector;
+use crate::feeder::{FeedLoad, Feeder};
+use crate::installation::{Installation, TestConfig};
+use crate::ledger::BindingLedger;
 use crate::mosquitto::Mosquitto;
 use crate::process::BridgeProcess;
 use crate::proxy::Proxy;
@@ -56,7 +56,7 @@ pub struct Crossing {
     /// The binary of the bridge.
     pub program: PathBuf,
     /// The messages.
-    pub load: Load,
+    pub load: FeedLoad,
     /// The route's `delivery`.
     pub delivery: &'static str,
     /// What is broken in the middle.
@@ -69,7 +69,7 @@ struct CrossingSetup {
     destination: Mosquitto,
     line: Proxy,
     bridge: BridgeProcess,
-    collector: Collector,
+    collector: MessageCollector,
     feeder: Feeder,
     messages: u64,
     /// The times at which the bridge was killed.
@@ -85,7 +85,7 @@ impl Crossing {
         let source = Mosquitto::builder().persistence(true).start().await;
         let destination = Mosquitto::builder().persistence(true).start().await;
         let line = Proxy::start(destination.port()).await;
-        let mut config = BridgeConfig::between(source.url(), line.url())
+        let mut config = TestConfig::between(source.url(), line.url())
             .topics(&["crossing/#"])
             .route(format!("delivery: {}", self.delivery));
         if matches!(self.disturbance, Disturbance::DestinationPaused(_)) {
@@ -97,7 +97,7 @@ impl Crossing {
                 .cloud("answer_timeout: 3s");
         }
         let installation = Installation::new(&config);
-        let collector = Collector::start(destination.port(), "crossing/#").await;
+        let collector = MessageCollector::start(destination.port(), "crossing/#").await;
         let bridge = installation.bridge(&self.program).start().await;
         let first = self.disturbance.first_of(self.load.messages);
         let feeder = Feeder::start_with(source.port(), "crossing", self.load, first);
@@ -117,12 +117,12 @@ impl Crossing {
         stage.collector.until(self.load.messages, TIMEOUT).await;
         let elapsed = began.elapsed();
         let nothing_waits = "nothing waits in the bridge";
-        let ledger = Ledger::until(
+        let ledger = BindingLedger::until(
             &stage.bridge,
             ("all", "out"),
             nothing_waits,
             TIMEOUT,
-            Ledger::is_drained,
+            BindingLedger::is_drained,
         )
         .await;
         let metrics = stage.bridge.metrics().await;

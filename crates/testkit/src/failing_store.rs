@@ -6,23 +6,23 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
 use bridge_core::{
-    BindingKey, Destination, Durability, GivenUp, Move, Moved, Pending, ReadFrom, ReadLimit,
-    Seated, Seq, Store, StoreError, StoredMessage, Usage, View,
+    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
+    Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
 };
 use tokio::sync::{oneshot, watch};
 
 /// A write request to a store.
 #[derive(Debug, Clone, Copy)]
-pub enum Write<'a> {
+pub enum WriteKind<'a> {
     /// A message for these destinations.
-    Put(&'a [Destination]),
+    Put(&'a [PutTarget]),
     /// A move from one view to another.
     Move(&'a Move),
     /// A flush.
     Flush,
 }
 
-type FailureRule = Box<dyn Fn(Write<'_>) -> Option<StoreError> + Send + Sync>;
+type FailureRule = Box<dyn Fn(WriteKind<'_>) -> Option<StoreError> + Send + Sync>;
 
 /// Wraps another store. While failing is switched on, some or all writes fail. As the contract of
 /// [`Store::put`] says, a put does not overtake a failed one until its binding is resumed.
@@ -47,7 +47,7 @@ impl<S: Store> FailingStore<S> {
     /// error fails with this error.
     pub fn new(
         store: S,
-        failing: impl Fn(Write<'_>) -> Option<StoreError> + Send + Sync + 'static,
+        failing: impl Fn(WriteKind<'_>) -> Option<StoreError> + Send + Sync + 'static,
     ) -> Self {
         Self {
             store,
@@ -128,7 +128,7 @@ impl<S: Store> FailingStore<S> {
         self.moves.load(Ordering::SeqCst)
     }
 
-    fn failure(&self, write: Write<'_>) -> Option<StoreError> {
+    fn failure(&self, write: WriteKind<'_>) -> Option<StoreError> {
         let on = self.on.load(Ordering::SeqCst);
         let failure = on.then(|| (self.failing)(write)).flatten();
         self.failed
@@ -139,10 +139,10 @@ impl<S: Store> FailingStore<S> {
 
 /// Returns the result of `made` as soon as `answering` has the wanted value.
 fn answered<T: Send + 'static, S: Send + Sync + 'static>(
-    made: Pending<T>,
+    made: StoreFuture<T>,
     answering: &watch::Sender<S>,
     wanted: impl FnMut(&S) -> bool + Send + 'static,
-) -> Pending<T> {
+) -> StoreFuture<T> {
     let mut answering = answering.subscribe();
     Box::pin(async move {
         let made = made.await;
@@ -152,7 +152,7 @@ fn answered<T: Send + 'static, S: Send + Sync + 'static>(
     })
 }
 
-fn failed<T: Send + 'static>(failure: StoreError) -> Pending<T> {
+fn failed<T: Send + 'static>(failure: StoreError) -> StoreFuture<T> {
     Box::pin(async { Err(failure) })
 }
 
@@ -171,12 +171,12 @@ impl<S: Store> Store for FailingStore<S> {
         self.store.durability()
     }
 
-    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         let mut behind = self.behind.lock().unwrap();
         let failure = if to.iter().any(|to| behind.contains(&to.binding)) {
             Some(StoreError::Behind)
         } else {
-            self.failure(Write::Put(&to))
+            self.failure(WriteKind::Put(&to))
         };
         if let Some(failure) = failure {
             behind.extend(to.into_iter().map(|to| to.binding));
@@ -205,9 +205,9 @@ impl<S: Store> Store for FailingStore<S> {
         self.store.settle(binding, done);
     }
 
-    fn apply(&self, change: Move) -> Pending<Moved> {
+    fn apply(&self, change: Move) -> StoreFuture<MoveResult> {
         let failure = self.failing_moves.lock().unwrap().clone();
-        if let Some(failure) = failure.or_else(|| self.failure(Write::Move(&change))) {
+        if let Some(failure) = failure.or_else(|| self.failure(WriteKind::Move(&change))) {
             return failed(failure);
         }
         let number = self.moves.fetch_add(1, Ordering::SeqCst) + 1;
@@ -221,7 +221,7 @@ impl<S: Store> Store for FailingStore<S> {
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         match self.read_failure() {
             Some(failure) => failed(failure),
             None => self.store.read(binding, view, after, limit),
@@ -231,24 +231,28 @@ impl<S: Store> Store for FailingStore<S> {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         match self.read_failure() {
             Some(failure) => failed(failure),
             None => self.store.read_dead_letters(binding, which, from, limit),
         }
     }
 
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
         match self.read_failure() {
             Some(failure) => failed(failure),
             None => self.store.count_dead_letters(binding, which),
         }
     }
 
-    fn usage(&self, binding: &BindingKey) -> Usage {
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
         self.store.usage(binding)
     }
 
@@ -256,8 +260,8 @@ impl<S: Store> Store for FailingStore<S> {
         self.store.bindings()
     }
 
-    fn flush(&self) -> Pending<()> {
-        match self.failure(Write::Flush) {
+    fn flush(&self) -> StoreFuture<()> {
+        match self.failure(WriteKind::Flush) {
             Some(failure) => failed(failure),
             None => self.store.flush(),
         }

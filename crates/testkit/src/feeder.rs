@@ -18,7 +18,7 @@ const WINDOW: usize = 256;
 
 /// The messages to publish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Load {
+pub struct FeedLoad {
     /// How many messages, numbered from 0.
     pub messages: u64,
     /// The size of each payload in bytes, at least 12.
@@ -46,12 +46,12 @@ pub struct Feeder {
 
 impl Feeder {
     /// Publishes `load` below `topic` at this port of 127.0.0.1.
-    pub fn start(port: u16, topic: &str, load: Load) -> Self {
+    pub fn start(port: u16, topic: &str, load: FeedLoad) -> Self {
         Self::start_with(port, topic, load, load.messages)
     }
 
     /// Like [`Feeder::start`], but pauses after the `first` messages until [`Feeder::go_on`].
-    pub fn start_with(port: u16, topic: &str, load: Load, first: u64) -> Self {
+    pub fn start_with(port: u16, topic: &str, load: FeedLoad, first: u64) -> Self {
         let topic = topic.to_owned();
         let (open, opened) = watch::channel(first);
         Self {
@@ -85,7 +85,12 @@ impl Drop for Feeder {
     }
 }
 
-async fn feed(port: u16, topic: &str, load: Load, mut opened: watch::Receiver<u64>) -> FeedReport {
+async fn feed(
+    port: u16,
+    topic: &str,
+    load: FeedLoad,
+    mut opened: watch::Receiver<u64>,
+) -> FeedReport {
     let began = Instant::now();
     let mut sent_again = 0;
     let mut next = 0;

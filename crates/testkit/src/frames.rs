@@ -5,7 +5,7 @@ use std::io;
 use bytes::BytesMut;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-use crate::codec::{Frame, MalformedPacket};
+use crate::codec::{MalformedPacket, RawFrame};
 
 /// Splits the received bytes into frames. Reading can be cancelled at any await without losing
 /// data.
@@ -24,7 +24,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// The next frame; `None` if the stream has ended between two frames.
-    pub(crate) async fn next(&mut self) -> io::Result<Option<Frame>> {
+    pub(crate) async fn next(&mut self) -> io::Result<Option<RawFrame>> {
         loop {
             if let Some(frame) = self.buffered()? {
                 return Ok(Some(frame));
@@ -48,7 +48,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
     }
 
     /// The next frame from the buffer, without reading.
-    pub(crate) fn buffered(&mut self) -> Result<Option<Frame>, MalformedPacket> {
-        Frame::take(&mut self.buffer)
+    pub(crate) fn buffered(&mut self) -> Result<Option<RawFrame>, MalformedPacket> {
+        RawFrame::take(&mut self.buffer)
     }
 }

@@ -35,11 +35,17 @@ impl Response {
 }
 
 /// Gets `path` from this port of 127.0.0.1.
+///
+/// # Errors
+/// The server cannot be reached, or its answer is not HTTP.
 pub async fn get(port: u16, path: &str) -> io::Result<Response> {
     request(port, "GET", path, &[], "").await
 }
 
 /// Sends a request with header fields and a body to this port of 127.0.0.1.
+///
+/// # Errors
+/// The server cannot be reached, or its answer is not HTTP.
 pub async fn request(
     port: u16,
     method: &str,
@@ -51,6 +57,9 @@ pub async fn request(
 }
 
 /// Like [`request`], with a time limit for the whole exchange.
+///
+/// # Errors
+/// The server cannot be reached, or its answer is not HTTP.
 pub async fn request_within(
     patience: Duration,
     port: u16,

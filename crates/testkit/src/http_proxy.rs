@@ -13,7 +13,7 @@ use crate::port::{self, PortLease};
 
 /// A proxy on 127.0.0.1. On drop, all its connections are closed.
 #[derive(Debug)]
-pub struct HttpProxy {
+pub struct TunnelProxy {
     lease: PortLease,
     shared: Arc<TunnelProxyShared>,
     _acceptor: Acceptor,
@@ -34,7 +34,7 @@ struct TunnelRules {
     answer: Option<Vec<u8>>,
 }
 
-impl HttpProxy {
+impl TunnelProxy {
     /// Starts a proxy that opens a tunnel to any target.
     ///
     /// # Panics

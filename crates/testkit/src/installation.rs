@@ -16,7 +16,7 @@ use crate::process::{BridgeProcess, BridgeProcessBuilder};
 /// would write them.
 #[derive(Debug, Clone)]
 #[must_use = "a config is for `Installation::new`"]
-pub struct BridgeConfig {
+pub struct TestConfig {
     plant: String,
     cloud: String,
     from: Option<String>,
@@ -27,7 +27,7 @@ pub struct BridgeConfig {
     binding_lines: Vec<String>,
 }
 
-impl BridgeConfig {
+impl TestConfig {
     /// A route from the broker with the URL `plant` to the one with the URL `cloud`.
     pub fn between(plant: impl Into<String>, cloud: impl Into<String>) -> Self {
         Self {
@@ -146,7 +146,7 @@ impl Installation {
     ///
     /// # Panics
     /// If the temporary folder cannot be written.
-    pub fn new(config: &BridgeConfig) -> Self {
+    pub fn new(config: &TestConfig) -> Self {
         Self::with(|port| config.to_yaml(port))
     }
 
@@ -171,7 +171,7 @@ impl Installation {
     ///
     /// # Panics
     /// If the file cannot be written.
-    pub fn reconfigure(&self, config: &BridgeConfig) {
+    pub fn reconfigure(&self, config: &TestConfig) {
         let yaml = config.to_yaml(self.monitor.port());
         fs::write(self.config_path(), yaml).expect("the config is writable");
     }

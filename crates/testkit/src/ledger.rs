@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-use crate::process::{BridgeProcess, Metrics};
+use crate::process::{BridgeProcess, ScrapedMetrics};
 
 /// The pause between two checks.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -13,7 +13,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// Where the messages of one binding are, according to `/metrics`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the fields' names are those of the metrics")]
-pub struct Ledger {
+pub struct BindingLedger {
     pub received: u64,
     pub carried_over: u64,
     pub injected: u64,
@@ -28,12 +28,12 @@ pub struct Ledger {
     pub in_progress: u64,
 }
 
-impl Ledger {
+impl BindingLedger {
     /// Reads the ledger of one binding.
     ///
     /// # Panics
     /// If a metric is missing that always exists.
-    pub fn of(metrics: &Metrics, route: &str, binding: &str) -> Self {
+    pub fn of(metrics: &ScrapedMetrics, route: &str, binding: &str) -> Self {
         let labels = [("route", route), ("binding", binding)];
         let there = |name: &str| {
             let value = metrics.whole(name, &labels);
@@ -107,7 +107,7 @@ impl Ledger {
     }
 }
 
-impl fmt::Display for Ledger {
+impl fmt::Display for BindingLedger {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
@@ -133,7 +133,7 @@ impl fmt::Display for Ledger {
 mod tests {
     use super::*;
 
-    fn ledger(delivered: u32, in_progress: u32) -> Ledger {
+    fn ledger(delivered: u32, in_progress: u32) -> BindingLedger {
         let text = format!(
             "bridge_received_total{{route=\"r\",binding=\"b\"}} 3\n\
              bridge_carried_over{{route=\"r\",binding=\"b\"}} 2\n\
@@ -149,7 +149,7 @@ mod tests {
              bridge_dead_letters_deleted_total{{route=\"r\",binding=\"b\"}} 1\n\
              bridge_in_progress{{route=\"r\",binding=\"b\"}} {in_progress}\n"
         );
-        Ledger::of(&Metrics::parse(&text).unwrap(), "r", "b")
+        BindingLedger::of(&ScrapedMetrics::parse(&text).unwrap(), "r", "b")
     }
 
     #[test]

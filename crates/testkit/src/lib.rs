@@ -6,7 +6,7 @@
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
 //!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
 //! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
-//!   and [`HttpProxy`] add other ways to reach it. An [`Authority`] creates the certificates during
+//!   and [`TunnelProxy`] add other ways to reach it. An [`CertificateAuthority`] creates the certificates during
 //!   the test.
 //! - **Client:** [`RawClient`] is an MQTT client on the same small [`codec`]. So no test checks a
 //!   client library with itself.
@@ -75,35 +75,35 @@ mod wait;
 mod websocket_front;
 
 pub use aedes::{AEDES_VERSION, Aedes, aedes_folder};
-pub use certificates::{Authority, Identity};
+pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};
 pub use codec::{
-    Ack, AckKind, ConnAck, Connect, Disconnect, Packet, Property, Protocol, Publish, SubAck,
-    Subscribe, Unsubscribe,
+    ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket,
+    RawProperty, RawPublish, RawSubAck, RawSubscribe, RawUnsubscribe,
 };
-pub use collector::Collector;
+pub use collector::MessageCollector;
 pub use crossing::{Crossing, CrossingReport, Disturbance, DuplicateCauses};
-pub use failing_store::{FailingStore, Write};
-pub use feeder::{FeedReport, Feeder, Load};
+pub use failing_store::{FailingStore, WriteKind};
+pub use feeder::{FeedLoad, FeedReport, Feeder};
 pub use http_head::RequestHead;
-pub use http_proxy::HttpProxy;
-pub use installation::{BridgeConfig, Installation};
-pub use ledger::Ledger;
+pub use http_proxy::TunnelProxy;
+pub use installation::{Installation, TestConfig};
+pub use ledger::BindingLedger;
 pub use memory::resident_kib;
 pub use memory_store::MemoryStore;
 pub use mosquitto::{Mosquitto, MosquittoBuilder, require_mosquitto};
 pub use nats::Nats;
-pub use numbered::{Tally, number_of, numbered, trickle};
+pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;
 pub use postgres::{Postgres, postgres_folder};
-pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, Metrics};
+pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
 pub use program::find_program;
 pub use prometheus::{Prometheus, promtool};
-pub use proxy::{Cut, Proxy};
+pub use proxy::{CutMode, Proxy};
 pub use rabbitmq::Rabbitmq;
-pub use rng::Chance;
-pub use scripted::{Behaviour, BrokerConnection, ReceivedPublish, Reply, ScriptedBroker};
+pub use rng::SeededRng;
+pub use scripted::{Behaviour, BrokerConnection, PublishReply, ReceivedPublish, ScriptedBroker};
 pub use steady_sink::SteadySink;
 pub use terminal::open_terminal;
 pub use tls_front::{Handshake, TlsFront, TlsFrontBuilder};

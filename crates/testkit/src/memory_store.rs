@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Destination, Durability, GivenUp, Move, Moved, Pending,
-    Placement, Quantity, ReadFrom, ReadLimit, Seated, Seq, Store, StoreError, StoredMessage, Usage,
-    View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, Durability, Move, MoveResult,
+    Placement, PutTarget, Quantity, ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture,
+    StoreUsage, StoredEntry, StoredMessage, View,
 };
 
 /// Keeps everything until it is dropped, and answers at once.
@@ -53,25 +53,25 @@ impl MemoryStoreState {
         Seq::new(self.last)
     }
 
-    fn stored_entry(&self, binding: &BindingKey, view: View) -> Vec<Seated> {
+    fn stored_entry(&self, binding: &BindingKey, view: View) -> Vec<StoredEntry> {
         let views = self.bindings.get(binding);
         views.map_or_else(Vec::new, |views| views.stored_entry(view))
     }
 
     /// The dead letters that match `which`.
-    fn matching(&self, binding: &BindingKey, which: GivenUp) -> Vec<Seated> {
+    fn matching(&self, binding: &BindingKey, which: DeadLetterSelector) -> Vec<StoredEntry> {
         let mut all = self.stored_entry(binding, View::DeadLetters);
-        let taken = |stored_entry: &Seated| {
+        let taken = |stored_entry: &StoredEntry| {
             stored_entry
                 .dead_letter
                 .as_ref()
-                .is_some_and(|i| which.takes(i))
+                .is_some_and(|i| which.matches(i))
         };
         all.retain(taken);
         all
     }
 
-    fn put(&mut self, message: &Arc<StoredMessage>, to: &[Destination]) -> Result<Seq, StoreError> {
+    fn put(&mut self, message: &Arc<StoredMessage>, to: &[PutTarget]) -> Result<Seq, StoreError> {
         let behind = to.iter().any(|to| {
             let views = self.bindings.get(&to.binding);
             views.is_some_and(|views| views.behind)
@@ -88,7 +88,7 @@ impl MemoryStoreState {
             return Err(failure);
         }
         let seq = self.next();
-        for Destination { binding, placement } in to {
+        for PutTarget { binding, placement } in to {
             let views = self.bindings.entry(binding.clone()).or_default();
             match placement {
                 Placement::Queue => drop(views.queue.insert(seq, message.clone())),
@@ -105,7 +105,7 @@ impl MemoryStoreState {
         Ok(seq)
     }
 
-    fn change(&mut self, change: Move) -> Result<Moved, StoreError> {
+    fn change(&mut self, change: Move) -> Result<MoveResult, StoreError> {
         if let Some(failure) = &self.failing {
             return Err(failure.clone());
         }
@@ -116,7 +116,7 @@ impl MemoryStoreState {
         | Move::Delete { binding, seq }) = &change;
         let seq = *seq;
         let Some(views) = self.bindings.get_mut(binding) else {
-            return Ok(Moved::NotThere);
+            return Ok(MoveResult::NotFound);
         };
         let found = match &change {
             Move::Defer { .. } | Move::DeadLetter { .. } => {
@@ -128,7 +128,7 @@ impl MemoryStoreState {
             }
         };
         let Some(message) = found else {
-            return Ok(Moved::NotThere);
+            return Ok(MoveResult::NotFound);
         };
         let mut now = seq;
         match change {
@@ -141,16 +141,16 @@ impl MemoryStoreState {
             }
             Move::Delete { .. } => {}
         }
-        Ok(Moved::Done { seq: now })
+        Ok(MoveResult::Done { seq: now })
     }
 }
 
 impl BindingViews {
-    fn usage(&self) -> Usage {
+    fn usage(&self) -> StoreUsage {
         let queue = self.queue.values();
         let deferred = self.deferred.values();
         let dead = self.dead.values();
-        Usage {
+        StoreUsage {
             queue: quantity(queue.map(|stored| stored.message.size())),
             deferred: quantity(deferred.map(|(stored, _)| stored.message.size())),
             dead_letters: quantity(dead.map(|(stored, info)| stored.message.size() + info.size())),
@@ -158,8 +158,8 @@ impl BindingViews {
         }
     }
 
-    fn stored_entry(&self, view: View) -> Vec<Seated> {
-        let seat = |seq: &Seq, message: &Arc<StoredMessage>| Seated {
+    fn stored_entry(&self, view: View) -> Vec<StoredEntry> {
+        let seat = |seq: &Seq, message: &Arc<StoredMessage>| StoredEntry {
             seq: *seq,
             message: Ok(message.clone()),
             deferred: None,
@@ -170,7 +170,7 @@ impl BindingViews {
             View::Queue => self.queue.iter().map(|(seq, m)| seat(seq, m)).collect(),
             View::Deferred => {
                 let deferred = self.deferred.iter();
-                let with = |(seq, (message, info)): (&Seq, &(_, DeferInfo))| Seated {
+                let with = |(seq, (message, info)): (&Seq, &(_, DeferInfo))| StoredEntry {
                     deferred: Some(info.clone()),
                     ..seat(seq, message)
                 };
@@ -178,7 +178,7 @@ impl BindingViews {
             }
             View::DeadLetters => {
                 let dead = self.dead.iter();
-                let with = |(seq, (message, info)): (&Seq, &(_, DeadLetterInfo))| Seated {
+                let with = |(seq, (message, info)): (&Seq, &(_, DeadLetterInfo))| StoredEntry {
                     dead_letter: Some(info.clone()),
                     ..seat(seq, message)
                 };
@@ -196,9 +196,9 @@ fn quantity(sizes: impl Iterator<Item = u64>) -> Quantity {
 }
 
 /// As many entries as fit, but at least one.
-fn page(all: Vec<Seated>, limit: ReadLimit) -> Vec<Seated> {
+fn page(all: Vec<StoredEntry>, limit: ReadLimit) -> Vec<StoredEntry> {
     let mut room = limit.bytes;
-    let mut page: Vec<Seated> = Vec::new();
+    let mut page: Vec<StoredEntry> = Vec::new();
     for stored_entry in all {
         if !page.is_empty() && (page.len() >= limit.entries || stored_entry.size() > room) {
             break;
@@ -209,7 +209,7 @@ fn page(all: Vec<Seated>, limit: ReadLimit) -> Vec<Seated> {
     page
 }
 
-fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> Pending<T> {
+fn ready<T: Send + 'static>(result: Result<T, StoreError>) -> StoreFuture<T> {
     Box::pin(std::future::ready(result))
 }
 
@@ -218,7 +218,7 @@ impl Store for MemoryStore {
         Durability::Process
     }
 
-    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         ready(self.inner().put(&message, &to))
     }
 
@@ -237,7 +237,7 @@ impl Store for MemoryStore {
         }
     }
 
-    fn apply(&self, change: Move) -> Pending<Moved> {
+    fn apply(&self, change: Move) -> StoreFuture<MoveResult> {
         ready(self.inner().change(change))
     }
 
@@ -247,7 +247,7 @@ impl Store for MemoryStore {
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         let mut all = self.inner().stored_entry(binding, view);
         all.retain(|stored_entry| Some(stored_entry.seq) > after);
         ready(Ok(page(all, limit)))
@@ -256,10 +256,10 @@ impl Store for MemoryStore {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         let mut all = self.inner().matching(binding, which);
         match from {
             ReadFrom::After(after) => all.retain(|stored_entry| Some(stored_entry.seq) > after),
@@ -271,14 +271,18 @@ impl Store for MemoryStore {
         ready(Ok(page(all, limit)))
     }
 
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
         ready(Ok(self.inner().matching(binding, which).len() as u64))
     }
 
-    fn usage(&self, binding: &BindingKey) -> Usage {
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let inner = self.inner();
         let views = inner.bindings.get(binding);
-        views.map_or_else(Usage::default, BindingViews::usage)
+        views.map_or_else(StoreUsage::default, BindingViews::usage)
     }
 
     fn bindings(&self) -> Vec<BindingKey> {
@@ -290,7 +294,7 @@ impl Store for MemoryStore {
         waiting.map(|(key, _)| key.clone()).collect()
     }
 
-    fn flush(&self) -> Pending<()> {
+    fn flush(&self) -> StoreFuture<()> {
         ready(Ok(()))
     }
 }

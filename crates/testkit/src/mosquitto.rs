@@ -18,7 +18,7 @@ use tokio::time::timeout;
 
 use listener::{ListenerKind, MosquittoListener};
 
-use crate::certificates::Identity;
+use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
 use crate::program::{find_program, word_after};
 use crate::signal::{self, Signal};
@@ -128,14 +128,14 @@ impl MosquittoBuilder {
     }
 
     /// Adds a listener with TLS: [`Mosquitto::tls_port`].
-    pub fn tls(mut self, server: &Identity) -> Self {
+    pub fn tls(mut self, server: &CertifiedKeyFiles) -> Self {
         self.listeners.push(ListenerKind::Tls(server.clone()));
         self
     }
 
     /// Adds a listener with TLS for clients with a certificate from this authority:
     /// [`Mosquitto::mutual_tls_port`].
-    pub fn mutual_tls(mut self, server: &Identity, authority: impl Into<PathBuf>) -> Self {
+    pub fn mutual_tls(mut self, server: &CertifiedKeyFiles, authority: impl Into<PathBuf>) -> Self {
         let kind = ListenerKind::MutualTls(server.clone(), authority.into());
         self.listeners.push(kind);
         self
@@ -148,7 +148,7 @@ impl MosquittoBuilder {
     }
 
     /// Adds a listener with WebSocket over TLS: [`Mosquitto::secure_websocket_port`].
-    pub fn secure_websocket(mut self, server: &Identity) -> Self {
+    pub fn secure_websocket(mut self, server: &CertifiedKeyFiles) -> Self {
         self.listeners
             .push(ListenerKind::SecureWebSocket(server.clone()));
         self

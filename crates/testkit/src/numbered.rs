@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 
 use crate::RawClient;
-use crate::codec::Publish;
+use crate::codec::RawPublish;
 
 /// The number of digits at the start of a payload.
 pub(crate) const DIGITS: usize = 12;
@@ -17,8 +17,8 @@ const TOPICS: u64 = 8;
 
 /// The QoS 1 message with this number and a payload of `size` bytes (at least 12). Its topic is one
 /// of a few below `topic`.
-pub fn numbered(topic: &str, number: u64, size: usize) -> Publish {
-    Publish::new(
+pub fn numbered(topic: &str, number: u64, size: usize) -> RawPublish {
+    RawPublish::new(
         format!("{topic}/{}", number % TOPICS),
         payload(number, size),
     )
@@ -52,7 +52,7 @@ fn payload(number: u64, size: usize) -> Bytes {
 
 /// Counts the numbered messages that arrive.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Tally {
+pub struct ArrivalCounts {
     /// How many times each number arrived, without the repetitions by the broker that we read from.
     times: Vec<u32>,
     distinct: u64,
@@ -65,9 +65,9 @@ pub struct Tally {
     damaged: u64,
 }
 
-impl Tally {
+impl ArrivalCounts {
     /// Counts one arrival.
-    pub fn record(&mut self, message: &Publish) {
+    pub fn record(&mut self, message: &RawPublish) {
         match number_of(&message.payload) {
             Some(number) => self.record_number(number, message.dup),
             None => self.damaged += 1,
@@ -149,8 +149,8 @@ pub fn number_of(bytes: &Bytes) -> Option<u64> {
 mod tests {
     use super::*;
 
-    fn tally(numbers: &[u64]) -> Tally {
-        let mut tally = Tally::default();
+    fn tally(numbers: &[u64]) -> ArrivalCounts {
+        let mut tally = ArrivalCounts::default();
         for number in numbers {
             tally.record(&numbered("t", *number, 32));
         }
@@ -191,11 +191,11 @@ mod tests {
 
     #[test]
     fn a_changed_payload_is_damage() {
-        let mut tally = Tally::default();
+        let mut tally = ArrivalCounts::default();
         let mut payload = payload(7, 64).to_vec();
         payload[40] ^= 1;
-        tally.record(&Publish::new("t/7", payload));
-        tally.record(&Publish::new("t/7", "short"));
+        tally.record(&RawPublish::new("t/7", payload));
+        tally.record(&RawPublish::new("t/7", "short"));
         assert_eq!((tally.damaged(), tally.distinct()), (2, 0));
     }
 }

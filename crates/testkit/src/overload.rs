@@ -20,11 +20,11 @@ use serde_json::json;
 use tokio::time::{Instant, interval, sleep};
 
 use self::destination::DestinationServer;
-pub use self::destination::{Fault, Transport};
+pub use self::destination::{DestinationFault, DestinationProtocol};
 pub use self::report::OverloadReport;
 use crate::{
-    BridgeProcess, Collector, Feeder, Installation, Ledger, Load, Mosquitto, MosquittoBuilder,
-    Postgres, RawClient, Tally, numbered,
+    ArrivalCounts, BindingLedger, BridgeProcess, FeedLoad, Feeder, Installation, MessageCollector,
+    Mosquitto, MosquittoBuilder, Postgres, RawClient, numbered,
 };
 
 /// The healthy route gets one message for this many of the other route.
@@ -49,7 +49,7 @@ pub enum SourceProtocol {
 
 /// The routes of the source session.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Routes {
+pub enum RouteLayout {
     /// Only the route with the fault
     Alone,
     /// Also a route to a healthy Mosquitto
@@ -62,11 +62,11 @@ pub struct Overload {
     /// The protocol of the source.
     pub source: SourceProtocol,
     /// The protocol of the destination.
-    pub destination: Transport,
+    pub destination: DestinationProtocol,
     /// The fault of the destination. It lasts as long as the publisher sends.
-    pub fault: Fault,
+    pub fault: DestinationFault,
     /// Whether there is a healthy route too.
-    pub routes: Routes,
+    pub routes: RouteLayout,
     /// Messages per second on the route with the fault.
     pub rate: u32,
     /// The QoS of the publisher: 0 or 1.
@@ -80,7 +80,7 @@ struct OverloadSetup {
     bridge: BridgeProcess,
     source: Mosquitto,
     destination: DestinationServer,
-    healthy: Option<(Collector, Mosquitto)>,
+    healthy: Option<(MessageCollector, Mosquitto)>,
     publisher: RawClient,
     _installation: Installation,
     _database: Option<Postgres>,
@@ -88,12 +88,12 @@ struct OverloadSetup {
 
 impl Overload {
     /// One route from MQTT to MQTT with the journal, and 100 messages/s of QoS 1.
-    pub const fn new(source: SourceProtocol, fault: Fault) -> Self {
+    pub const fn new(source: SourceProtocol, fault: DestinationFault) -> Self {
         Self {
             source,
-            destination: Transport::Mqtt,
+            destination: DestinationProtocol::Mqtt,
             fault,
-            routes: Routes::Alone,
+            routes: RouteLayout::Alone,
             rate: 100,
             qos: 1,
             postgres: false,
@@ -114,7 +114,7 @@ impl Overload {
         let published = self.messages();
         let ledger = stage.drain(published).await;
         let mut healthy_latencies = Vec::new();
-        let mut healthy = Tally::default();
+        let mut healthy = ArrivalCounts::default();
         if let Some((collector, _)) = &stage.healthy {
             collector
                 .until_quiet(healthy_sent.len() as u64, QUIET)
@@ -151,7 +151,7 @@ impl Overload {
         let stage = self.start(program, source, Some(delivery)).await;
         stage.destination.cause(self.fault, self.rate * self.size());
         stage.bridge.pause();
-        let load = Load {
+        let load = FeedLoad {
             messages: BACKLOG.into(),
             size: 64,
         };
@@ -179,8 +179,8 @@ impl Overload {
     /// Enough for the surplus to exceed Mosquitto's queue of 1,000 and the bridge's window of 256.
     fn messages(self) -> u64 {
         let least = match self.fault {
-            Fault::None => 1_000,
-            Fault::Slow => 3_200,
+            DestinationFault::None => 1_000,
+            DestinationFault::Slow => 3_200,
             _ => 2_000,
         };
         // The bridge and the sockets hold more than 8,000 messages of QoS 0 in memory.
@@ -211,7 +211,7 @@ impl Overload {
                 "bindings": { BINDING.1: { "session": "cloud", address.0: address.1 } },
             } },
         });
-        if self.destination == Transport::Mqtt {
+        if self.destination == DestinationProtocol::Mqtt {
             config["sessions"]["cloud"]["client_id"] = "plant-7-up".into();
         }
         if self.source == SourceProtocol::V311 {
@@ -221,14 +221,17 @@ impl Overload {
             config["routes"][BINDING.0]["delivery"] = delivery.into();
         }
         let mut healthy = None;
-        if self.routes == Routes::Beside {
+        if self.routes == RouteLayout::Beside {
             let broker = Mosquitto::builder().stock().start().await;
             config["sessions"]["near"] = json!({ "url": broker.url(), "client_id": "near" });
             config["routes"]["alarms"] = json!({
                 "from": { "session": "plant", "topics": ["alarms/#"] },
                 "bindings": { "to-near": { "session": "near" } },
             });
-            healthy = Some((Collector::start(broker.port(), "alarms/#").await, broker));
+            healthy = Some((
+                MessageCollector::start(broker.port(), "alarms/#").await,
+                broker,
+            ));
         }
         let mut database = None;
         if self.postgres {
@@ -248,8 +251,8 @@ impl Overload {
             .publish(numbered("sensors", 0, self.size() as usize))
             .await
             .unwrap();
-        let delivered = |ledger: &Ledger| ledger.delivered > 0;
-        Ledger::until(&bridge, BINDING, "the first message", TIMEOUT, delivered).await;
+        let delivered = |ledger: &BindingLedger| ledger.delivered > 0;
+        BindingLedger::until(&bridge, BINDING, "the first message", TIMEOUT, delivered).await;
         OverloadSetup {
             bridge,
             source,
@@ -281,7 +284,7 @@ impl Overload {
             };
             while next < due.min(self.messages()) {
                 put("sensors", next);
-                if self.routes == Routes::Beside && next.is_multiple_of(HEALTHY_EVERY) {
+                if self.routes == RouteLayout::Beside && next.is_multiple_of(HEALTHY_EVERY) {
                     put("alarms", healthy_sent.len() as u64);
                     healthy_sent.push(Instant::now());
                 }
@@ -298,8 +301,8 @@ impl Overload {
 }
 
 impl OverloadSetup {
-    async fn ledger(&self) -> Ledger {
-        Ledger::of(&self.bridge.metrics().await, BINDING.0, BINDING.1)
+    async fn ledger(&self) -> BindingLedger {
+        BindingLedger::of(&self.bridge.metrics().await, BINDING.0, BINDING.1)
     }
 
     /// Zero if the queue is in PostgreSQL.
@@ -311,7 +314,7 @@ impl OverloadSetup {
     }
 
     /// Waits until the bridge has passed on all messages, or makes no more progress.
-    async fn drain(&self, published: u64) -> Ledger {
+    async fn drain(&self, published: u64) -> BindingLedger {
         let (mut delivered, mut since) = (0, Instant::now());
         loop {
             let ledger = self.ledger().await;

@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
-use crate::certificates::Identity;
+use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
 use crate::program::find_program;
 use crate::signal::{self, Signal};
@@ -58,11 +58,11 @@ impl Postgres {
     ///
     /// # Panics
     /// If it is not installed or does not start; the message contains its log.
-    pub async fn start_with_tls(server: &Identity) -> Self {
+    pub async fn start_with_tls(server: &CertifiedKeyFiles) -> Self {
         Self::prepare(Some(server)).await
     }
 
-    async fn prepare(tls: Option<&Identity>) -> Self {
+    async fn prepare(tls: Option<&CertifiedKeyFiles>) -> Self {
         let folder = tempfile::Builder::new()
             .prefix("bridge-postgres-")
             .tempdir()

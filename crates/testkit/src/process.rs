@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::{Instant, sleep, timeout};
 
-pub use metrics::{MetricSample, Metrics};
+pub use metrics::{MetricSample, ScrapedMetrics};
 
 use crate::http;
 use crate::signal::{self, Signal};
@@ -156,10 +156,10 @@ impl BridgeProcess {
     ///
     /// # Panics
     /// If the monitor does not answer with metrics.
-    pub async fn metrics(&self) -> Metrics {
+    pub async fn metrics(&self) -> ScrapedMetrics {
         let answer = self.get("/metrics").await.expect("the monitor answers");
         assert_eq!(answer.status, 200, "{}", answer.body);
-        Metrics::parse(&answer.body).unwrap_or_else(|line| panic!("not a metric: {line:?}"))
+        ScrapedMetrics::parse(&answer.body).unwrap_or_else(|line| panic!("not a metric: {line:?}"))
     }
 
     /// The metrics of a process that was just started, as soon as there are any.
@@ -167,13 +167,13 @@ impl BridgeProcess {
     /// # Panics
     /// If the process ends before that, or has no metrics within a minute; the message contains its
     /// output.
-    pub async fn first_metrics(&mut self) -> Metrics {
+    pub async fn first_metrics(&mut self) -> ScrapedMetrics {
         wait_for("the monitor answers", TIMEOUT, async || {
             if let Some(status) = self.try_wait() {
                 panic!("the process has ended: {status}\n{}", self.output());
             }
             let answer = self.get("/metrics").await.ok()?;
-            Metrics::parse(&answer.body).ok()
+            ScrapedMetrics::parse(&answer.body).ok()
         })
         .await
     }

@@ -25,7 +25,7 @@ const TIMER_SLACK: Duration = Duration::from_millis(5);
 
 /// How a connection ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Cut {
+pub enum CutMode {
     /// With a FIN to both sides: a normal end of the stream.
     Finish,
     /// With a RST to both sides: connection reset.
@@ -73,7 +73,7 @@ struct ProxyShared {
     line: watch::Sender<LinkConditions>,
     to_server: ProxyDirection,
     to_client: ProxyDirection,
-    cut: broadcast::Sender<Cut>,
+    cut: broadcast::Sender<CutMode>,
     /// The number of bytes until a cut.
     until_cut: Mutex<Option<usize>>,
     accepted: AtomicUsize,
@@ -128,7 +128,7 @@ impl Proxy {
     }
 
     /// Ends all open connections. New ones are accepted as before.
-    pub fn cut(&self, how: Cut) {
+    pub fn cut(&self, how: CutMode) {
         // An error means that there is no connection.
         let _ = self.shared.cut.send(how);
     }
@@ -227,7 +227,11 @@ impl Drop for Proxy {
 }
 
 /// Forwards one connection until it ends or is cut.
-async fn carry(mut client: TcpStream, shared: Arc<ProxyShared>, mut cut: broadcast::Receiver<Cut>) {
+async fn carry(
+    mut client: TcpStream,
+    shared: Arc<ProxyShared>,
+    mut cut: broadcast::Receiver<CutMode>,
+) {
     let Ok(mut server) = TcpStream::connect(("127.0.0.1", shared.upstream)).await else {
         let _ = client.set_zero_linger();
         return;
@@ -241,7 +245,7 @@ async fn carry(mut client: TcpStream, shared: Arc<ProxyShared>, mut cut: broadca
             // If the connection is cut while data is held, this data must not arrive, even if
             // `resume` is called at once.
             biased;
-            how = cut.recv() => how.unwrap_or(Cut::Reset),
+            how = cut.recv() => how.unwrap_or(CutMode::Reset),
             ended = async {
                 tokio::try_join!(
                     pump(client_read, server_write, &shared, &shared.to_server),
@@ -249,18 +253,18 @@ async fn carry(mut client: TcpStream, shared: Arc<ProxyShared>, mut cut: broadca
                 )
             } => match ended {
                 Ok(_) => return,
-                Err(_) => Cut::Reset,
+                Err(_) => CutMode::Reset,
             },
         }
     };
     for mut stream in [client, server] {
         match how {
             // Both sockets stay open until the proxy is dropped.
-            Cut::HalfOpen => std::future::pending().await,
-            Cut::Reset => {
+            CutMode::HalfOpen => std::future::pending().await,
+            CutMode::Reset => {
                 let _ = stream.set_zero_linger();
             }
-            Cut::Finish => {
+            CutMode::Finish => {
                 let _ = stream.shutdown().await;
                 // Closing a socket with unread bytes would send a RST, so first read what the other
                 // side has sent.

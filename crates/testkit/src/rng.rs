@@ -2,9 +2,9 @@
 
 /// A random number generator (splitmix64). The same seed gives the same numbers.
 #[derive(Debug, Clone)]
-pub struct Chance(u64);
+pub struct SeededRng(u64);
 
-impl Chance {
+impl SeededRng {
     /// A generator with this seed.
     pub const fn new(seed: u64) -> Self {
         Self(seed)

@@ -10,10 +10,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, JoinSet};
 
-pub use behaviour::{Behaviour, ReceivedPublish, Reply};
+pub use behaviour::{Behaviour, PublishReply, ReceivedPublish};
 pub use connection::BrokerConnection;
 
-use crate::codec::{Connect, Disconnect, Packet, Protocol};
+use crate::codec::{ProtocolLevel, RawConnect, RawDisconnect, RawPacket};
 use crate::port::{self, PortLease};
 use crate::socket::SharedSocket;
 
@@ -36,7 +36,7 @@ pub struct ScriptedBroker {
 struct ScriptedBrokerShared {
     accepted: AtomicUsize,
     open: AtomicUsize,
-    packets: Mutex<Vec<(usize, Packet)>>,
+    packets: Mutex<Vec<(usize, RawPacket)>>,
     publishes: Mutex<Vec<ReceivedPublish>>,
     sockets: Mutex<Vec<OpenConnection>>,
     failures: Mutex<Vec<String>>,
@@ -47,22 +47,22 @@ struct ScriptedBrokerShared {
 struct OpenConnection {
     number: usize,
     socket: SharedSocket,
-    protocol: Protocol,
+    protocol: ProtocolLevel,
     /// Known after CONNECT.
     client_id: Option<String>,
 }
 
 impl OpenConnection {
-    async fn send(&self, packet: &Packet) {
+    async fn send(&self, packet: &RawPacket) {
         let bytes = packet.encode_as(self.protocol);
         // The connection may end at this moment; the script will notice.
         let _ = self.socket.write_all(&bytes).await;
     }
 
     /// Sends DISCONNECT if the version allows it, and ends the connection for the script.
-    async fn disconnect_taken_over(&self, disconnect: Disconnect) {
-        if self.protocol == Protocol::V5 {
-            self.send(&Packet::Disconnect(disconnect)).await;
+    async fn disconnect_taken_over(&self, disconnect: RawDisconnect) {
+        if self.protocol == ProtocolLevel::V5 {
+            self.send(&RawPacket::Disconnect(disconnect)).await;
         }
         self.socket.end();
     }
@@ -124,15 +124,15 @@ impl ScriptedBroker {
     }
 
     /// All packets received so far in order, each with the number of its connection (from 0).
-    pub fn packets(&self) -> Vec<(usize, Packet)> {
+    pub fn packets(&self) -> Vec<(usize, RawPacket)> {
         lock(&self.shared.packets).clone()
     }
 
     /// All CONNECT packets received so far.
-    pub fn connects(&self) -> Vec<Connect> {
+    pub fn connects(&self) -> Vec<RawConnect> {
         let packets = lock(&self.shared.packets);
         let connects = packets.iter().filter_map(|(_, packet)| match packet {
-            Packet::Connect(connect) => Some(connect.clone()),
+            RawPacket::Connect(connect) => Some(connect.clone()),
             _ => None,
         });
         connects.collect()
@@ -149,7 +149,7 @@ impl ScriptedBroker {
     }
 
     /// Sends a packet on every open connection, independently of its script.
-    pub async fn send_packet_to_all(&self, packet: &Packet) {
+    pub async fn send_packet_to_all(&self, packet: &RawPacket) {
         for open in self.sockets() {
             open.send(packet).await;
         }

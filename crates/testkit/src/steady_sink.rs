@@ -4,8 +4,8 @@ use std::future::{pending, ready};
 use std::sync::{Mutex, MutexGuard};
 
 use bridge_core::{
-    Acknowledgement, Admitted, Answer, BoxFuture, Limits, Link, NotAdmitted, Outgoing, QoS, Reason,
-    ReasonCode, Sink,
+    AckPacket, AdmissionError, Answer, AnswerFuture, BoxFuture, ConnectionLimits, LinkState,
+    Outgoing, QoS, Reason, ReasonCode, Sink,
 };
 
 /// A destination that is always connected and gives every message the same answer. At first it
@@ -61,14 +61,14 @@ impl SteadySink {
 
 fn answered(code: u8) -> Answer {
     Answer::Answered {
-        by: Acknowledgement::PubAck,
+        by: AckPacket::PubAck,
         code: ReasonCode::new(code),
         reason_string: None,
     }
 }
 
 impl Sink for SteadySink {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
         let outgoing = outgoing.message;
         let mut state = self.state();
         state.offered += 1;
@@ -77,14 +77,14 @@ impl Sink for SteadySink {
             let payload = String::from_utf8_lossy(&outgoing.payload).into_owned();
             state.accepted.push(payload);
         }
-        Box::pin(async { Ok(Box::pin(ready(answer)) as Admitted) })
+        Box::pin(async { Ok(Box::pin(ready(answer)) as AnswerFuture) })
     }
 
-    fn link(&self) -> Link {
-        Link::Up {
+    fn link(&self) -> LinkState {
+        LinkState::Up {
             epoch: 1,
             after_refusal: false,
-            limits: Limits {
+            limits: ConnectionLimits {
                 window: 100,
                 maximum_packet_size: None,
                 maximum_qos: QoS::ExactlyOnce,
@@ -93,7 +93,7 @@ impl Sink for SteadySink {
         }
     }
 
-    fn changed(&self, seen: Link) -> BoxFuture<'_, Link> {
+    fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         let link = self.link();
         Box::pin(async move {
             if link == seen {

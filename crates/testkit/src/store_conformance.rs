@@ -10,8 +10,8 @@ mod entries;
 use std::sync::Arc;
 
 use bridge_core::{
-    Cause, Destination, Durability, Message, Move, Moved, PayloadFormat, Pending, Placement,
-    Properties, QoS, Quantity, ReadLimit, Seq, Store, Topic, View,
+    Durability, Message, Move, MoveResult, PayloadFormat, Placement, Properties, PutTarget, QoS,
+    Quantity, ReadLimit, RedriveOrigin, Seq, Store, StoreFuture, Topic, View,
 };
 use futures_executor::block_on;
 
@@ -105,7 +105,7 @@ macro_rules! check_store_conformance {
 /// Puts keep the order of the calls, even if all of them are accepted before the first is durable.
 pub fn a_queue_is_read_in_the_order_of_its_puts(test: &mut dyn StoreUnderTest) {
     let store = test.store();
-    let pending: Vec<Pending<Seq>> = (0..50)
+    let pending: Vec<StoreFuture<Seq>> = (0..50)
         .map(|number| store.put(message(number), vec![queue("a")]))
         .collect();
     let numbers: Vec<Seq> = pending.into_iter().map(|p| block_on(p).unwrap()).collect();
@@ -121,7 +121,7 @@ pub fn a_queue_is_read_in_the_order_of_its_puts(test: &mut dyn StoreUnderTest) {
 pub fn a_message_comes_back_as_it_was(test: &mut dyn StoreUnderTest) {
     let store = test.store();
     let mut stored = (*message(1)).clone();
-    stored.cause = Some(Cause {
+    stored.cause = Some(RedriveOrigin {
         id: id(9),
         redrives: 3,
     });
@@ -202,20 +202,20 @@ pub fn i09_an_entry_is_in_one_view(test: &mut dyn StoreUnderTest) {
     };
     let seq = put(store, 1);
     assert_eq!(views(store, seq), [true, false, false]);
-    assert_eq!(apply(store, delete(seq)), Moved::NotThere);
-    assert_eq!(apply(store, redrive(seq, 7)), Moved::NotThere);
+    assert_eq!(apply(store, delete(seq)), MoveResult::NotFound);
+    assert_eq!(apply(store, redrive(seq, 7)), MoveResult::NotFound);
     assert_eq!(done(store, defer(seq, 1)), seq);
     assert_eq!(views(store, seq), [false, true, false]);
-    assert_eq!(apply(store, delete(seq)), Moved::NotThere);
-    assert_eq!(apply(store, redrive(seq, 7)), Moved::NotThere);
+    assert_eq!(apply(store, delete(seq)), MoveResult::NotFound);
+    assert_eq!(apply(store, redrive(seq, 7)), MoveResult::NotFound);
     assert_eq!(done(store, dead(seq)), seq);
     assert_eq!(views(store, seq), [false, false, true]);
-    assert_eq!(apply(store, defer(seq, 1)), Moved::NotThere);
-    assert_eq!(apply(store, dead(seq)), Moved::NotThere);
+    assert_eq!(apply(store, defer(seq, 1)), MoveResult::NotFound);
+    assert_eq!(apply(store, dead(seq)), MoveResult::NotFound);
     assert_eq!(done(store, delete(seq)), seq);
     assert_eq!(views(store, seq), [false; 3]);
     for change in [defer(seq, 1), dead(seq), delete(seq), redrive(seq, 7)] {
-        assert_eq!(apply(store, change), Moved::NotThere);
+        assert_eq!(apply(store, change), MoveResult::NotFound);
     }
 }
 
@@ -236,7 +236,7 @@ pub fn i10_a_later_refusal_replaces_what_is_known_of_a_deferral(test: &mut dyn S
 /// One put makes the message a dead letter at one binding, and queues it at another.
 pub fn a_refusal_on_the_live_path_goes_straight_to_the_dead_letters(test: &mut dyn StoreUnderTest) {
     let store = test.store();
-    let refused = Destination {
+    let refused = PutTarget {
         binding: key("a"),
         placement: Placement::DeadLetter(given_up()),
     };
@@ -257,7 +257,7 @@ pub fn i08_what_lines_up_behind_deferred_messages_is_deferred_by_its_put(
     let store = test.store();
     let first = put(store, 1);
     done(store, defer(first, 1));
-    let behind = Destination {
+    let behind = PutTarget {
         binding: key("a"),
         placement: Placement::Deferred(refused(0)),
     };
@@ -290,7 +290,7 @@ pub fn i21_a_redrive_goes_to_the_tail_under_a_new_id(test: &mut dyn StoreUnderTe
     let last = read(store, "a", View::Queue).pop().unwrap();
     assert_eq!(last.seq, redriven);
     let last = last.message.unwrap();
-    let cause = Cause {
+    let cause = RedriveOrigin {
         id: id(1),
         redrives: 1,
     };
@@ -314,7 +314,7 @@ pub fn i21_a_message_that_is_refused_again_counts_its_redrives(test: &mut dyn St
     }
     let entry = read(test.store(), "a", View::DeadLetters).remove(0);
     let stored = entry.message.unwrap();
-    let cause = Cause {
+    let cause = RedriveOrigin {
         id: id(8),
         redrives: 3,
     };
@@ -331,8 +331,8 @@ pub fn i21_of_two_redrives_one_moves_the_entry(test: &mut dyn StoreUnderTest) {
     done(store, dead(seq));
     let both = [store.apply(redrive(seq, 7)), store.apply(redrive(seq, 8))];
     let both = both.map(|pending| block_on(pending).unwrap());
-    assert!(matches!(both[0], Moved::Done { .. }), "the first call");
-    assert_eq!(both[1], Moved::NotThere);
+    assert!(matches!(both[0], MoveResult::Done { .. }), "the first call");
+    assert_eq!(both[1], MoveResult::NotFound);
     assert_eq!(ids(store, "a", View::Queue), [id(7)]);
 }
 
@@ -348,8 +348,8 @@ pub fn i22_a_move_at_another_binding_changes_nothing(test: &mut dyn StoreUnderTe
         seq,
         id: id(7),
     };
-    assert_eq!(apply(store, elsewhere("b")), Moved::NotThere);
-    assert_eq!(apply(store, elsewhere("unknown")), Moved::NotThere);
+    assert_eq!(apply(store, elsewhere("b")), MoveResult::NotFound);
+    assert_eq!(apply(store, elsewhere("unknown")), MoveResult::NotFound);
     assert_eq!(ids(store, "a", View::DeadLetters), [id(1)]);
 }
 
@@ -360,7 +360,7 @@ pub fn i13_usage_counts_entries_and_bytes(test: &mut dyn StoreUnderTest) {
         entries,
         bytes: entries * SIZE,
     };
-    assert_eq!(store.usage(&key("a")), bridge_core::Usage::default());
+    assert_eq!(store.usage(&key("a")), bridge_core::StoreUsage::default());
     let pending: Vec<_> = (0..4)
         .map(|number| store.put(message(number), vec![queue("a")]))
         .collect();

@@ -10,11 +10,11 @@ use std::ops::Range;
 pub use self::http::{HttpApp, Nginx};
 pub use self::kafka::{KAFKA_PACKAGES, Tansu, kafka_folder};
 pub use self::redis::RedisServer;
-use crate::{Proxy, Publish};
+use crate::{Proxy, RawPublish};
 
 /// A message that a server has stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Arrival {
+pub struct ServerMessage {
     /// The payload.
     pub payload: String,
     /// The headers.
@@ -24,10 +24,11 @@ pub struct Arrival {
 /// A server for the [conformance suite](mod@crate::transport_conformance). Its messages have the topic
 /// `numbers`, and a number as their payload.
 #[expect(async_fn_in_trait, reason = "a test runs on one thread")]
-pub trait System {
+pub trait SystemUnderTest {
     /// The fields of a binding that sends a message to the place that its topic names.
     const BINDING: &str;
-    /// The reason for the dead letter of [`System::bad_message`], and some words of the server.
+    /// The reason for the dead letter of [`SystemUnderTest::bad_message`], and some words of the
+    /// server.
     const REFUSAL: (&str, &str);
 
     /// The states that a binding may have while the server is full.
@@ -44,7 +45,7 @@ pub trait System {
         self.destination()
     }
     /// A message that the server refuses for good.
-    fn bad_message() -> Publish;
+    fn bad_message() -> RawPublish;
     /// Kills the server with SIGKILL.
     async fn kill(&mut self);
     /// Starts the server again, with its data.
@@ -52,7 +53,7 @@ pub trait System {
     /// While the server is full, it cannot store messages.
     async fn set_full(&self, full: bool);
     /// All stored messages, in their order.
-    async fn arrivals(&self) -> Vec<Arrival>;
+    async fn arrivals(&self) -> Vec<ServerMessage>;
     /// A number that grows when the server stores messages. This must work while the proxy stalls.
     async fn stored(&self) -> usize {
         self.arrivals().await.len()

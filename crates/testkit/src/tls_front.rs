@@ -15,7 +15,7 @@ use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{RootCertStore, ServerConfig, ServerConnection};
 
 use crate::acceptor::Acceptor;
-use crate::certificates::Identity;
+use crate::certificates::CertifiedKeyFiles;
 use crate::port::{self, PortLease};
 
 /// What a client has shown to a [`TlsFront`] in its handshake.
@@ -25,7 +25,7 @@ pub struct Handshake {
     pub server_name: Option<String>,
     /// The negotiated application protocol.
     pub alpn: Option<String>,
-    /// The certificate of the client, in the format of [`Identity::der`].
+    /// The certificate of the client, in the format of [`CertifiedKeyFiles::der`].
     pub client: Option<Vec<u8>>,
     /// Whether the connection uses TLS 1.3 and not 1.2.
     pub is_1_3: bool,
@@ -35,7 +35,7 @@ pub struct Handshake {
 #[derive(Debug, Clone)]
 #[must_use = "a builder starts nothing before `start`"]
 pub struct TlsFrontBuilder {
-    server: Identity,
+    server: CertifiedKeyFiles,
     authority: Option<PathBuf>,
     alpn: Vec<Vec<u8>>,
     only_1_2: bool,
@@ -138,7 +138,7 @@ struct TlsFrontShared {
 
 impl TlsFront {
     /// The settings for a front with this certificate.
-    pub const fn builder(server: Identity) -> TlsFrontBuilder {
+    pub const fn builder(server: CertifiedKeyFiles) -> TlsFrontBuilder {
         TlsFrontBuilder {
             server,
             authority: None,
@@ -148,7 +148,7 @@ impl TlsFront {
     }
 
     /// Starts with this certificate in front of this port of 127.0.0.1.
-    pub async fn start(server: Identity, upstream: u16) -> Self {
+    pub async fn start(server: CertifiedKeyFiles, upstream: u16) -> Self {
         Self::builder(server).start(upstream).await
     }
 
@@ -158,7 +158,7 @@ impl TlsFront {
     }
 
     /// Uses this certificate for new connections.
-    pub fn present(&mut self, server: Identity) {
+    pub fn present(&mut self, server: CertifiedKeyFiles) {
         self.builder.server = server;
         *lock(&self.shared.config) = self.builder.config();
     }

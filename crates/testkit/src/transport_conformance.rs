@@ -1,6 +1,7 @@
 //! The tests that every transport has to pass: the program runs between Mosquitto and a real
-//! [`System`](crate::systems::System). Call [`transport_conformance!`](crate::transport_conformance!)
-//! in a test file. With `--nocapture`, each test prints its duplicates.
+//! [`SystemUnderTest`](crate::systems::SystemUnderTest). Call
+//! [`transport_conformance!`](crate::transport_conformance!) in a test file. With `--nocapture`,
+//! each test prints its duplicates.
 
 pub mod destination;
 pub mod source;
@@ -9,18 +10,20 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::systems::Arrival;
+use crate::systems::ServerMessage;
 use crate::{
-    BridgeProcess, Installation, Ledger, Mosquitto, PortLease, Publish, RawClient, http, wait_for,
+    BindingLedger, BridgeProcess, Installation, Mosquitto, PortLease, RawClient, RawPublish, http,
+    wait_for,
 };
 
 /// How long a test waits for anything.
-pub const PATIENCE: Duration = Duration::from_secs(90);
+pub const TIMEOUT: Duration = Duration::from_secs(90);
 const TOKEN: &str = "conformance-0123456789";
 /// After how many bytes a connection is cut: inside lengths, headers, payloads and answers.
 const CUTS: [usize; 12] = [0, 1, 3, 17, 60, 131, 190, 223, 301, 420, 777, 1_500];
 
-/// Defines all tests of the suite for a [`System`](crate::systems::System) and the path of a program.
+/// Defines all tests of the suite for a [`SystemUnderTest`](crate::systems::SystemUnderTest) and
+/// the path of a program.
 #[macro_export]
 macro_rules! transport_conformance {
     ($system:ty, $program:expr) => {
@@ -49,7 +52,7 @@ macro_rules! transport_conformance {
 
 /// A bridge with the sessions `mqtt` and `other`, and the route `route` with the binding `out`.
 #[derive(Debug)]
-pub struct Site {
+pub struct ConformanceSetup {
     /// The bridge.
     pub bridge: BridgeProcess,
     /// The broker of the session `mqtt`.
@@ -59,7 +62,7 @@ pub struct Site {
     admin: PortLease,
 }
 
-impl Site {
+impl ConformanceSetup {
     /// A bridge from all MQTT topics of one level to `other`, with these fields in YAML.
     pub async fn sending(program: &str, session: &str, binding: &str) -> Self {
         let route = format!(
@@ -109,7 +112,7 @@ impl Site {
     }
 
     /// Publishes messages to the broker.
-    pub async fn publish(&self, messages: impl IntoIterator<Item = Publish>) {
+    pub async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
         let mut client = RawClient::connect(self.broker.port(), "publisher")
             .await
             .unwrap();
@@ -156,23 +159,19 @@ impl Site {
 
     /// Waits until the binding is in one of these states.
     pub async fn is_in(&self, states: &[&str]) -> Value {
-        wait_for(
-            &format!("the binding is {states:?}"),
-            PATIENCE,
-            async || {
-                let binding = self.api("GET", "bindings").await["items"][0].take();
-                states
-                    .iter()
-                    .any(|state| binding["state"] == *state)
-                    .then_some(binding)
-            },
-        )
+        wait_for(&format!("the binding is {states:?}"), TIMEOUT, async || {
+            let binding = self.api("GET", "bindings").await["items"][0].take();
+            states
+                .iter()
+                .any(|state| binding["state"] == *state)
+                .then_some(binding)
+        })
         .await
     }
 
     /// Waits until the bridge has all its subscriptions.
     pub async fn subscribed(&self) {
-        wait_for("the bridge has subscribed", PATIENCE, async || {
+        wait_for("the bridge has subscribed", TIMEOUT, async || {
             self.bridge
                 .get("/readyz?level=subscribed")
                 .await
@@ -183,12 +182,12 @@ impl Site {
     }
 
     /// Waits until the ledger balances (I24) and meets a condition.
-    pub async fn until(&self, condition: impl Fn(&Ledger) -> bool) -> Ledger {
-        Ledger::until(
+    pub async fn until(&self, condition: impl Fn(&BindingLedger) -> bool) -> BindingLedger {
+        BindingLedger::until(
             &self.bridge,
             ("route", "out"),
             "the condition of the test",
-            PATIENCE,
+            TIMEOUT,
             condition,
         )
         .await
@@ -202,7 +201,7 @@ impl Site {
     }
 }
 
-impl Drop for Site {
+impl Drop for ConformanceSetup {
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!("{}", self.bridge.output());
@@ -212,7 +211,7 @@ impl Drop for Site {
 
 /// Checks that the numbers below `count` have arrived, each first in its order, and with at most
 /// `allowed` duplicates.
-fn judge(arrivals: &[Arrival], count: u64, allowed: u64) {
+fn judge(arrivals: &[ServerMessage], count: u64, allowed: u64) {
     let mut next = 0;
     for arrival in arrivals {
         let number: u64 = arrival.payload.parse().unwrap();

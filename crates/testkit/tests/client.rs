@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{ClientOptions, Mosquitto, Property, Publish, RawClient};
+use bridge_testkit::{ClientOptions, Mosquitto, RawClient, RawProperty, RawPublish};
 use bytes::Bytes;
 
 const SOON: Duration = Duration::from_secs(60);
@@ -14,21 +14,21 @@ async fn messages_of_every_qos_cross_with_all_their_properties() {
     assert_eq!(reader.subscribe(&[("t/#", 2)]).await.unwrap(), [2]);
     let mut writer = RawClient::connect(broker.port(), "w").await.unwrap();
     for qos in 0..=2 {
-        let sent = Publish::new("t/ünïcode", Bytes::from_static(&[0, 1, 0xFF]))
+        let sent = RawPublish::new("t/ünïcode", Bytes::from_static(&[0, 1, 0xFF]))
             .qos(qos)
-            .with(Property::PayloadFormat(0))
-            .with(Property::ContentType("application/octet-stream".into()))
-            .with(Property::ResponseTopic("answer/here".into()))
-            .with(Property::CorrelationData(Bytes::from_static(b"\0c")))
-            .with(Property::user("b", "2"))
-            .with(Property::user("a", "1"))
-            .with(Property::user("b", ""));
+            .with(RawProperty::PayloadFormat(0))
+            .with(RawProperty::ContentType("application/octet-stream".into()))
+            .with(RawProperty::ResponseTopic("answer/here".into()))
+            .with(RawProperty::CorrelationData(Bytes::from_static(b"\0c")))
+            .with(RawProperty::user("b", "2"))
+            .with(RawProperty::user("a", "1"))
+            .with(RawProperty::user("b", ""));
         assert_eq!(writer.publish(sent.clone()).await.unwrap(), 0);
         let mut received = reader.recv(SOON).await.unwrap();
         received.id = 0;
-        let user = |message: &Publish| {
+        let user = |message: &RawPublish| {
             let properties = message.properties.iter();
-            let users = properties.filter(|property| matches!(property, Property::User(_)));
+            let users = properties.filter(|property| matches!(property, RawProperty::User(_)));
             users.cloned().collect::<Vec<_>>()
         };
         assert_eq!(user(&received), user(&sent));
@@ -55,11 +55,11 @@ async fn pipelined_messages_arrive_once_and_in_order_past_the_last_packet_identi
         // The reader publishes a retained message when it is ready, and the writer waits for this
         // message.
         reader
-            .publish(Publish::new("there", "").retained())
+            .publish(RawPublish::new("there", "").retained())
             .await
             .unwrap();
         reader
-            .publish(Publish::new("there", "yes").retained())
+            .publish(RawPublish::new("there", "yes").retained())
             .await
             .unwrap();
         reader.collect(70_000, SOON).await.unwrap()
@@ -67,7 +67,7 @@ async fn pipelined_messages_arrive_once_and_in_order_past_the_last_packet_identi
     let mut writer = RawClient::connect(port, "w").await.unwrap();
     writer.subscribe(&[("there", 1)]).await.unwrap();
     while writer.recv(SOON).await.unwrap().payload.is_empty() {}
-    let messages = (0..70_000).map(|n| Publish::new("t", n.to_string()));
+    let messages = (0..70_000).map(|n| RawPublish::new("t", n.to_string()));
     writer
         .publish_all(messages, 500)
         .await
@@ -82,7 +82,7 @@ async fn qos_2_is_pipelined_too() {
     let broker = Mosquitto::start().await;
     let mut client = RawClient::connect(broker.port(), "c").await.unwrap();
     client.subscribe(&[("t", 2)]).await.unwrap();
-    let messages = (0..1_000).map(|n| Publish::new("t", n.to_string()).qos(2));
+    let messages = (0..1_000).map(|n| RawPublish::new("t", n.to_string()).qos(2));
     client.publish_all(messages, 20).await.expect_all_accepted();
     let received = client.collect(1_000, SOON).await.unwrap();
     assert_eq!(received.last().unwrap().text(), "999");
@@ -99,7 +99,7 @@ async fn an_unacknowledged_message_is_sent_again() {
     reader.subscribe(&[("t", 1)]).await.unwrap();
     let mut writer = RawClient::connect(broker.port(), "w").await.unwrap();
     for text in ["1", "2"] {
-        writer.publish(Publish::new("t", text)).await.unwrap();
+        writer.publish(RawPublish::new("t", text)).await.unwrap();
     }
     let first = reader.recv(SOON).await.unwrap();
     reader.ack(&first, 0).await.unwrap();
@@ -120,7 +120,7 @@ async fn a_lost_connection_is_in_the_report() {
     let mut broker = Mosquitto::start().await;
     let mut client = RawClient::connect(broker.port(), "c").await.unwrap();
     broker.kill().await;
-    let report = client.publish_all([Publish::new("t", "x")], 1).await;
+    let report = client.publish_all([RawPublish::new("t", "x")], 1).await;
     assert_eq!((report.accepted(), report.unanswered()), (0, 1));
     report.lost.unwrap();
 }

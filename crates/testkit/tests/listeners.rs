@@ -12,8 +12,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_testkit::{
-    Authority, ClientOptions, Connect, Handshake, HttpProxy, Identity, Mosquitto, Packet,
-    RawClient, ScriptedBroker, TlsFront, WebSocketFront, wait_until,
+    CertificateAuthority, CertifiedKeyFiles, ClientOptions, Handshake, Mosquitto, RawClient,
+    RawConnect, RawPacket, ScriptedBroker, TlsFront, TunnelProxy, WebSocketFront, wait_until,
 };
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpStream, UnixStream};
@@ -28,10 +28,10 @@ const SOON: Duration = Duration::from_secs(10);
 
 /// Sends CONNECT. Returns the first four bytes of the answer.
 async fn hello(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<[u8; 4]> {
-    let connect = Packet::Connect(Connect {
+    let connect = RawPacket::Connect(RawConnect {
         client_id: "c".to_owned(),
         clean_start: true,
-        ..Connect::default()
+        ..RawConnect::default()
     });
     stream.write_all(&connect.encode()).await?;
     let mut answer = [0; 4];
@@ -42,7 +42,7 @@ async fn hello(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<[u
 async fn tls(
     port: u16,
     trusted: &Path,
-    client: Option<&Identity>,
+    client: Option<&CertifiedKeyFiles>,
 ) -> io::Result<TlsStream<TcpStream>> {
     let mut roots = RootCertStore::empty();
     roots
@@ -74,11 +74,11 @@ fn accepted(answer: [u8; 4]) -> bool {
 
 #[tokio::test]
 async fn only_a_client_that_trusts_the_authority_connects() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder().tls(&authority.server()).start().await;
     let stream = tls(broker.tls_port(), &authority.certificate(), None).await;
     assert!(accepted(hello(stream.unwrap()).await.unwrap()));
-    let stranger = Authority::new();
+    let stranger = CertificateAuthority::new();
     let error = tls(broker.tls_port(), &stranger.certificate(), None).await;
     let error = error.unwrap_err().to_string();
     assert!(error.contains("UnknownIssuer"), "{error}");
@@ -86,7 +86,7 @@ async fn only_a_client_that_trusts_the_authority_connects() {
 
 #[tokio::test]
 async fn a_server_whose_certificate_has_expired_is_not_believed() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.expired_server();
     let broker = Mosquitto::builder().tls(&server).start().await;
     let error = tls(broker.tls_port(), &authority.certificate(), None).await;
@@ -96,14 +96,14 @@ async fn a_server_whose_certificate_has_expired_is_not_believed() {
 
 #[tokio::test]
 async fn mutual_tls_accepts_only_valid_certificates_of_the_authority() {
-    let authority = Authority::new();
-    let stranger = Authority::new();
+    let authority = CertificateAuthority::new();
+    let stranger = CertificateAuthority::new();
     let broker = Mosquitto::builder()
         .mutual_tls(&authority.server(), authority.certificate())
         .start()
         .await;
     let trusted = authority.certificate();
-    let enter = async |client: Option<&Identity>| {
+    let enter = async |client: Option<&CertifiedKeyFiles>| {
         let stream = tls(broker.mutual_tls_port(), &trusted, client).await?;
         hello(stream).await
     };
@@ -127,7 +127,7 @@ async fn a_websocket_is_opened_plain_and_in_tls() {
         stream.read_exact(&mut answer).await.unwrap();
         assert_eq!(&answer, b"HTTP/1.1 101");
     }
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder()
         .websocket()
         .secure_websocket(&authority.server())
@@ -161,7 +161,7 @@ async fn other_passwords_count_from_the_next_connection_on() {
 
 #[tokio::test]
 async fn a_front_of_tls_tells_what_the_client_has_shown() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let client = authority.client("plant-7");
     let broker = ScriptedBroker::accepting().await;
     let front = TlsFront::builder(authority.server())
@@ -186,7 +186,7 @@ async fn a_front_of_tls_tells_what_the_client_has_shown() {
 
 #[tokio::test]
 async fn a_front_of_tls_shows_another_certificate_when_it_is_to() {
-    let (old, new) = (Authority::new(), Authority::new());
+    let (old, new) = (CertificateAuthority::new(), CertificateAuthority::new());
     let broker = ScriptedBroker::accepting().await;
     let front = TlsFront::builder(old.server()).only_1_2();
     let mut front = front.start(broker.port()).await;
@@ -201,20 +201,20 @@ async fn a_front_of_tls_shows_another_certificate_when_it_is_to() {
 
 #[tokio::test]
 async fn files_of_an_identity_are_replaced_one_by_one() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let (one, other) = (authority.client("a"), authority.client("a"));
     let before = one.der();
     one.replace_certificate_with(&other);
     assert_ne!(one.der(), before);
     assert_eq!(one.der(), other.der());
-    let key = |identity: &Identity| std::fs::read(&identity.key).unwrap();
+    let key = |identity: &CertifiedKeyFiles| std::fs::read(&identity.key).unwrap();
     assert_ne!(key(&one), key(&other));
     one.replace_key_with(&other);
     assert_eq!(key(&one), key(&other));
 }
 
 /// Requests a tunnel from an HTTP proxy. Returns the status line and the stream.
-async fn tunnel(proxy: &HttpProxy, target: &str, field: &str) -> (String, TcpStream) {
+async fn tunnel(proxy: &TunnelProxy, target: &str, field: &str) -> (String, TcpStream) {
     let mut stream = TcpStream::connect(("127.0.0.1", proxy.port()))
         .await
         .unwrap();
@@ -232,7 +232,7 @@ async fn tunnel(proxy: &HttpProxy, target: &str, field: &str) -> (String, TcpStr
 async fn an_http_proxy_leads_where_only_it_knows_the_way() {
     const ALLOWED: &str = "Proxy-Authorization: Basic dTpw\r\n";
     let broker = ScriptedBroker::accepting().await;
-    let proxy = HttpProxy::start().await;
+    let proxy = TunnelProxy::start().await;
     let direct = format!("127.0.0.1:{}", broker.port());
     let (status, stream) = tunnel(&proxy, &direct, "").await;
     assert_eq!(status, "HTTP/1.1 200 Connection established");
@@ -284,7 +284,7 @@ async fn a_front_of_websocket_carries_frames_of_any_cut_and_answers_pings() {
         frame.extend_from_slice(payload);
         frame
     };
-    let connect = Packet::Connect(Connect::default()).encode();
+    let connect = RawPacket::Connect(RawConnect::default()).encode();
     let (one, rest) = connect.split_at(1);
     for frame in [
         masked(2, one),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{ClientOptions, Mosquitto, Publish, RawClient};
+use bridge_testkit::{ClientOptions, Mosquitto, RawClient, RawPublish};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
@@ -41,7 +41,7 @@ async fn a_new_acl_judges_the_next_message_of_an_open_connection() {
         .start()
         .await;
     let mut client = RawClient::connect(broker.port(), "c").await.unwrap();
-    let bad = || Publish::new("bad", "x");
+    let bad = || RawPublish::new("bad", "x");
     assert_eq!(client.publish(bad()).await.unwrap(), 0x87);
     broker.reload("topic readwrite #\n").await;
     // 0x10 means that there is no subscriber.
@@ -82,7 +82,7 @@ async fn a_persistent_broker_keeps_a_session_over_a_restart() {
     reader.disconnect().await.unwrap();
 
     let mut writer = RawClient::connect(broker.port(), "w").await.unwrap();
-    let messages = (0..2_000).map(|n| Publish::new("t", n.to_string()));
+    let messages = (0..2_000).map(|n| RawPublish::new("t", n.to_string()));
     writer
         .publish_all(messages, 100)
         .await
@@ -106,7 +106,9 @@ async fn limits_are_those_that_were_asked_for() {
         .await;
     let mut client = RawClient::connect(broker.port(), "c").await.unwrap();
     assert_eq!(client.receive_maximum(), 7);
-    let code = client.publish(Publish::new("t", "longer than ten")).await;
+    let code = client
+        .publish(RawPublish::new("t", "longer than ten"))
+        .await;
     assert_eq!(code.unwrap(), 0x95);
 }
 

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::{Duration, Instant};
 
-use bridge_testkit::{Cut, Proxy, Publish, RawClient, ScriptedBroker, wait_until};
+use bridge_testkit::{CutMode, Proxy, RawClient, RawPublish, ScriptedBroker, wait_until};
 use tokio::time::timeout;
 
 const SOON: Duration = Duration::from_secs(10);
@@ -15,7 +15,7 @@ async fn bytes_pass_both_ways() {
     let proxy = Proxy::start(broker.port()).await;
     let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();
     let payload = vec![7; 1 << 20];
-    let code = client.publish(Publish::new("t", payload.clone())).await;
+    let code = client.publish(RawPublish::new("t", payload.clone())).await;
     assert_eq!(code.unwrap(), 0);
     assert_eq!(broker.publishes()[0].publish.payload, payload);
     client.disconnect().await.unwrap();
@@ -30,8 +30,8 @@ async fn a_cut_ends_the_open_connections_and_no_other() {
     let broker = ScriptedBroker::accepting().await;
     let proxy = Proxy::start(broker.port()).await;
     for (how, kind) in [
-        (Cut::Reset, io::ErrorKind::ConnectionReset),
-        (Cut::Finish, io::ErrorKind::UnexpectedEof),
+        (CutMode::Reset, io::ErrorKind::ConnectionReset),
+        (CutMode::Finish, io::ErrorKind::UnexpectedEof),
     ] {
         let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();
         proxy.cut(how);
@@ -51,7 +51,7 @@ async fn a_stalled_line_holds_the_bytes_and_delivers_them_later() {
     let proxy = Proxy::start(broker.port()).await;
     let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();
     proxy.stall();
-    let publish = client.publish(Publish::new("t", "held"));
+    let publish = client.publish(RawPublish::new("t", "held"));
     timeout(A_WHILE, publish).await.unwrap_err();
     assert_eq!((broker.publish_count(), broker.open_connections()), (0, 1));
     proxy.resume();
@@ -59,7 +59,7 @@ async fn a_stalled_line_holds_the_bytes_and_delivers_them_later() {
     client.ping().await.unwrap();
 
     proxy.stall_answers();
-    timeout(A_WHILE, client.publish(Publish::new("t", "unanswered")))
+    timeout(A_WHILE, client.publish(RawPublish::new("t", "unanswered")))
         .await
         .unwrap_err();
     wait_until("it arrives all the same", SOON, || {
@@ -79,7 +79,7 @@ async fn a_delay_makes_bytes_late_and_not_fewer() {
     let began = Instant::now();
     client.ping().await.unwrap();
     assert!(began.elapsed() >= Duration::from_millis(100));
-    let messages = (0..1_000).map(|n| Publish::new("t", n.to_string()));
+    let messages = (0..1_000).map(|n| RawPublish::new("t", n.to_string()));
     let report = client.publish_all(messages, 1_000).await;
     report.expect_all_accepted();
     // One after the other, the messages would take 100 s.
@@ -96,7 +96,7 @@ async fn connections_share_a_limited_bandwidth() {
     let proxy = Proxy::start(broker.port()).await;
     let send = async |id, bytes| {
         let mut client = RawClient::connect(proxy.port(), id).await.unwrap();
-        let message = Publish::new("t", vec![7; bytes]);
+        let message = RawPublish::new("t", vec![7; bytes]);
         client.publish(message).await.unwrap();
     };
     proxy.bandwidth(Some(800_000));
@@ -112,7 +112,7 @@ async fn a_half_open_connection_is_silent_and_a_new_one_works() {
     let broker = ScriptedBroker::accepting().await;
     let proxy = Proxy::start(broker.port()).await;
     let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();
-    proxy.cut(Cut::HalfOpen);
+    proxy.cut(CutMode::HalfOpen);
     timeout(A_WHILE, client.ping()).await.unwrap_err();
     assert_eq!(broker.open_connections(), 1);
     RawClient::connect(proxy.port(), "d").await.unwrap();
@@ -150,9 +150,9 @@ async fn data_that_is_held_when_the_line_is_cut_is_lost() {
     for _ in 0..20 {
         let mut client = RawClient::connect(proxy.port(), "c").await.unwrap();
         proxy.stall();
-        let lost = client.publish(Publish::new("t", "lost"));
+        let lost = client.publish(RawPublish::new("t", "lost"));
         timeout(Duration::from_millis(20), lost).await.unwrap_err();
-        proxy.cut(Cut::Reset);
+        proxy.cut(CutMode::Reset);
         proxy.resume();
         client.until_closed(SOON).await.unwrap();
     }

@@ -15,7 +15,10 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, Name, Timestamp, Topic, TopicFilter};
-use bridge_trail::{Digest, End, Limits, Outcome, Query, Record, Trail, Way, verify};
+use bridge_trail::{
+    MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, Trail, TrailQuery, TrailRecord,
+    TrailRetention, verify,
+};
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut args = std::env::args().skip(1);
@@ -25,7 +28,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let name = |text: &str| Name::parse(text);
     let paths = (0..1_000)
         .map(|n| {
-            Ok(Way {
+            Ok(MessagePath {
                 binding: BindingKey::new(name("telemetry")?, name("cloud")?),
                 session: name("plant")?,
                 topic: Topic::parse(&format!("hall-{}/machine-{n}/temperature", n % 10))?,
@@ -35,7 +38,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                 ))?,
             })
         })
-        .collect::<Result<Vec<Way>, Box<dyn std::error::Error>>>()?;
+        .collect::<Result<Vec<MessagePath>, Box<dyn std::error::Error>>>()?;
     let mut random = 1_u64;
     let mut next = || {
         random = random
@@ -43,7 +46,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .wrapping_add(1);
         random >> 33
     };
-    let limits = Limits {
+    let limits = TrailRetention {
         keep: Duration::from_secs(30 * 86_400),
         max_bytes: 8 << 30,
     };
@@ -53,31 +56,31 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut writer =
         bridge_trail::testing::TrailWriter::open(&folder, limits, Timestamp::from_millis(start))?;
     let mut n = 0;
-    let rare = Way {
+    let rare = MessagePath {
         topic: Topic::parse("rare/one")?,
         ..paths[0].clone()
     };
     while n < count {
-        let records: Vec<Record> = (0..rate)
+        let records: Vec<TrailRecord> = (0..rate)
             .map(|i| {
                 let at = Timestamp::from_millis(start + (n + i) * 1_000 / rate);
                 let mut rest = [7; 10];
                 rest[6..].copy_from_slice(&((n + i) as u32).to_be_bytes());
                 let took = Duration::from_micros(200 + next() % 1_500);
-                Record {
+                TrailRecord {
                     id: MessageId::new(at, rest),
                     cause: None,
-                    way: if n + i == 1_234_567 {
+                    message_path: if n + i == 1_234_567 {
                         rare.clone()
                     } else {
                         paths[(next() % 1_000) as usize].clone()
                     },
                     ended: at.after(took),
                     took,
-                    outcome: Outcome::Delivered,
+                    outcome: MessageOutcome::Delivered,
                     entry: None,
                     size: 18 + next() % 8,
-                    digest: Digest::of(&next().to_le_bytes()),
+                    digest: PayloadDigest::of(&next().to_le_bytes()),
                 }
             })
             .collect();
@@ -99,9 +102,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         ("no such topic", "nothing/#"),
     ] {
         let began = Instant::now();
-        let query = Query {
+        let query = TrailQuery {
             topics: TopicFilter::parse(filter)?.into(),
-            ..Query::default()
+            ..TrailQuery::default()
         };
         let found = trail.search(&query, 100)?;
         println!(
@@ -111,9 +114,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         );
     }
     let began = Instant::now();
-    let failed = Query {
-        end: Some(End::DeadLetter),
-        ..Query::default()
+    let failed = TrailQuery {
+        end: Some(OutcomeKind::DeadLetter),
+        ..TrailQuery::default()
     };
     let found = trail.search(&failed, 100)?;
     println!(

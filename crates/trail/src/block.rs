@@ -18,10 +18,10 @@ use std::borrow::Cow;
 use std::collections::HashMap;
 use std::time::Duration;
 
-use bridge_core::codec::{Malformed, Reader, put_long, put_short, put_varint};
+use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 use bridge_core::{BindingKey, MessageId, Name, Seq, Timestamp, Topic};
 
-use crate::record::{Digest, End, Outcome, Record, Way};
+use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord};
 
 /// The highest number of records in a block.
 pub(crate) const MAX_RECORDS: usize = 1 << 16;
@@ -33,26 +33,30 @@ const COMPRESSION_LEVEL: u8 = 3;
 /// The paths that the blocks of one file refer to by their numbers.
 #[derive(Debug, Default)]
 pub(crate) struct PathDictionary {
-    numbers: HashMap<Way, u64>,
+    numbers: HashMap<MessagePath, u64>,
     /// The length of their texts.
     pub(crate) bytes: usize,
 }
 
 impl PathDictionary {
-    /// The number of `way`. A new way is appended to `added`.
-    fn number(&mut self, way: &Way, added: &mut Vec<u8>) -> u64 {
-        if let Some(number) = self.numbers.get(way) {
+    /// The number of `message_path`. A new way is appended to `added`.
+    fn number(&mut self, message_path: &MessagePath, added: &mut Vec<u8>) -> u64 {
+        if let Some(number) = self.numbers.get(message_path) {
             return *number;
         }
         let (number, before) = (self.numbers.len() as u64, added.len());
-        for name in [&way.binding.route, &way.binding.binding, &way.session] {
+        for name in [
+            &message_path.binding.route,
+            &message_path.binding.binding,
+            &message_path.session,
+        ] {
             put_short(added, name.as_str().as_bytes());
         }
-        for topic in [&way.topic, &way.sent_to] {
+        for topic in [&message_path.topic, &message_path.sent_to] {
             put_long(added, topic.as_str().as_bytes());
         }
         self.bytes += added.len() - before;
-        self.numbers.insert(way.clone(), number);
+        self.numbers.insert(message_path.clone(), number);
         number
     }
 }
@@ -70,11 +74,13 @@ pub(crate) struct BlockSummary {
 }
 
 impl BlockSummary {
-    fn of(records: &[Record], lost: u64, now: Timestamp) -> Self {
+    fn of(records: &[TrailRecord], lost: u64, now: Timestamp) -> Self {
         // An imported dead letter ended before it arrived.
         let ended = records.iter().map(|r| r.ended.max(r.received()));
         let arrived = records.iter().map(|r| r.received().min(r.ended));
-        let failed = records.iter().filter(|r| r.outcome.end() != End::Delivered);
+        let failed = records
+            .iter()
+            .filter(|r| r.outcome.end() != OutcomeKind::Delivered);
         Self {
             records: records.len(),
             failed: failed.count() as u64,
@@ -93,10 +99,10 @@ impl BlockSummary {
         put_varint(out, u64::try_from(span).unwrap_or(u64::MAX));
     }
 
-    fn read(reader: &mut Reader<'_>) -> Result<Self, Malformed> {
+    fn read(reader: &mut ByteReader<'_>) -> Result<Self, DecodeError> {
         let records = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
         if records > MAX_RECORDS {
-            return Err(Malformed("a block has too many records"));
+            return Err(DecodeError("a block has too many records"));
         }
         let (failed, lost) = (reader.varint()?, reader.varint()?);
         let earliest = Timestamp::from_millis(reader.varint()?);
@@ -113,7 +119,7 @@ impl BlockSummary {
 
 /// Encodes `records`, at most [`MAX_RECORDS`], as a block that is written at `now`.
 pub(crate) fn encode(
-    records: &[Record],
+    records: &[TrailRecord],
     lost: u64,
     now: Timestamp,
     paths: &mut PathDictionary,
@@ -122,7 +128,7 @@ pub(crate) fn encode(
     let first_path = paths.numbers.len() as u64;
     let (mut added, mut numbers) = (Vec::new(), Vec::new());
     for record in records {
-        put_varint(&mut numbers, paths.number(&record.way, &mut added));
+        put_varint(&mut numbers, paths.number(&record.message_path, &mut added));
     }
     let mut out = Vec::new();
     summary.write(&mut out);
@@ -140,7 +146,7 @@ pub(crate) fn encode(
 /// record), the duration (microseconds), the arrival (its difference from end minus duration), the
 /// rest of the id, and the size. Then follow three lists: the outcomes other than `delivered`, the
 /// earlier ids of redriven messages, and the entry numbers of dead letters.
-fn write_columns(records: &[Record], earliest: Timestamp) -> Vec<u8> {
+fn write_columns(records: &[TrailRecord], earliest: Timestamp) -> Vec<u8> {
     let mut columns: [Vec<u8>; 5] = Default::default();
     let [ends, durations, arrivals, ids, sizes] = &mut columns;
     let (mut before, mut origins) = (earliest.as_millis(), IdCompressor::default());
@@ -151,7 +157,7 @@ fn write_columns(records: &[Record], earliest: Timestamp) -> Vec<u8> {
         put_varint(durations, took);
         put_difference(
             arrivals,
-            record.id.given_at().as_millis(),
+            record.id.created_at().as_millis(),
             arrival(end, took),
         );
         origins.write(ids, record.id);
@@ -160,7 +166,7 @@ fn write_columns(records: &[Record], earliest: Timestamp) -> Vec<u8> {
     }
     let mut out = columns.concat();
     let outcomes = records.iter().map(|record| match record.outcome {
-        Outcome::Delivered => None,
+        MessageOutcome::Delivered => None,
         other => Some(other.to_string().into_bytes()),
     });
     write_exceptions(&mut out, outcomes);
@@ -196,16 +202,16 @@ fn write_exceptions(out: &mut Vec<u8>, all: impl Iterator<Item = Option<Vec<u8>>
 }
 
 fn read_exceptions<'a>(
-    reader: &mut Reader<'a>,
+    reader: &mut ByteReader<'a>,
     records: usize,
-    mut each: impl FnMut(usize, &'a [u8]) -> Result<(), Malformed>,
-) -> Result<(), Malformed> {
+    mut each: impl FnMut(usize, &'a [u8]) -> Result<(), DecodeError>,
+) -> Result<(), DecodeError> {
     let mut at = 0_usize;
     for _ in 0..reader.varint()? {
         let distance = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
         at = at.saturating_add(distance);
         if at >= records {
-            return Err(Malformed(
+            return Err(DecodeError(
                 "a block refers to a record that it does not have",
             ));
         }
@@ -245,17 +251,17 @@ impl IdCompressor {
     }
 
     /// Reads the last ten bytes of the next id.
-    fn read(&mut self, reader: &mut Reader<'_>) -> Result<[u8; 10], Malformed> {
+    fn read(&mut self, reader: &mut ByteReader<'_>) -> Result<[u8; 10], DecodeError> {
         let number = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
         if number == self.latest.len() {
             self.latest.push((reader.array()?, 0));
         }
-        let (origin, latest) = self.latest.get_mut(number).ok_or(Malformed(
+        let (origin, latest) = self.latest.get_mut(number).ok_or(DecodeError(
             "an id refers to a source that the block does not have",
         ))?;
         let count = read_difference(reader, u64::from(*latest))?;
         *latest =
-            u32::try_from(count).map_err(|_| Malformed("the number of an id is too large"))?;
+            u32::try_from(count).map_err(|_| DecodeError("the number of an id is too large"))?;
         let ([a, b, c, d, e, f], [n0, n1, n2, n3]) = (*origin, latest.to_be_bytes());
         Ok([a, b, c, d, e, f, n0, n1, n2, n3])
     }
@@ -273,8 +279,8 @@ pub(crate) struct TrailBlock<'a> {
 }
 
 impl<'a> TrailBlock<'a> {
-    pub(crate) fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new(bytes);
+    pub(crate) fn read(bytes: &'a [u8]) -> Result<Self, DecodeError> {
+        let mut reader = ByteReader::new(bytes);
         Ok(Self {
             summary: BlockSummary::read(&mut reader)?,
             first_path: reader.varint()?,
@@ -289,73 +295,76 @@ impl<'a> TrailBlock<'a> {
     /// block, it is added as `None`.
     pub(crate) fn add_paths(
         &self,
-        paths: &mut Vec<Option<Way>>,
-        wanted: impl Fn(&Way) -> bool,
-    ) -> Result<(), Malformed> {
+        paths: &mut Vec<Option<MessagePath>>,
+        wanted: impl Fn(&MessagePath) -> bool,
+    ) -> Result<(), DecodeError> {
         let bytes = self.added.unpack()?;
         if bytes.is_empty() {
             return Ok(());
         }
         let first = usize::try_from(self.first_path).unwrap_or(usize::MAX);
         if first < paths.len() || first - paths.len() > MAX_RECORDS * 16 {
-            return Err(Malformed("the ways of a block are not the next ones"));
+            return Err(DecodeError("the ways of a block are not the next ones"));
         }
         paths.resize(first, None);
-        let mut reader = Reader::new(&bytes);
+        let mut reader = ByteReader::new(&bytes);
         while !reader.is_empty() {
             let mut name = || {
                 let text = std::str::from_utf8(reader.short()?).unwrap_or_default();
-                Name::parse(text).map_err(|_| Malformed("a name is invalid"))
+                Name::parse(text).map_err(|_| DecodeError("a name is invalid"))
             };
             let (route, binding, session) = (name()?, name()?, name()?);
             let mut topic =
-                || Topic::parse(reader.text()?).map_err(|_| Malformed("a topic is invalid"));
-            let way = Way {
+                || Topic::parse(reader.text()?).map_err(|_| DecodeError("a topic is invalid"));
+            let message_path = MessagePath {
                 binding: BindingKey::new(route, binding),
                 session,
                 topic: topic()?,
                 sent_to: topic()?,
             };
-            paths.push(Some(way).filter(&wanted));
+            paths.push(Some(message_path).filter(&wanted));
         }
         Ok(())
     }
 
     /// The records whose paths are wanted, with their positions in the block. `paths` are the paths
     /// of the file; `None` stands for a path that is not wanted.
-    pub(crate) fn records(&self, paths: &[Option<Way>]) -> Result<Vec<(usize, Record)>, Malformed> {
+    pub(crate) fn records(
+        &self,
+        paths: &[Option<MessagePath>],
+    ) -> Result<Vec<(usize, TrailRecord)>, DecodeError> {
         let numbers = self.numbers.unpack()?;
-        let mut reader = Reader::new(&numbers);
+        let mut reader = ByteReader::new(&numbers);
         let mut wanted = Vec::new();
         for at in 0..self.summary.records {
             let number = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-            if let Some(Some(way)) = paths.get(number) {
-                wanted.push((at, way));
+            if let Some(Some(message_path)) = paths.get(number) {
+                wanted.push((at, message_path));
             }
         }
         if wanted.is_empty() {
             return Ok(Vec::new());
         }
         let columns = BlockColumns::read(&self.columns.unpack()?, &self.summary)?;
-        let record = |(at, way): (usize, &Way)| {
+        let record = |(at, message_path): (usize, &MessagePath)| {
             let digest = self.digests.get(at * 8..).and_then(|d| d.first_chunk());
             let (ended, took) = columns.times.get(at)?;
-            let record = Record {
+            let record = TrailRecord {
                 id: *columns.ids.get(at)?,
                 cause: columns.causes.get(&at).copied(),
-                way: way.clone(),
+                message_path: message_path.clone(),
                 ended: *ended,
                 took: *took,
                 entry: columns.entries.get(&at).copied(),
                 outcome: *columns.outcomes.get(at)?,
                 size: *columns.sizes.get(at)?,
-                digest: Digest(*digest?),
+                digest: PayloadDigest(*digest?),
             };
             Some((at, record))
         };
         wanted
             .into_iter()
-            .map(|wanted| record(wanted).ok_or(Malformed("a column is too short")))
+            .map(|wanted| record(wanted).ok_or(DecodeError("a column is too short")))
             .collect()
     }
 }
@@ -365,7 +374,7 @@ struct BlockColumns {
     times: Vec<(Timestamp, Duration)>,
     ids: Vec<MessageId>,
     sizes: Vec<u64>,
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<MessageOutcome>,
     causes: HashMap<usize, MessageId>,
     entries: HashMap<usize, Seq>,
 }
@@ -375,8 +384,8 @@ struct BlockColumns {
     reason = "the bytes of an id, in their order"
 )]
 impl BlockColumns {
-    fn read(bytes: &[u8], summary: &BlockSummary) -> Result<Self, Malformed> {
-        let (count, mut reader) = (summary.records, Reader::new(bytes));
+    fn read(bytes: &[u8], summary: &BlockSummary) -> Result<Self, DecodeError> {
+        let (count, mut reader) = (summary.records, ByteReader::new(bytes));
         let mut end = summary.earliest.as_millis();
         let mut ends = Vec::with_capacity(count);
         for _ in 0..count {
@@ -402,19 +411,19 @@ impl BlockColumns {
         for _ in 0..count {
             sizes.push(reader.varint()?);
         }
-        let mut outcomes = vec![Outcome::Delivered; count];
+        let mut outcomes = vec![MessageOutcome::Delivered; count];
         let mut causes = HashMap::new();
         read_exceptions(&mut reader, count, |at, text| {
             let outcome = std::str::from_utf8(text).ok().and_then(|t| t.parse().ok());
             let place = outcomes.get_mut(at);
-            *place.ok_or(Malformed("there is no such record"))? =
-                outcome.ok_or(Malformed("an outcome is unknown"))?;
+            *place.ok_or(DecodeError("there is no such record"))? =
+                outcome.ok_or(DecodeError("an outcome is unknown"))?;
             Ok(())
         })?;
         read_exceptions(&mut reader, count, |at, bytes| {
             let id = bytes
                 .try_into()
-                .map_err(|_| Malformed("an id has 16 bytes"))?;
+                .map_err(|_| DecodeError("an id has 16 bytes"))?;
             causes.insert(at, MessageId::from_bytes(id));
             Ok(())
         })?;
@@ -422,7 +431,7 @@ impl BlockColumns {
         read_exceptions(&mut reader, count, |at, bytes| {
             let number = bytes
                 .try_into()
-                .map_err(|_| Malformed("a number has 8 bytes"))?;
+                .map_err(|_| DecodeError("a number has 8 bytes"))?;
             entries.insert(at, Seq::new(u64::from_le_bytes(number)));
             Ok(())
         })?;
@@ -460,8 +469,8 @@ fn pack(out: &mut Vec<u8>, bytes: &[u8]) {
 }
 
 impl<'a> CompressedBytes<'a> {
-    fn read(reader: &mut Reader<'a>) -> Result<Self, Malformed> {
-        let too_long = Malformed("a column is too long");
+    fn read(reader: &mut ByteReader<'a>) -> Result<Self, DecodeError> {
+        let too_long = DecodeError("a column is too long");
         let mut length = || match reader.varint()? {
             length if length > MAX_COLUMN_BYTES => Err(too_long),
             length => usize::try_from(length).map_err(|_| too_long),
@@ -471,13 +480,13 @@ impl<'a> CompressedBytes<'a> {
         Ok(Self { length, bytes })
     }
 
-    fn unpack(&self) -> Result<Cow<'a, [u8]>, Malformed> {
+    fn unpack(&self) -> Result<Cow<'a, [u8]>, DecodeError> {
         if self.length == self.bytes.len() {
             return Ok(Cow::Borrowed(self.bytes));
         }
         miniz_oxide::inflate::decompress_to_vec_with_limit(self.bytes, self.length)
             .map(Cow::Owned)
-            .map_err(|_| Malformed("a column does not decompress"))
+            .map_err(|_| DecodeError("a column does not decompress"))
     }
 }
 
@@ -491,7 +500,7 @@ fn put_difference(out: &mut Vec<u8>, value: u64, from: u64) {
     );
 }
 
-fn read_difference(reader: &mut Reader<'_>, from: u64) -> Result<u64, Malformed> {
+fn read_difference(reader: &mut ByteReader<'_>, from: u64) -> Result<u64, DecodeError> {
     let zigzag = reader.varint()?;
     let difference = (zigzag >> 1) ^ (zigzag & 1).wrapping_neg();
     Ok(from.wrapping_add(difference))

@@ -19,7 +19,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use bridge_core::Timestamp;
-use bridge_core::codec::{Malformed, Reader};
+use bridge_core::codec::{ByteReader, DecodeError};
 
 const MAGIC: &[u8; 8] = b"BRDGTRL1";
 pub(crate) const HEADER: usize = 61;
@@ -58,7 +58,7 @@ impl fmt::Debug for ChainHash {
 
 /// A period in which nothing was recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Gap {
+pub struct TrailGap {
     /// When the recording ended.
     pub from: Timestamp,
     /// When it began again; `None` if it has not.
@@ -69,7 +69,7 @@ pub struct Gap {
 
 /// The header of file `number`. Its first block follows `chain`, and `gap` is the period without
 /// records before the file.
-pub(crate) fn header(number: u64, chain: ChainHash, gap: Option<Gap>) -> Vec<u8> {
+pub(crate) fn header(number: u64, chain: ChainHash, gap: Option<TrailGap>) -> Vec<u8> {
     let from = gap.map_or(0, |gap| gap.from.as_millis());
     let mut out = [
         &MAGIC[..],
@@ -138,7 +138,7 @@ pub(crate) struct TrailFileHeader {
     /// The chain before the first block.
     pub(crate) before: ChainHash,
     /// The period without records before this file.
-    pub(crate) gap: Option<Gap>,
+    pub(crate) gap: Option<TrailGap>,
 }
 
 /// What [`BlockReader::next`] has found.
@@ -271,19 +271,19 @@ impl BlockReader {
     }
 }
 
-fn read_header(bytes: &[u8; HEADER]) -> Result<TrailFileHeader, Malformed> {
-    let mut reader = Reader::new(bytes);
+fn read_header(bytes: &[u8; HEADER]) -> Result<TrailFileHeader, DecodeError> {
+    let mut reader = ByteReader::new(bytes);
     let magic: [u8; 8] = reader.array()?;
     let (number, before) = (reader.u64()?, ChainHash(reader.array()?));
     let (from, [killed]) = (reader.u64()?, reader.array()?);
-    let gap = (from > 0).then(|| Gap {
+    let gap = (from > 0).then(|| TrailGap {
         from: Timestamp::from_millis(from),
         to: Some(Timestamp::from_millis(number)),
         was_killed: killed != 0,
     });
     let covered = bytes.get(..HEADER - 4).unwrap_or_default();
     if magic != *MAGIC || reader.u32()? != crc32c::crc32c(covered) {
-        return Err(Malformed("the file does not belong to a trail"));
+        return Err(DecodeError("the file does not belong to a trail"));
     }
     Ok(TrailFileHeader {
         number,
@@ -292,12 +292,12 @@ fn read_header(bytes: &[u8; HEADER]) -> Result<TrailFileHeader, Malformed> {
     })
 }
 
-fn read_prefix(bytes: &[u8; BLOCK_PREFIX]) -> Result<(u32, ChainHash, u32), Malformed> {
-    let mut reader = Reader::new(bytes);
+fn read_prefix(bytes: &[u8; BLOCK_PREFIX]) -> Result<(u32, ChainHash, u32), DecodeError> {
+    let mut reader = ByteReader::new(bytes);
     let front = (reader.u32()?, ChainHash(reader.array()?), reader.u32()?);
     let covered = bytes.get(..BLOCK_PREFIX - 4).unwrap_or_default();
     if reader.u32()? != crc32c::crc32c(covered) {
-        return Err(Malformed("the front of a block was changed"));
+        return Err(DecodeError("the front of a block was changed"));
     }
     Ok(front)
 }

@@ -32,11 +32,14 @@ use bytes::Bytes;
 use futures_channel::oneshot;
 use tracing::{error, info, warn};
 
-pub use self::file::{ChainHash, Gap};
-pub use self::record::{Digest, DropPolicy, End, Outcome, Record, UnknownOutcome, Way};
-pub use self::search::{Found, InvalidTrailPosition, Position, Query, visit};
-pub use self::verify::{IntegrityError, IntegrityErrorKind, Verified, verify};
-pub use self::writer::Limits;
+pub use self::file::{ChainHash, TrailGap};
+pub use self::record::{
+    DropPolicy, MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord,
+    UnknownOutcome,
+};
+pub use self::search::{InvalidTrailPosition, SearchResult, TrailPosition, TrailQuery, visit};
+pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyReport, verify};
+pub use self::writer::TrailRetention;
 use self::writer::TrailWriter;
 
 /// How long records wait in memory. If the bridge is killed, these records are lost.
@@ -64,7 +67,7 @@ struct TrailShared {
 #[derive(Debug, Default)]
 struct RecordBuffer {
     /// The records, with their payloads if the digests are still missing.
-    records: VecDeque<(Record, Option<Bytes>)>,
+    records: VecDeque<(TrailRecord, Option<Bytes>)>,
     /// The size of these payloads in bytes.
     bytes: usize,
     /// How many records were lost since the last block.
@@ -79,7 +82,7 @@ struct RecordBuffer {
 
 /// The thread that writes a trail. Dropping this value writes the remaining records.
 #[derive(Debug)]
-pub struct Keeper {
+pub struct TrailThread {
     shared: Arc<TrailShared>,
     thread: Option<JoinHandle<()>>,
 }
@@ -92,9 +95,9 @@ impl Trail {
     /// Fails if the folder cannot be created or read, or if the writer thread cannot be started.
     pub fn open(
         folder: &Path,
-        limits: Limits,
+        limits: TrailRetention,
         clock: Arc<dyn Clock>,
-    ) -> io::Result<(Self, Keeper)> {
+    ) -> io::Result<(Self, TrailThread)> {
         let writer = TrailWriter::open(folder, limits, clock.wall())?;
         if writer.was_killed {
             warn!(
@@ -113,7 +116,7 @@ impl Trail {
                     shared.write(writer, &*clock);
                 }
             })?;
-        let keeper = Keeper {
+        let keeper = TrailThread {
             shared: shared.clone(),
             thread: Some(thread),
         };
@@ -141,10 +144,10 @@ impl Trail {
     ///
     /// Fails if the folder or one of its files cannot be read. Damaged blocks are not an error: the
     /// result counts them.
-    pub fn search(&self, query: &Query, most: usize) -> io::Result<Found> {
+    pub fn search(&self, query: &TrailQuery, most: usize) -> io::Result<SearchResult> {
         match &self.folder {
             Some(folder) => search::search(folder, query, most, self.is_written),
-            None => Ok(Found::default()),
+            None => Ok(SearchResult::default()),
         }
     }
 
@@ -155,7 +158,7 @@ impl Trail {
 
     /// Adds a record. `record` is called only if the trail is on. The writer computes the digest of
     /// `payload` later.
-    pub fn record(&self, payload: &Bytes, record: impl FnOnce() -> Record) {
+    pub fn record(&self, payload: &Bytes, record: impl FnOnce() -> TrailRecord) {
         let Some(shared) = &self.writer else { return };
         let mut record = record();
         let mut waiting = shared.lock();
@@ -168,7 +171,7 @@ impl Trail {
             Some(payload.clone())
         } else {
             drop(waiting);
-            record.digest = Digest::of(payload);
+            record.digest = PayloadDigest::of(payload);
             waiting = shared.lock();
             None
         };
@@ -209,7 +212,7 @@ impl Trail {
     }
 }
 
-impl Drop for Keeper {
+impl Drop for TrailThread {
     fn drop(&mut self) {
         self.shared.lock().closing = true;
         self.shared.changed.notify_one();
@@ -287,13 +290,13 @@ impl TrailShared {
             };
             drop(waiting);
             let hashed = taken.into_iter().map(|(record, payload)| match payload {
-                Some(payload) => Record {
-                    digest: Digest::of(&payload),
+                Some(payload) => TrailRecord {
+                    digest: PayloadDigest::of(&payload),
                     ..record
                 },
                 None => record,
             });
-            let records: Vec<Record> = hashed.collect();
+            let records: Vec<TrailRecord> = hashed.collect();
             let written = if records.is_empty() {
                 Ok(())
             } else {

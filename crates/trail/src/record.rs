@@ -8,37 +8,37 @@ use bridge_core::{BindingKey, MessageId, Name, Reason, Seq, Timestamp, Topic};
 
 /// What became of one message at one binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Record {
+pub struct TrailRecord {
     /// The id of the message.
     pub id: MessageId,
     /// The id that the message had as a dead letter, if it was redriven.
     pub cause: Option<MessageId>,
     /// The binding, the session and the topics of the message.
-    pub way: Way,
+    pub message_path: MessagePath,
     /// When the message left the binding.
     pub ended: Timestamp,
     /// How long the binding had the message, in whole microseconds.
     pub took: Duration,
     /// What became of the message.
-    pub outcome: Outcome,
+    pub outcome: MessageOutcome,
     /// The number of the entry at the binding, if the message became a dead letter.
     pub entry: Option<Seq>,
     /// The length of the payload in bytes.
     pub size: u64,
     /// The digest of the payload.
-    pub digest: Digest,
+    pub digest: PayloadDigest,
 }
 
-impl Record {
+impl TrailRecord {
     /// When the bridge received the message.
     pub fn received(&self) -> Timestamp {
-        self.id.given_at()
+        self.id.created_at()
     }
 }
 
 /// The binding, the session and the topics of a message. Many messages have the same way.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub struct Way {
+pub struct MessagePath {
     /// The binding.
     pub binding: BindingKey,
     /// The session that received the message.
@@ -51,7 +51,7 @@ pub struct Way {
 
 /// What became of a message at a binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Outcome {
+pub enum MessageOutcome {
     /// The destination accepted it.
     Delivered,
     /// It was sent with QoS 0, which has no answer.
@@ -62,24 +62,24 @@ pub enum Outcome {
     Dropped(DropPolicy),
 }
 
-/// An [`Outcome`] without its reason.
+/// An [`MessageOutcome`] without its reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
-    /// [`Outcome::Delivered`] or [`Outcome::Sent`]
+pub enum OutcomeKind {
+    /// [`MessageOutcome::Delivered`] or [`MessageOutcome::Sent`]
     Delivered,
-    /// [`Outcome::DeadLetter`]
+    /// [`MessageOutcome::DeadLetter`]
     DeadLetter,
-    /// [`Outcome::Dropped`]
+    /// [`MessageOutcome::Dropped`]
     Dropped,
 }
 
-impl Outcome {
+impl MessageOutcome {
     /// The outcome without its reason.
-    pub const fn end(self) -> End {
+    pub const fn end(self) -> OutcomeKind {
         match self {
-            Self::Delivered | Self::Sent => End::Delivered,
-            Self::DeadLetter(_) => End::DeadLetter,
-            Self::Dropped(_) => End::Dropped,
+            Self::Delivered | Self::Sent => OutcomeKind::Delivered,
+            Self::DeadLetter(_) => OutcomeKind::DeadLetter,
+            Self::Dropped(_) => OutcomeKind::Dropped,
         }
     }
 }
@@ -134,7 +134,7 @@ impl DropPolicy {
 const DEAD_LETTER: &str = "dead_letter:";
 const DROPPED: &str = "dropped:";
 
-impl fmt::Display for Outcome {
+impl fmt::Display for MessageOutcome {
     /// `delivered`, `sent`, `dead_letter:<reason>` or `dropped:<policy>`. The trail stores this
     /// text.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -152,7 +152,7 @@ impl fmt::Display for Outcome {
 #[error("no such outcome: {0:?}")]
 pub struct UnknownOutcome(String);
 
-impl FromStr for Outcome {
+impl FromStr for MessageOutcome {
     type Err = UnknownOutcome;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -175,9 +175,9 @@ impl FromStr for Outcome {
 /// The first eight bytes of the BLAKE3 digest of a payload. They show whether a payload is the one
 /// that was sent.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
-pub struct Digest(pub [u8; 8]);
+pub struct PayloadDigest(pub [u8; 8]);
 
-impl Digest {
+impl PayloadDigest {
     /// The digest of `payload`.
     pub fn of(payload: &[u8]) -> Self {
         let whole = blake3::hash(payload);
@@ -185,13 +185,13 @@ impl Digest {
     }
 }
 
-impl fmt::Display for Digest {
+impl fmt::Display for PayloadDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
     }
 }
 
-impl fmt::Debug for Digest {
+impl fmt::Debug for PayloadDigest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -205,25 +205,25 @@ mod tests {
 
     #[test]
     fn every_outcome_reads_back() {
-        let dropped = DropPolicy::ALL.map(Outcome::Dropped);
+        let dropped = DropPolicy::ALL.map(MessageOutcome::Dropped);
         let dead = [
             Reason::Expired,
             Reason::Broker(ReasonCode::NOT_AUTHORIZED),
             Reason::Broker(ReasonCode::new(0xf0)),
         ];
-        let others = dead.map(Outcome::DeadLetter);
+        let others = dead.map(MessageOutcome::DeadLetter);
         for outcome in dropped
             .into_iter()
             .chain(others)
-            .chain([Outcome::Delivered, Outcome::Sent])
+            .chain([MessageOutcome::Delivered, MessageOutcome::Sent])
         {
             assert_eq!(outcome.to_string().parse(), Ok(outcome));
         }
-        assert!("lost".parse::<Outcome>().is_err());
+        assert!("lost".parse::<MessageOutcome>().is_err());
     }
 
     #[test]
     fn a_digest_is_what_b3sum_begins_with() {
-        assert_eq!(Digest::of(b"abc").to_string(), "6437b3ac38465133");
+        assert_eq!(PayloadDigest::of(b"abc").to_string(), "6437b3ac38465133");
     }
 }

@@ -9,12 +9,12 @@ use std::time::{Duration, Instant};
 use bridge_core::{BindingKey, MessageId, Name, Timestamp, TopicSearch};
 
 use crate::block::{BlockSummary, TrailBlock};
-use crate::file::{self, BlockReader, Gap, NextBlock};
-use crate::record::{End, Record, Way};
+use crate::file::{self, BlockReader, NextBlock, TrailGap};
+use crate::record::{MessagePath, OutcomeKind, TrailRecord};
 
 /// Selects records. Every field narrows the search. The default selects all records.
 #[derive(Debug, Clone, Default)]
-pub struct Query {
+pub struct TrailQuery {
     /// Only messages of these topics, at the source or at the destination.
     pub topics: TopicSearch,
     /// Only messages with these ids, and messages that were redriven from them.
@@ -28,23 +28,23 @@ pub struct Query {
     /// Only messages that the bridge received before this time.
     pub until: Option<Timestamp>,
     /// Only messages with this outcome.
-    pub end: Option<End>,
+    pub end: Option<OutcomeKind>,
     /// Only records before this position.
-    pub before: Option<Position>,
+    pub before: Option<TrailPosition>,
     /// Only records at this position or after it.
-    pub from: Position,
+    pub from: TrailPosition,
 }
 
-impl Query {
+impl TrailQuery {
     /// Whether the query matches messages of `binding`.
-    pub fn takes_binding(&self, binding: &BindingKey) -> bool {
+    pub fn matches_binding(&self, binding: &BindingKey) -> bool {
         let is = |wanted: &Option<Name>, name| wanted.as_ref().is_none_or(|wanted| wanted == name);
         is(&self.route, &binding.route) && is(&self.binding, &binding.binding)
     }
 
     /// Whether the query matches a message that has this id, or had it as a dead letter.
-    pub fn takes_message(&self, id: MessageId, cause: Option<MessageId>) -> bool {
-        let received = id.given_at();
+    pub fn matches_message(&self, id: MessageId, cause: Option<MessageId>) -> bool {
+        let received = id.created_at();
         let is_wanted = |id| self.ids.contains(&id);
         (self.ids.is_empty() || is_wanted(id) || cause.is_some_and(is_wanted))
             && self.since.is_none_or(|since| received >= since)
@@ -52,24 +52,27 @@ impl Query {
     }
 
     /// Whether the query may match messages whose records are missing because of `gap`.
-    fn overlaps_gap(&self, gap: &Gap) -> bool {
+    fn overlaps_gap(&self, gap: &TrailGap) -> bool {
         let since = self.begins();
         since.is_none_or(|since| gap.to.is_none_or(|to| to >= since))
             && self.until.is_none_or(|until| gap.from < until)
     }
 
-    fn matches_path(&self, way: &Way) -> bool {
-        self.takes_binding(&way.binding) && self.topics.take(&way.topic, Some(&way.sent_to))
+    fn matches_path(&self, message_path: &MessagePath) -> bool {
+        self.matches_binding(&message_path.binding)
+            && self
+                .topics
+                .matches_either(&message_path.topic, Some(&message_path.sent_to))
     }
 
-    fn takes(&self, record: &Record) -> bool {
-        self.takes_message(record.id, record.cause)
+    fn matches(&self, record: &TrailRecord) -> bool {
+        self.matches_message(record.id, record.cause)
             && self.end.is_none_or(|end| end == record.outcome.end())
     }
 
     /// The query matches no message that was received before this time.
     fn begins(&self) -> Option<Timestamp> {
-        let first = self.ids.iter().map(|id| id.given_at()).min();
+        let first = self.ids.iter().map(|id| id.created_at()).min();
         self.since.max(first)
     }
 
@@ -81,32 +84,32 @@ impl Query {
             && self.until.is_none_or(|until| block.earliest < until)
             && match self.end {
                 None => true,
-                Some(End::Delivered) => block.failed < block.records as u64,
-                Some(End::DeadLetter | End::Dropped) => block.failed > 0,
+                Some(OutcomeKind::Delivered) => block.failed < block.records as u64,
+                Some(OutcomeKind::DeadLetter | OutcomeKind::Dropped) => block.failed > 0,
             }
     }
 }
 
 /// The position of a record in the trail. It does not change while the record exists.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub struct Position {
+pub struct TrailPosition {
     file: u64,
     block: u64,
     record: usize,
 }
 
-impl fmt::Display for Position {
+impl fmt::Display for TrailPosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}-{}-{}", self.file, self.block, self.record)
     }
 }
 
-/// The text is not a [`Position`].
+/// The text is not a [`TrailPosition`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("invalid position in the trail: use a position that a search has returned")]
 pub struct InvalidTrailPosition;
 
-impl FromStr for Position {
+impl FromStr for TrailPosition {
     type Err = InvalidTrailPosition;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -129,18 +132,18 @@ impl FromStr for Position {
 
 /// The result of a search.
 #[derive(Debug, Clone, Default)]
-pub struct Found {
+pub struct SearchResult {
     /// The records, latest first.
-    pub records: Vec<(Position, Record)>,
+    pub records: Vec<(TrailPosition, TrailRecord)>,
     /// If there may be more records: the position at which the search has stopped. Pass it as
-    /// [`Query::before`] to continue.
-    pub next: Option<Position>,
+    /// [`TrailQuery::before`] to continue.
+    pub next: Option<TrailPosition>,
     /// The number of damaged blocks that the search has skipped.
     pub damaged: u64,
     /// The position of the next record.
-    pub end: Position,
+    pub end: TrailPosition,
     /// The latest periods without records that the query may be about.
-    pub gaps: Vec<Gap>,
+    pub gaps: Vec<TrailGap>,
     /// Whether records are missing because they could not be written.
     pub is_incomplete: bool,
 }
@@ -155,19 +158,19 @@ const MAX_GAPS: usize = 3;
 /// bridge is writing the trail.
 pub(crate) fn search(
     folder: &Path,
-    query: &Query,
+    query: &TrailQuery,
     limit: usize,
     is_written: bool,
-) -> io::Result<Found> {
-    let mut found = Found::default();
+) -> io::Result<SearchResult> {
+    let mut found = SearchResult::default();
     let mut files = match file::list(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(found),
         files => files?,
     };
     let began = Instant::now();
-    let beginning = |number| Position {
+    let beginning = |number| TrailPosition {
         file: number,
-        ..Position::default()
+        ..TrailPosition::default()
     };
     files.retain(|number| {
         *number >= query.from.file
@@ -182,7 +185,7 @@ pub(crate) fn search(
             other => other?,
         };
         if at + 1 == files.len() {
-            found.end = Position {
+            found.end = TrailPosition {
                 file: *number,
                 block: searched.length,
                 record: 0,
@@ -221,7 +224,7 @@ pub(crate) fn search(
 ///
 /// Fails if the folder or one of its files cannot be read. A file that is deleted meanwhile is
 /// skipped.
-pub fn visit(folder: &Path, mut each: impl FnMut(Record) -> bool) -> io::Result<u64> {
+pub fn visit(folder: &Path, mut each: impl FnMut(TrailRecord) -> bool) -> io::Result<u64> {
     let mut damaged = 0;
     for number in file::list(folder)? {
         let mut blocks = match BlockReader::open(folder, number) {
@@ -277,23 +280,23 @@ struct FileSummary {
     /// The position of the next block.
     length: u64,
     /// The gap before the file, and the gap after it if it is the last one.
-    before: Option<Gap>,
-    behind: Option<Gap>,
+    before: Option<TrailGap>,
+    behind: Option<TrailGap>,
 }
 
 /// Searches one file: first finds the blocks and the paths, then reads the blocks backwards.
 fn search_file(
     folder: &Path,
     number: u64,
-    query: &Query,
+    query: &TrailQuery,
     limit: usize,
-    found: &mut Found,
+    found: &mut SearchResult,
 ) -> io::Result<FileSummary> {
     let mut searched = FileSummary::default();
     let mut blocks = BlockReader::open(folder, number)?;
     found.damaged += u64::from(blocks.header.is_none());
     searched.before = blocks.header.and_then(|header| header.gap);
-    searched.behind = Some(Gap {
+    searched.behind = Some(TrailGap {
         from: Timestamp::from_millis(number),
         to: None,
         was_killed: true,
@@ -321,14 +324,14 @@ fn search_file(
             }
         };
         let read = TrailBlock::read(&blocks.body).and_then(|block| {
-            block.add_paths(&mut paths, |way| query.matches_path(way))?;
+            block.add_paths(&mut paths, |message_path| query.matches_path(message_path))?;
             Ok(block.summary)
         });
         let Ok(summary) = read else {
             found.damaged += 1;
             continue;
         };
-        searched.behind = Some(Gap {
+        searched.behind = Some(TrailGap {
             from: summary.latest,
             to: None,
             was_killed: summary.records > 0,
@@ -348,12 +351,12 @@ fn search_file(
             continue;
         };
         for (record, content) in records.into_iter().rev() {
-            let position = Position {
+            let position = TrailPosition {
                 file: number,
                 block: place.0,
                 record,
             };
-            if query.before.is_none_or(|before| position < before) && query.takes(&content) {
+            if query.before.is_none_or(|before| position < before) && query.matches(&content) {
                 found.records.push((position, content));
                 if found.records.len() >= limit {
                     return Ok(searched);

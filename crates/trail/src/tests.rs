@@ -12,7 +12,7 @@ use futures_executor::block_on;
 use super::*;
 
 const START: u64 = 1_764_486_000_000;
-const LIMITS: Limits = Limits {
+const LIMITS: TrailRetention = TrailRetention {
     keep: Duration::from_secs(7 * 24 * 3_600),
     max_bytes: 1 << 30,
 };
@@ -22,15 +22,15 @@ fn topics(filter: &str) -> TopicSearch {
 }
 
 /// The record of message `n`, which arrived `n` milliseconds after the start.
-fn record(n: u64, topic: &str, outcome: Outcome) -> Record {
+fn record(n: u64, topic: &str, outcome: MessageOutcome) -> TrailRecord {
     let name = |text: &str| Name::parse(text).unwrap();
     let received = Timestamp::from_millis(START + n);
     let mut rest = [7; 10];
     rest[6..].copy_from_slice(&u32::try_from(n).unwrap().to_be_bytes());
-    Record {
+    TrailRecord {
         id: MessageId::new(received, rest),
         cause: None,
-        way: Way {
+        message_path: MessagePath {
             binding: BindingKey::new(name("telemetry"), name("cloud")),
             session: name("plant"),
             topic: Topic::parse(topic).unwrap(),
@@ -41,13 +41,13 @@ fn record(n: u64, topic: &str, outcome: Outcome) -> Record {
         outcome,
         entry: None,
         size: 20,
-        digest: Digest::of(&n.to_le_bytes()),
+        digest: PayloadDigest::of(&n.to_le_bytes()),
     }
 }
 
 /// Writes a trail with these records, a hundred in each block.
-fn write(folder: &Path, records: impl IntoIterator<Item = Record>, limits: Limits) {
-    let records: Vec<Record> = records.into_iter().collect();
+fn write(folder: &Path, records: impl IntoIterator<Item = TrailRecord>, limits: TrailRetention) {
+    let records: Vec<TrailRecord> = records.into_iter().collect();
     let mut writer = TrailWriter::open(folder, limits, records[0].received()).unwrap();
     for block in records.chunks(100) {
         writer.write(block, 0, block.last().unwrap().ended).unwrap();
@@ -55,9 +55,9 @@ fn write(folder: &Path, records: impl IntoIterator<Item = Record>, limits: Limit
 }
 
 fn find(folder: &Path, filter: &str) -> Vec<u64> {
-    let query = Query {
+    let query = TrailQuery {
         topics: topics(filter),
-        ..Query::default()
+        ..TrailQuery::default()
     };
     let found = Trail::reading(folder, false).search(&query, 1_000).unwrap();
     let times = found
@@ -73,11 +73,13 @@ fn i30_what_was_recorded_is_found_at_once_and_after_a_restart() {
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
     for n in 0..3 {
         let (trail, keeper) = Trail::open(folder.path(), LIMITS, clock.clone()).unwrap();
-        trail.record(&Bytes::new(), || record(n, "sensors/1", Outcome::Delivered));
+        trail.record(&Bytes::new(), || {
+            record(n, "sensors/1", MessageOutcome::Delivered)
+        });
         block_on(trail.flush());
         assert_eq!(find(folder.path(), "sensors/+").len() as u64, n + 1);
         trail.record(&Bytes::new(), || {
-            record(n, "other", Outcome::DeadLetter(Reason::Expired))
+            record(n, "other", MessageOutcome::DeadLetter(Reason::Expired))
         });
         drop(keeper);
         assert_eq!(find(folder.path(), "plants/+/other").len() as u64, n + 1);
@@ -93,18 +95,18 @@ fn a_search_returns_the_latest_first_and_goes_on_where_it_ended() {
         record(
             n,
             if n % 10 == 0 { "rare" } else { "t" },
-            Outcome::Delivered,
+            MessageOutcome::Delivered,
         )
     });
     write(folder.path(), all, LIMITS);
     let expected: Vec<u64> = (0..100).rev().map(|n| n * 10).collect();
     assert_eq!(find(folder.path(), "rare"), expected);
 
-    let mut query = Query {
+    let mut query = TrailQuery {
         topics: topics("rare"),
         since: Some(Timestamp::from_millis(START + 300)),
         until: Some(Timestamp::from_millis(START + 700)),
-        ..Query::default()
+        ..TrailQuery::default()
     };
     let mut times = Vec::new();
     loop {
@@ -128,20 +130,20 @@ fn a_search_returns_the_latest_first_and_goes_on_where_it_ended() {
 #[test]
 fn a_message_is_found_by_its_id_and_so_is_what_was_redriven_from_it() {
     let folder = tempfile::tempdir().unwrap();
-    let mut records: Vec<Record> = (0..500)
-        .map(|n| record(n, "t", Outcome::Delivered))
+    let mut records: Vec<TrailRecord> = (0..500)
+        .map(|n| record(n, "t", MessageOutcome::Delivered))
         .collect();
-    records[7].outcome = Outcome::DeadLetter(Reason::Expired);
+    records[7].outcome = MessageOutcome::DeadLetter(Reason::Expired);
     records[400].cause = Some(records[7].id);
-    let query = Query {
+    let query = TrailQuery {
         ids: vec![records[7].id],
-        ..Query::default()
+        ..TrailQuery::default()
     };
     write(folder.path(), records.clone(), LIMITS);
     let found = Trail::reading(folder.path(), false)
         .search(&query, 10)
         .unwrap();
-    let found: Vec<Record> = found
+    let found: Vec<TrailRecord> = found
         .records
         .into_iter()
         .map(|(_, record)| record)
@@ -154,7 +156,7 @@ fn a_changed_and_a_removed_block_are_named() {
     let folder = tempfile::tempdir().unwrap();
     write(
         folder.path(),
-        (0..1_000).map(|n| record(n, "t", Outcome::Delivered)),
+        (0..1_000).map(|n| record(n, "t", MessageOutcome::Delivered)),
         LIMITS,
     );
     let file = file::path(folder.path(), file::list(folder.path()).unwrap()[0]);
@@ -162,7 +164,11 @@ fn a_changed_and_a_removed_block_are_named() {
     let verified = verify(folder.path(), None).unwrap();
     assert_eq!((verified.records, verified.problems.len()), (1_000, 0));
     let chain = verified.chain.to_string();
-    assert!(verify(folder.path(), Some(&chain)).unwrap().has_asked);
+    assert!(
+        verify(folder.path(), Some(&chain))
+            .unwrap()
+            .has_expected_chain
+    );
 
     let mut blocks = file::BlockReader::open(folder.path(), START).unwrap();
     let places: Vec<u64> = std::iter::from_fn(|| match blocks.next().unwrap() {
@@ -228,13 +234,13 @@ fn a_changed_and_a_removed_block_are_named() {
 #[test]
 fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
     let folder = tempfile::tempdir().unwrap();
-    let small = Limits {
+    let small = TrailRetention {
         max_bytes: 50_000,
         ..LIMITS
     };
     write(
         folder.path(),
-        (0..10_000).map(|n| record(n, "t", Outcome::Delivered)),
+        (0..10_000).map(|n| record(n, "t", MessageOutcome::Delivered)),
         small,
     );
     let size: u64 = fs::read_dir(folder.path())
@@ -247,13 +253,17 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
     let newest = START + 9_999 + 1;
     assert_eq!(left.span.unwrap().1.as_millis(), newest);
 
-    let short = Limits {
+    let short = TrailRetention {
         keep: Duration::from_secs(16),
         ..LIMITS
     };
     // Each record is in a file of its own. A file is deleted when the next one is too old.
     for n in [30_000, 60_000] {
-        write(folder.path(), [record(n, "t", Outcome::Delivered)], short);
+        write(
+            folder.path(),
+            [record(n, "t", MessageOutcome::Delivered)],
+            short,
+        );
     }
     assert_eq!(verify(folder.path(), None).unwrap().records, 2);
 }
@@ -262,7 +272,7 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
 fn a_failed_write_is_counted_and_harms_nothing_before_it() {
     let folder = tempfile::tempdir().unwrap();
     let inner = folder.path().join("trail");
-    write(&inner, [record(0, "t", Outcome::Delivered)], LIMITS);
+    write(&inner, [record(0, "t", MessageOutcome::Delivered)], LIMITS);
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START + 50)));
     let (trail, keeper) = Trail::open(&inner, LIMITS, clock).unwrap();
     let aside = folder.path().join("aside");
@@ -271,12 +281,12 @@ fn a_failed_write_is_counted_and_harms_nothing_before_it() {
     let current = *file::list(&aside).unwrap().last().unwrap();
     fs::remove_file(file::path(&aside, current)).unwrap();
     fs::write(&inner, "no folder").unwrap();
-    trail.record(&Bytes::new(), || record(1, "t", Outcome::Delivered));
+    trail.record(&Bytes::new(), || record(1, "t", MessageOutcome::Delivered));
     block_on(trail.flush());
     assert_eq!(trail.lost(), 1);
     fs::remove_file(&inner).unwrap();
     fs::rename(&aside, &inner).unwrap();
-    trail.record(&Bytes::new(), || record(2, "t", Outcome::Delivered));
+    trail.record(&Bytes::new(), || record(2, "t", MessageOutcome::Delivered));
     drop(keeper);
     assert_eq!(find(&inner, "t"), [2, 0]);
     let verified = verify(&inner, None).unwrap();
@@ -287,7 +297,13 @@ fn a_failed_write_is_counted_and_harms_nothing_before_it() {
 fn a_file_whose_only_block_was_changed_is_kept_and_named() {
     for is_length in [true, false] {
         let folder = tempfile::tempdir().unwrap();
-        let run = |n| write(folder.path(), [record(n, "t", Outcome::Delivered)], LIMITS);
+        let run = |n| {
+            write(
+                folder.path(),
+                [record(n, "t", MessageOutcome::Delivered)],
+                LIMITS,
+            );
+        };
         run(0);
         let file = file::path(folder.path(), START);
         let mut changed = fs::read(&file).unwrap();
@@ -309,14 +325,14 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
         let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(millis)));
         Trail::open(folder.path(), LIMITS, clock).unwrap()
     };
-    let gaps = |is_written, query: &Query| {
+    let gaps = |is_written, query: &TrailQuery| {
         let found = Trail::reading(folder.path(), is_written).search(query, 10);
         let gaps = found.unwrap().gaps.into_iter();
         let millis = |at: Timestamp| at.as_millis().cast_signed() - START.cast_signed();
         gaps.map(|gap| (millis(gap.from), gap.to.map(millis), gap.was_killed))
             .collect::<Vec<_>>()
     };
-    let all = Query::default();
+    let all = TrailQuery::default();
     // Dropping a writer leaves the same files as a kill.
     let killed = |millis| {
         let now = Timestamp::from_millis(millis);
@@ -325,7 +341,7 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     killed(START - 9);
     assert_eq!(gaps(false, &all), [(-9, None, true)]);
     let (trail, keeper) = open(START);
-    trail.record(&Bytes::new(), || record(0, "t", Outcome::Delivered));
+    trail.record(&Bytes::new(), || record(0, "t", MessageOutcome::Delivered));
     drop(keeper);
     let first = (-9, Some(0), true);
     assert_eq!(gaps(false, &all), [(0, None, false), first]);
@@ -338,12 +354,14 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     killed(START + 2_000);
     let (trail, keeper) = open(START + 3_000);
     assert_eq!(gaps(true, &all), [(0, Some(3_000), true), first]);
-    trail.record(&Bytes::new(), || record(3_001, "t", Outcome::Delivered));
+    trail.record(&Bytes::new(), || {
+        record(3_001, "t", MessageOutcome::Delivered)
+    });
     drop(keeper);
     assert_eq!(find(folder.path(), "t"), [3_001, 0]);
-    let later = Query {
+    let later = TrailQuery {
         since: Some(Timestamp::from_millis(START + 3_001)),
-        ..Query::default()
+        ..TrailQuery::default()
     };
     assert_eq!(gaps(true, &later), []);
 }
@@ -351,7 +369,13 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
 #[test]
 fn files_with_other_names_are_left_alone() {
     let folder = tempfile::tempdir().unwrap();
-    let run = |n| write(folder.path(), [record(n, "t", Outcome::Delivered)], LIMITS);
+    let run = |n| {
+        write(
+            folder.path(),
+            [record(n, "t", MessageOutcome::Delivered)],
+            LIMITS,
+        );
+    };
     run(0);
     let file = file::path(folder.path(), START);
     for name in ["7.trail", "18446744073709551615.trail", "notes.txt"] {
@@ -371,16 +395,16 @@ fn a_trail_that_somebody_deletes_goes_on_in_a_new_file() {
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
     let (trail, _keeper) = Trail::open(&folder, LIMITS, clock).unwrap();
     for n in 0..2 {
-        trail.record(&Bytes::new(), || record(n, "t", Outcome::Delivered));
+        trail.record(&Bytes::new(), || record(n, "t", MessageOutcome::Delivered));
         block_on(trail.flush());
         assert_eq!(find(&folder, "t"), [n]);
         fs::remove_dir_all(&folder).unwrap();
     }
-    trail.record(&Bytes::new(), || record(2, "t", Outcome::Delivered));
+    trail.record(&Bytes::new(), || record(2, "t", MessageOutcome::Delivered));
     block_on(trail.flush());
     let current = file::path(&folder, *file::list(&folder).unwrap().last().unwrap());
     fs::File::create(&current).unwrap();
-    trail.record(&Bytes::new(), || record(3, "t", Outcome::Delivered));
+    trail.record(&Bytes::new(), || record(3, "t", MessageOutcome::Delivered));
     block_on(trail.flush());
     assert_eq!(find(&folder, "t"), [3], "the file was emptied");
 }

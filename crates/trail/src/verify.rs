@@ -11,7 +11,7 @@ use crate::file::{self, BlockReader, ChainHash, NextBlock};
 
 /// The result of checking the whole trail.
 #[derive(Debug, Clone, Default)]
-pub struct Verified {
+pub struct VerifyReport {
     /// The number of records.
     pub records: u64,
     /// The number of records that could not be written, according to later blocks.
@@ -25,7 +25,7 @@ pub struct Verified {
     /// changed.
     pub chain: ChainHash,
     /// Whether the trail has a block with the given chain.
-    pub has_asked: bool,
+    pub has_expected_chain: bool,
     /// All problems, oldest first.
     pub problems: Vec<IntegrityError>,
 }
@@ -79,8 +79,8 @@ impl fmt::Display for IntegrityError {
 ///
 /// Fails if the folder or one of its files cannot be read. Changed or missing blocks are not an
 /// error: the report lists them.
-pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<Verified> {
-    let mut verified = Verified::default();
+pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<VerifyReport> {
+    let mut verified = VerifyReport::default();
     let mut last = None;
     for number in file::list(folder)? {
         let path = file::path(folder, number);
@@ -115,7 +115,8 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<Verified> {
                             .push(problem(at, after, IntegrityErrorKind::Gap));
                     }
                     before = chain;
-                    verified.has_asked |= asked.is_some_and(|asked| asked == chain.to_string());
+                    verified.has_expected_chain |=
+                        asked.is_some_and(|asked| asked == chain.to_string());
                     if let Ok(block) = TrailBlock::read(&blocks.body) {
                         let summary = block.summary;
                         verified.records += summary.records as u64;

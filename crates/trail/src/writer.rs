@@ -11,8 +11,8 @@ use bridge_core::Timestamp;
 use tracing::error;
 
 use crate::block::{self, PathDictionary, TrailBlock};
-use crate::file::{self, BlockReader, ChainHash, Gap, NextBlock};
-use crate::record::Record;
+use crate::file::{self, BlockReader, ChainHash, NextBlock, TrailGap};
+use crate::record::TrailRecord;
 
 /// The trail is split into about this many files, so that its oldest part can be deleted.
 const TARGET_FILE_COUNT: u32 = 16;
@@ -26,7 +26,7 @@ const FOLDER_MODE: u32 = 0o750;
 
 /// How much of the trail is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Limits {
+pub struct TrailRetention {
     /// A file is deleted when all its records are older than this.
     pub keep: Duration,
     /// The oldest file is deleted when the trail is larger than this.
@@ -37,14 +37,14 @@ pub struct Limits {
 #[derive(Debug)]
 pub struct TrailWriter {
     folder: PathBuf,
-    limits: Limits,
+    limits: TrailRetention,
     /// The numbers and lengths of the finished files.
     complete: VecDeque<(u64, u64)>,
     current: Option<CurrentFile>,
     /// The chain of the last block.
     chain: ChainHash,
     /// The period without records before the next file.
-    gap: Option<Gap>,
+    gap: Option<TrailGap>,
     /// Whether the previous run was killed.
     pub(crate) was_killed: bool,
 }
@@ -56,7 +56,7 @@ struct CurrentFile {
     length: u64,
     paths: PathDictionary,
     /// The period without records that the header of the file contains.
-    gap: Option<Gap>,
+    gap: Option<TrailGap>,
 }
 
 impl CurrentFile {
@@ -84,7 +84,7 @@ impl TrailWriter {
     /// # Errors
     ///
     /// Fails if the folder cannot be created, or if it or one of its files cannot be read.
-    pub fn open(folder: &Path, limits: Limits, now: Timestamp) -> io::Result<Self> {
+    pub fn open(folder: &Path, limits: TrailRetention, now: Timestamp) -> io::Result<Self> {
         create_folder(folder)?;
         let mut complete = VecDeque::new();
         for number in file::list(folder)? {
@@ -114,7 +114,7 @@ impl TrailWriter {
     ///
     /// Fails if a new file cannot be created or the block cannot be written, for example on a full
     /// disk. The next call begins a new file.
-    pub fn write(&mut self, records: &[Record], lost: u64, now: Timestamp) -> io::Result<()> {
+    pub fn write(&mut self, records: &[TrailRecord], lost: u64, now: Timestamp) -> io::Result<()> {
         if self
             .current
             .as_ref()
@@ -147,7 +147,7 @@ impl TrailWriter {
             || file.paths.bytes > MAX_DICTIONARY_BYTES
     }
 
-    fn append(&mut self, records: &[Record], lost: u64, now: Timestamp) -> io::Result<()> {
+    fn append(&mut self, records: &[TrailRecord], lost: u64, now: Timestamp) -> io::Result<()> {
         if let Some(current) = &self.current
             && !current.is_in(&self.folder)?
         {
@@ -261,7 +261,7 @@ impl TrailWriter {
 fn last_state(
     folder: &Path,
     files: &mut VecDeque<(u64, u64)>,
-) -> io::Result<(ChainHash, Option<Gap>)> {
+) -> io::Result<(ChainHash, Option<TrailGap>)> {
     let mut killed = None;
     while let Some((number, _)) = files.back().copied() {
         let mut blocks = match BlockReader::open(folder, number) {
@@ -282,7 +282,7 @@ fn last_state(
             }
         }
         if let Some((chain, summary)) = last {
-            let gap = summary.ok().map(|summary| Gap {
+            let gap = summary.ok().map(|summary| TrailGap {
                 from: summary.latest,
                 to: None,
                 was_killed: killed.is_some() || summary.records > 0,
@@ -293,7 +293,7 @@ fn last_state(
             let before = header.flatten().map(|header| header.before);
             return Ok((before.unwrap_or_default(), None));
         }
-        killed = Some(Gap {
+        killed = Some(TrailGap {
             from: Timestamp::from_millis(number),
             to: None,
             was_killed: true,

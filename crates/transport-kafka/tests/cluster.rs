@@ -10,9 +10,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Link, Message, Permission, Refusal, Sink as _, Source as _, SystemClock,
+    Answer, LinkState, Message, Permission, Refusal, Sink as _, Source as _, SystemClock,
 };
-use bridge_testkit::transport_conformance::PATIENCE;
+use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{ScriptedPermit, wait_until};
 use bridge_transport_kafka::Kafka;
 use bridge_transport_kit::{
@@ -68,7 +68,7 @@ fn observer(servers: &str) -> impl Fn() -> Offset + use<> {
         let mut asked = TopicPartitionList::new();
         asked.add_partition("t", 0);
         observer
-            .committed_offsets(asked, PATIENCE)
+            .committed_offsets(asked, TIMEOUT)
             .unwrap()
             .elements()[0]
             .offset()
@@ -76,7 +76,7 @@ fn observer(servers: &str) -> impl Fn() -> Offset + use<> {
 }
 
 async fn send(sink: &BatchSink, topic: &str) -> Answer {
-    wait_until("the link is up", PATIENCE, || sink.link().is_up()).await;
+    wait_until("the link is up", TIMEOUT, || sink.link().is_up()).await;
     sink.publish(Message::new(topic.parse().unwrap(), "x").into())
         .await
         .unwrap()
@@ -114,7 +114,7 @@ async fn i01_an_error_of_a_topic_is_a_verdict_and_a_lack_of_replicas_is_an_overl
         &[Error::RD_KAFKA_RESP_ERR_NOT_ENOUGH_REPLICAS; 200],
     );
     assert!(matches!(send(&sink, "t").await, Answer::Unanswered(_)));
-    assert_eq!(sink.link(), Link::Overloaded);
+    assert_eq!(sink.link(), LinkState::Overloaded);
     cluster.clear_request_errors(RDKafkaApiKey::Produce);
     assert_eq!(send(&sink, "t").await, Answer::Accepted);
     assert_eq!(sink.stats().connects, 1);
@@ -131,11 +131,11 @@ async fn i18_nothing_is_sent_without_the_permit() {
         Some(permit.clone()),
     );
     for token in [1, 2] {
-        permit.grant(token, PATIENCE, PATIENCE);
+        permit.grant(token, TIMEOUT, TIMEOUT);
         assert_eq!(send(&sink, "t").await, Answer::Accepted);
         permit.withhold();
         assert!(matches!(send(&sink, "t").await, Answer::Unanswered(_)));
-        assert_eq!(sink.link(), Link::Down);
+        assert_eq!(sink.link(), LinkState::Down);
     }
 }
 
@@ -151,7 +151,7 @@ async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
     let source =
         ReceiverSource::start(&Kafka, settings, vec!["t".parse().unwrap()], clock).unwrap();
     let next = async |offset: u32| {
-        let delivery = tokio::time::timeout(PATIENCE, source.next())
+        let delivery = tokio::time::timeout(TIMEOUT, source.next())
             .await
             .unwrap()
             .unwrap();
@@ -172,7 +172,7 @@ async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
         next(offset).await.settled();
     }
     first.settled();
-    wait_until("the first record is committed", PATIENCE, || {
+    wait_until("the first record is committed", TIMEOUT, || {
         committed() != Offset::Invalid
     })
     .await;
@@ -197,8 +197,8 @@ async fn i07_start_latest_is_committed_before_the_first_record_arrives() {
     assert_eq!(send(&sink, "t").await, Answer::Accepted);
     let source =
         ReceiverSource::start(&Kafka, settings, vec!["t".parse().unwrap()], clock).unwrap();
-    let (first, _) = tokio::join!(tokio::time::timeout(PATIENCE, source.next()), async {
-        wait_until("the end is committed", PATIENCE, || {
+    let (first, _) = tokio::join!(tokio::time::timeout(TIMEOUT, source.next()), async {
+        wait_until("the end is committed", TIMEOUT, || {
             committed() == Offset::Offset(1)
         })
         .await;

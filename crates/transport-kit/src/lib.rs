@@ -42,4 +42,4 @@ pub use transport::{
     BatchSlot, Batching, Description, LinkFault, Mistake, Receiver, RefusedFilters, Sender,
     Transport, UrlScheme,
 };
-pub use wanted::Wanted;
+pub use wanted::DesiredSubscriptions;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Sink, Source};
 
-use crate::{ProbeReport, SessionStats, Wanted};
+use crate::{DesiredSubscriptions, ProbeReport, SessionStats};
 
 /// The checked settings of one session, from which its connections are started.
 pub trait Session: Any + Send + Sync + fmt::Debug {
@@ -51,7 +51,7 @@ pub trait SessionReader: Source {
 
     /// Changes the subscriptions, and completes when the server has answered or is not connected.
     /// The default is for transports that need a new connection for this: see [`Session::keeps`].
-    fn resubscribe(&self, wanted: Wanted) -> BoxFuture<'_, ()> {
+    fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {
         let _ = wanted;
         Box::pin(async {})
     }
@@ -87,7 +87,7 @@ pub struct SessionUse {
     /// Whether the session is read from, and written to.
     pub roles: Roles,
     /// The subscriptions; none unless the session is read from.
-    pub wanted: Wanted,
+    pub wanted: DesiredSubscriptions,
 }
 
 /// The facts about a session, without secrets.

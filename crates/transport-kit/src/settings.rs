@@ -125,6 +125,9 @@ impl SessionSettings {
     }
 
     /// Connects to the server of the URL, within `connect_timeout`.
+    ///
+    /// # Errors
+    /// The server cannot be reached, or the TLS handshake fails.
     pub async fn dial(&self) -> Result<MaybeTlsStream, LinkFault> {
         Ok(self.dialer.dial(self.dial_target()).await?)
     }
@@ -186,6 +189,9 @@ impl SessionSettings {
     }
 
     /// The current value of a secret. If it is in a file, the file is read now.
+    ///
+    /// # Errors
+    /// The file cannot be read.
     pub async fn secret(&self, field: &Field) -> Result<Option<Secret>, LinkFault> {
         match self.values.get(field.name) {
             Some(Setting::Secret(password)) => Ok(Some(password.read().await?)),
@@ -200,6 +206,9 @@ impl SessionSettings {
     }
 
     /// Waits for `answer`, at most for `answer_timeout`.
+    ///
+    /// # Errors
+    /// The time has run out.
     pub async fn in_time<T>(&self, answer: impl Future<Output = T>) -> Result<T, LinkFault> {
         let limit = self.answer_timeout;
         timeout(limit, answer)
@@ -215,6 +224,9 @@ impl SessionSettings {
     }
 
     /// Waits for `connecting`, at most for `connect_timeout`.
+    ///
+    /// # Errors
+    /// The time has run out, or `connecting` has failed.
     pub async fn connect_in_time<T>(
         &self,
         connecting: impl Future<Output = Result<T, LinkFault>>,

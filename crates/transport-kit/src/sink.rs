@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Admitted, Answer, BoxFuture, Clock, Limits, Link, NotAdmitted, Outage, Outgoing, Permit, QoS,
-    Sink, Unanswered,
+    AdmissionError, Answer, AnswerFuture, BoxFuture, Clock, ConnectionLimits, LinkState, Outage,
+    Outgoing, Permit, QoS, Sink, Unanswered,
 };
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
 use tokio::sync::{Notify, mpsc, oneshot, watch};
@@ -44,8 +44,8 @@ struct SinkDriver {
     health: Health,
     /// The link, and while it is up the channel for messages. After a fault the channel is new, so
     /// that no waiting message overtakes an interrupted one.
-    link: watch::Sender<(Link, Option<mpsc::Sender<SendRequest>>)>,
-    hurry: Notify,
+    link: watch::Sender<(LinkState, Option<mpsc::Sender<SendRequest>>)>,
+    reconnect_now: Notify,
     closing: CancellationToken,
 }
 
@@ -61,8 +61,8 @@ impl BatchSink {
             transport,
             permit,
             health: Health::new(settings, "writer", clock),
-            link: watch::Sender::new((Link::Down, None)),
-            hurry: Notify::new(),
+            link: watch::Sender::new((LinkState::Down, None)),
+            reconnect_now: Notify::new(),
             closing: CancellationToken::new(),
         });
         let ended = CancellationToken::new();
@@ -86,21 +86,21 @@ impl SessionWriter for BatchSink {
 }
 
 impl Sink for BatchSink {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
         let channel = self.driver.link.borrow().1.clone();
         Box::pin(async move {
             let (reply, answer) = oneshot::channel();
-            let channel = channel.ok_or(NotAdmitted::LinkDown)?;
+            let channel = channel.ok_or(AdmissionError::LinkDown)?;
             channel
                 .send((outgoing, reply))
                 .await
-                .map_err(|_| NotAdmitted::LinkDown)?;
+                .map_err(|_| AdmissionError::LinkDown)?;
             let interrupted = Answer::Unanswered(Unanswered::Interrupted);
-            Ok(Box::pin(async { answer.await.unwrap_or(interrupted) }) as Admitted)
+            Ok(Box::pin(async { answer.await.unwrap_or(interrupted) }) as AnswerFuture)
         })
     }
 
-    fn link(&self) -> Link {
+    fn link(&self) -> LinkState {
         self.driver.link.borrow().0
     }
 
@@ -108,16 +108,16 @@ impl Sink for BatchSink {
         self.driver.health.outage().filter(|_| !self.link().is_up())
     }
 
-    fn hurry(&self) {
-        self.driver.hurry.notify_waiters();
+    fn reconnect_now(&self) {
+        self.driver.reconnect_now.notify_waiters();
     }
 
-    fn changed(&self, seen: Link) -> BoxFuture<'_, Link> {
+    fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(async move {
             let mut link = self.driver.link.subscribe();
             link.wait_for(|(link, _)| *link != seen)
                 .await
-                .map_or(Link::Down, |now| now.0)
+                .map_or(LinkState::Down, |now| now.0)
         })
     }
 
@@ -127,7 +127,7 @@ impl Sink for BatchSink {
             if timeout(CLOSING, self.ended.cancelled()).await.is_err() {
                 self.task.abort();
             }
-            self.driver.link.send_replace((Link::Down, None));
+            self.driver.link.send_replace((LinkState::Down, None));
         })
     }
 }
@@ -143,13 +143,13 @@ impl SinkDriver {
                 Some(Err(fault)) => self.interrupt(&fault),
                 Some(Ok((sender, token))) => {
                     let next_attempt = self.serve(&*sender, epoch, token, &mut batch_bytes).await;
-                    kept = Some(sender).filter(|_| self.link.borrow().0 == Link::Overloaded);
+                    kept = Some(sender).filter(|_| self.link.borrow().0 == LinkState::Overloaded);
                     next_attempt
                 }
             };
             tokio::select! {
                 () = sleep_until(next_attempt) => {}
-                () = self.hurry.notified() => {}
+                () = self.reconnect_now.notified() => {}
                 () = self.closing.cancelled() => return,
             }
         }
@@ -202,7 +202,7 @@ impl SinkDriver {
             Batching::Ordered => (usize::from(WINDOW), 1),
             Batching::Single => (1, CALLS),
         };
-        let limits = Limits {
+        let limits = ConnectionLimits {
             window: WINDOW,
             maximum_packet_size: None,
             maximum_qos: QoS::ExactlyOnce,
@@ -212,7 +212,7 @@ impl SinkDriver {
         let mut waiting = Vec::new();
         self.health.connected();
         self.link.send_replace((
-            Link::Up {
+            LinkState::Up {
                 epoch,
                 after_refusal: false,
                 limits,
@@ -246,7 +246,7 @@ impl SinkDriver {
                     break next_attempt;
                 }
                 () = self.closing.cancelled() => {
-                    self.link.send_replace((Link::Down, None));
+                    self.link.send_replace((LinkState::Down, None));
                     break Instant::now();
                 }
                 () = fill(&mut waiting, &mut requests, batch_size), if calls.len() < most_calls => {
@@ -284,8 +284,8 @@ impl SinkDriver {
     fn interrupt(&self, fault: &LinkFault) -> Instant {
         let delay = self.health.failed(fault);
         let link = match fault {
-            LinkFault::Away(_) => Link::Down,
-            LinkFault::Overloaded { .. } => Link::Overloaded,
+            LinkFault::Away(_) => LinkState::Down,
+            LinkFault::Overloaded { .. } => LinkState::Overloaded,
         };
         self.link.send_replace((link, None));
         Instant::now() + delay

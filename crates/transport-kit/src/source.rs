@@ -4,7 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, Delivery, NotOwned, Outage, Remainder, Source, SourceState, TopicFilter,
+    BoxFuture, Clock, Delivery, MarkOwnedError, Outage, Source, SourceState, TopicFilter,
+    UnsettledMessages,
 };
 use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
@@ -90,10 +91,10 @@ impl Source for ReceiverSource {
         &'a self,
         stream: &'a TopicFilter,
         _: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+    ) -> BoxFuture<'a, Result<(), MarkOwnedError>> {
         Box::pin(async move {
             if !self.filters.contains(stream) {
-                return Err(NotOwned::NoSuchSubscription);
+                return Err(MarkOwnedError::NoSuchSubscription);
             }
             if !self.inbox.is_owned(stream) {
                 self.inbox.state().owned.push(stream.clone());
@@ -124,9 +125,9 @@ impl Source for ReceiverSource {
         self.inbox.state().refused.clone()
     }
 
-    fn wind_down(&self) -> Remainder {
+    fn begin_drain(&self) -> UnsettledMessages {
         self.inbox.state().winding_down = true;
-        Remainder::Kept
+        UnsettledMessages::Kept
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {

@@ -27,12 +27,18 @@ pub trait Transport: Send + Sync + fmt::Debug {
 
     /// Checks a binding. `example` is the result of its [target](Description::target) for a topic
     /// that its route takes.
+    ///
+    /// # Errors
+    /// The server could never accept such a message.
     fn check_binding(&self, example: &Topic, envelope: &Envelope) -> Result<(), Mistake> {
         let _ = (example, envelope);
         Ok(())
     }
 
     /// Checks a filter of a route that reads from this transport.
+    ///
+    /// # Errors
+    /// The transport cannot read with this filter.
     fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
         let _ = filter;
         Ok(())

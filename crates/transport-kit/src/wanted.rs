@@ -6,7 +6,7 @@ use bridge_core::{Subscription, TopicFilter};
 
 /// The subscriptions that a session should have.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Wanted {
+pub struct DesiredSubscriptions {
     /// The subscriptions.
     pub subscriptions: Vec<Subscription>,
     /// For each filter, the receivers of its messages, one line each. If a receiver is new, the
@@ -14,7 +14,7 @@ pub struct Wanted {
     pub audiences: BTreeMap<String, String>,
 }
 
-impl From<Vec<Subscription>> for Wanted {
+impl From<Vec<Subscription>> for DesiredSubscriptions {
     fn from(subscriptions: Vec<Subscription>) -> Self {
         Self {
             subscriptions,
@@ -23,7 +23,7 @@ impl From<Vec<Subscription>> for Wanted {
     }
 }
 
-impl Wanted {
+impl DesiredSubscriptions {
     /// The receivers of the messages for `filter`.
     pub fn audience(&self, filter: &str) -> String {
         self.audiences.get(filter).cloned().unwrap_or_default()

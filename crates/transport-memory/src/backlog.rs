@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use bridge_core::{Expiry, Message, QoS, Quantity, Timestamp};
 
-use crate::Options;
+use crate::MemoryBrokerOptions;
 
 /// A message that this transport itself has given up, because no runtime owns the subscription.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -132,7 +132,7 @@ impl Backlog {
         }
     }
 
-    pub(crate) const fn has_room(&self, size: u64, options: &Options) -> bool {
+    pub(crate) const fn has_room(&self, size: u64, options: &MemoryBrokerOptions) -> bool {
         options.waiting.have_room(self.stats.held, size)
     }
 
@@ -230,7 +230,7 @@ impl Backlog {
         number: u64,
         tag: DeliveryTag,
         now: Duration,
-        options: &Options,
+        options: &MemoryBrokerOptions,
     ) -> Option<ConsumerId> {
         let holder = self.holder(number, tag)?;
         if !self.is_given_up(number, options) {
@@ -258,7 +258,7 @@ impl Backlog {
     pub(crate) fn sweep(
         &mut self,
         now: Duration,
-        options: &Options,
+        options: &MemoryBrokerOptions,
     ) -> (SweepResult, Vec<ConsumerId>) {
         let mut swept = SweepResult::default();
         let mut freed = Vec::new();
@@ -315,7 +315,7 @@ impl Backlog {
 
     /// Counts a failed delivery, and gives up the message after `max_deliveries`. Does nothing if
     /// the subscription is owned.
-    fn is_given_up(&mut self, number: u64, options: &Options) -> bool {
+    fn is_given_up(&mut self, number: u64, options: &MemoryBrokerOptions) -> bool {
         if self.stats.owned {
             return false;
         }

@@ -8,7 +8,7 @@ use tokio::sync::Notify;
 
 use crate::backlog::{NativeDeadLetter, SubscriptionStats, SweepResult};
 use crate::state::{CallTime, MemoryBrokerState, MemoryPublishResult, SubscriptionKey};
-use crate::{MemorySink, MemorySource, Options};
+use crate::{MemoryBrokerOptions, MemorySink, MemorySource};
 
 /// An in-process broker. Cheap to clone: clones are the same broker.
 #[derive(Debug, Clone)]
@@ -24,7 +24,7 @@ struct BrokerShared {
 
 impl MemoryBroker {
     /// A broker without subscriptions that uses `clock`.
-    pub fn new(options: Options, clock: Arc<dyn Clock>) -> Self {
+    pub fn new(options: MemoryBrokerOptions, clock: Arc<dyn Clock>) -> Self {
         Self(Arc::new(BrokerShared {
             state: Mutex::new(MemoryBrokerState::new(options)),
             notify: Notify::new(),
@@ -71,7 +71,7 @@ impl MemoryBroker {
         self.with_state(|state, _| state.not_retained())
     }
 
-    pub(crate) fn options(&self) -> Options {
+    pub(crate) fn options(&self) -> MemoryBrokerOptions {
         self.with_state(|state, _| *state.options())
     }
 

@@ -6,8 +6,8 @@
 //!
 //! Without an owner, the broker has its **own limit for deliveries**. A delivery fails if the
 //! message is left (a nack), or if it is neither settled nor left for too long (stale). After
-//! [`Options::max_deliveries`] failures, the message becomes a native dead letter. A runtime also
-//! counts attempts and gives up messages, and only one place may do this. So after
+//! [`MemoryBrokerOptions::max_deliveries`] failures, the message becomes a native dead letter. A
+//! runtime also counts attempts and gives up messages, and only one place may do this. So after
 //! [`mark_subscription_owned`](bridge_core::Source::mark_subscription_owned) the broker only keeps
 //! messages and delivers them again, without limit:
 //!
@@ -24,10 +24,10 @@
 //! use std::sync::Arc;
 //!
 //! use bridge_core::{Message, Name, QoS, Sink, Source, Subscription, SystemClock};
-//! use bridge_transport_memory::{MemoryBroker, Options};
+//! use bridge_transport_memory::{MemoryBroker, MemoryBrokerOptions};
 //!
 //! # tokio::runtime::Builder::new_current_thread().enable_time().build()?.block_on(async {
-//! let broker = MemoryBroker::new(Options::default(), Arc::new(SystemClock::new()));
+//! let broker = MemoryBroker::new(MemoryBrokerOptions::default(), Arc::new(SystemClock::new()));
 //! let wanted = Subscription {
 //!     filter: "sensors/#".parse()?,
 //!     qos: QoS::AtLeastOnce,
@@ -56,7 +56,7 @@ mod state;
 
 pub use backlog::{NativeDeadLetter, SubscriptionStats, SweepResult};
 pub use broker::MemoryBroker;
-pub use options::{MemoryLimits, Options};
+pub use options::{MemoryBrokerOptions, MemoryLimits};
 pub use sink::MemorySink;
 pub use source::MemorySource;
 pub use state::MemoryPublishResult;

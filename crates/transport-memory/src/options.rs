@@ -23,7 +23,7 @@ impl MemoryLimits {
 /// The limits of a [`MemoryBroker`](crate::MemoryBroker), and when it gives up a message of a
 /// subscription without an owner.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Options {
+pub struct MemoryBrokerOptions {
     /// The limit for the messages of one subscription. When it is full, a publish is refused for
     /// now (0x97); a QoS 0 message is dropped for this subscription and counted.
     pub waiting: MemoryLimits,
@@ -41,7 +41,7 @@ pub struct Options {
     pub retained: Option<MemoryLimits>,
 }
 
-impl Default for Options {
+impl Default for MemoryBrokerOptions {
     fn default() -> Self {
         let many = MemoryLimits {
             max_entries: 10_000,

@@ -1,8 +1,8 @@
 //! The sink. Each message is answered immediately.
 
 use bridge_core::{
-    Acknowledgement, Admitted, Answer, BoxFuture, Limits, Link, LocalRefusal, Message, Name,
-    NotAdmitted, Outgoing, QoS, ReasonCode, Sink,
+    AckPacket, AdmissionError, Answer, AnswerFuture, BoxFuture, ConnectionLimits, LinkState,
+    LocalRefusal, Message, Name, Outgoing, QoS, ReasonCode, Sink,
 };
 use tokio::sync::watch;
 
@@ -17,13 +17,13 @@ use crate::state::MemoryPublishResult;
 pub struct MemorySink {
     broker: MemoryBroker,
     client: Name,
-    link: watch::Sender<Link>,
+    link: watch::Sender<LinkState>,
 }
 
 impl MemorySink {
     pub(crate) fn new(broker: MemoryBroker, client: Name) -> Self {
         let options = broker.options();
-        let limits = Limits {
+        let limits = ConnectionLimits {
             window: u16::MAX,
             maximum_packet_size: None,
             // The two steps of QoS 2 have no benefit within one process.
@@ -33,7 +33,7 @@ impl MemorySink {
         Self {
             broker,
             client,
-            link: watch::Sender::new(Link::Up {
+            link: watch::Sender::new(LinkState::Up {
                 epoch: 1,
                 after_refusal: false,
                 limits,
@@ -41,17 +41,17 @@ impl MemorySink {
         }
     }
 
-    fn offer(&self, outgoing: Message) -> Result<Answer, NotAdmitted> {
-        let Link::Up { limits, .. } = self.link() else {
-            return Err(NotAdmitted::LinkDown);
+    fn offer(&self, outgoing: Message) -> Result<Answer, AdmissionError> {
+        let LinkState::Up { limits, .. } = self.link() else {
+            return Err(AdmissionError::LinkDown);
         };
         let largest = self.broker.options().waiting.max_bytes;
         if let Some(refusal) = refused(&outgoing, limits, largest) {
-            return Err(NotAdmitted::Refused(refusal));
+            return Err(AdmissionError::Refused(refusal));
         }
         let by = match outgoing.qos {
-            QoS::AtMostOnce => Acknowledgement::Written,
-            QoS::AtLeastOnce | QoS::ExactlyOnce => Acknowledgement::PubAck,
+            QoS::AtMostOnce => AckPacket::Written,
+            QoS::AtLeastOnce | QoS::ExactlyOnce => AckPacket::PubAck,
         };
         let (code, reason_string) = match self.broker.publish(&self.client, outgoing) {
             MemoryPublishResult::To(0) => (ReasonCode::NO_MATCHING_SUBSCRIBERS, None),
@@ -70,7 +70,7 @@ impl MemorySink {
 }
 
 /// Why `outgoing` can never be published to this broker; `None` if it can.
-fn refused(outgoing: &Message, limits: Limits, max_bytes: u64) -> Option<LocalRefusal> {
+fn refused(outgoing: &Message, limits: ConnectionLimits, max_bytes: u64) -> Option<LocalRefusal> {
     let size = outgoing.size();
     if size > max_bytes {
         return Some(LocalRefusal::PacketTooLarge {
@@ -87,29 +87,29 @@ fn refused(outgoing: &Message, limits: Limits, max_bytes: u64) -> Option<LocalRe
 }
 
 impl Sink for MemorySink {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
         Box::pin(async {
             let answer = self.offer(outgoing.message)?;
-            Ok(Box::pin(std::future::ready(answer)) as Admitted)
+            Ok(Box::pin(std::future::ready(answer)) as AnswerFuture)
         })
     }
 
-    fn link(&self) -> Link {
+    fn link(&self) -> LinkState {
         *self.link.borrow()
     }
 
-    fn changed(&self, seen: Link) -> BoxFuture<'_, Link> {
+    fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         let mut link = self.link.subscribe();
         Box::pin(async move {
             // This error cannot happen: `self` owns the sender.
             link.wait_for(|now| *now != seen)
                 .await
-                .map_or(Link::Down, |now| *now)
+                .map_or(LinkState::Down, |now| *now)
         })
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        self.link.send_replace(Link::Down);
+        self.link.send_replace(LinkState::Down);
         Box::pin(async {})
     }
 }

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use bridge_core::{
-    Acknowledge, BoxFuture, Delivery, Message, NotOwned, QoS, Source, SourceState, TopicFilter,
+    Acknowledge, BoxFuture, Delivery, MarkOwnedError, Message, QoS, Source, SourceState,
+    TopicFilter,
 };
 
 use crate::MemoryBroker;
@@ -91,12 +92,14 @@ impl Source for MemorySource {
         &'a self,
         stream: &'a TopicFilter,
         group: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+    ) -> BoxFuture<'a, Result<(), MarkOwnedError>> {
         Box::pin(async move {
             let found = self
                 .broker
                 .with_state_mut(|state, _| state.own(self.consumer, stream, group));
-            found.then_some(()).ok_or(NotOwned::NoSuchSubscription)
+            found
+                .then_some(())
+                .ok_or(MarkOwnedError::NoSuchSubscription)
         })
     }
 

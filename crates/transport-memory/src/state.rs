@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{Message, Name, QoS, Quantity, Subscription, Timestamp, Topic, TopicFilter};
 
-use crate::Options;
+use crate::MemoryBrokerOptions;
 use crate::backlog::{
     Backlog, ConsumerId, DeliveredMessage, DeliveryTag, NativeDeadLetter, SubscriptionStats,
     SweepResult,
@@ -98,7 +98,7 @@ pub(crate) enum ConsumerStep {
 
 #[derive(Debug)]
 pub(crate) struct MemoryBrokerState {
-    options: Options,
+    options: MemoryBrokerOptions,
     streams: BTreeMap<SubscriptionKey, SubscriptionState>,
     attached: BTreeMap<ConsumerId, AttachedConsumer>,
     retained: BTreeMap<Topic, RetainedMessage>,
@@ -108,7 +108,7 @@ pub(crate) struct MemoryBrokerState {
 }
 
 impl MemoryBrokerState {
-    pub(crate) const fn new(options: Options) -> Self {
+    pub(crate) const fn new(options: MemoryBrokerOptions) -> Self {
         Self {
             options,
             streams: BTreeMap::new(),
@@ -120,7 +120,7 @@ impl MemoryBrokerState {
         }
     }
 
-    pub(crate) const fn options(&self) -> &Options {
+    pub(crate) const fn options(&self) -> &MemoryBrokerOptions {
         &self.options
     }
 

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Delivery, LocalRefusal, ManualClock, Message, Name, NotAdmitted, QoS, ReasonCode, Sink,
-    Source, SourceState, Subscription, Timestamp, Topic, TopicFilter,
+    AdmissionError, Answer, Delivery, LocalRefusal, ManualClock, Message, Name, QoS, ReasonCode,
+    Sink, Source, SourceState, Subscription, Timestamp, Topic, TopicFilter,
 };
 use bridge_transport_memory::{
-    MemoryBroker, MemoryLimits, MemoryPublishResult, MemorySource, Options,
+    MemoryBroker, MemoryBrokerOptions, MemoryLimits, MemoryPublishResult, MemorySource,
 };
 
 fn name(text: &str) -> Name {
@@ -34,7 +34,7 @@ fn message(topic: &str, payload: &str) -> Message {
     Message::new(Topic::parse(topic).unwrap(), payload.to_owned())
 }
 
-fn broker(options: Options) -> (MemoryBroker, Arc<ManualClock>) {
+fn broker(options: MemoryBrokerOptions) -> (MemoryBroker, Arc<ManualClock>) {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(1_000_000)));
     (MemoryBroker::new(options, clock.clone()), clock)
 }
@@ -68,7 +68,7 @@ fn publish(broker: &MemoryBroker, topic: &str, payload: &str) -> MemoryPublishRe
 
 #[tokio::test]
 async fn each_client_gets_one_copy_and_each_share_group_one() {
-    let (broker, _) = broker(Options::default());
+    let (broker, _) = broker(MemoryBrokerOptions::default());
     let both = broker.source(name("both"), &[asking("a/+"), asking("+/b")]);
     let other = broker.source(name("other"), &[asking("#")]);
     let first = broker.source(name("first"), &[asking("$share/g/a/#")]);
@@ -84,7 +84,7 @@ async fn each_client_gets_one_copy_and_each_share_group_one() {
 
 #[tokio::test]
 async fn no_local_leaves_out_what_the_client_itself_published() {
-    let (broker, _) = broker(Options::default());
+    let (broker, _) = broker(MemoryBrokerOptions::default());
     let mine = Subscription {
         no_local: true,
         ..asking("#")
@@ -106,7 +106,7 @@ async fn no_local_leaves_out_what_the_client_itself_published() {
 
 #[tokio::test]
 async fn a_source_that_waits_is_woken_by_a_publish() {
-    let (broker, _) = broker(Options::default());
+    let (broker, _) = broker(MemoryBrokerOptions::default());
     let source = broker.source(name("reader"), &[asking("#")]);
     let waiting = tokio::spawn(async move { source.next().await.map(|d| d.message.payload) });
     tokio::task::yield_now().await;
@@ -116,7 +116,7 @@ async fn a_source_that_waits_is_woken_by_a_publish() {
 
 #[tokio::test]
 async fn a_message_that_is_left_or_dropped_is_redelivered() {
-    let (broker, clock) = broker(Options::default());
+    let (broker, clock) = broker(MemoryBrokerOptions::default());
     let source = broker.source(name("reader"), &[asking("#")]);
     publish(&broker, "t", "1");
     deliver(&source).unwrap().acknowledge.leave();
@@ -133,9 +133,9 @@ async fn a_message_that_is_left_or_dropped_is_redelivered() {
 
 #[tokio::test(start_paused = true)]
 async fn without_an_owner_a_failing_message_becomes_a_native_dead_letter() {
-    let options = Options {
+    let options = MemoryBrokerOptions {
         max_deliveries: NonZeroU32::new(3).unwrap(),
-        ..Options::default()
+        ..MemoryBrokerOptions::default()
     };
     let broker = MemoryBroker::new(options, Arc::new(TokioClock::new()));
     let source = broker.source(name("reader"), &[asking("#")]);
@@ -173,7 +173,7 @@ impl bridge_core::Clock for TokioClock {
 
 #[tokio::test]
 async fn the_next_source_of_a_client_gets_the_messages_of_a_closed_one() {
-    let (broker, _) = broker(Options::default());
+    let (broker, _) = broker(MemoryBrokerOptions::default());
     let source = broker.source(name("reader"), &[asking("#")]);
     publish(&broker, "t", "1");
     publish(&broker, "t", "2");
@@ -198,9 +198,9 @@ async fn the_next_source_of_a_client_gets_the_messages_of_a_closed_one() {
 
 #[tokio::test]
 async fn the_window_limits_the_messages_in_flight() {
-    let (broker, _) = broker(Options {
+    let (broker, _) = broker(MemoryBrokerOptions {
         max_in_flight: NonZeroU16::new(2).unwrap(),
-        ..Options::default()
+        ..MemoryBrokerOptions::default()
     });
     let source = broker.source(name("reader"), &[asking("a"), asking("b")]);
     for topic in ["a", "b", "a", "b"] {
@@ -214,12 +214,12 @@ async fn the_window_limits_the_messages_in_flight() {
 
 #[tokio::test]
 async fn a_full_subscription_refuses_a_message_for_all_subscriptions() {
-    let (broker, _) = broker(Options {
+    let (broker, _) = broker(MemoryBrokerOptions {
         waiting: MemoryLimits {
             max_entries: 1,
             max_bytes: 100,
         },
-        ..Options::default()
+        ..MemoryBrokerOptions::default()
     });
     let slow = broker.source(name("slow"), &[asking("a")]);
     let other = broker.source(name("other"), &[asking("#")]);
@@ -246,16 +246,16 @@ async fn a_full_subscription_refuses_a_message_for_all_subscriptions() {
     let large = sink.publish(message("a", &"x".repeat(101)).into()).await;
     assert!(matches!(
         large.err(),
-        Some(NotAdmitted::Refused(LocalRefusal::PacketTooLarge { .. }))
+        Some(AdmissionError::Refused(LocalRefusal::PacketTooLarge { .. }))
     ));
     sink.close().await;
     let closed = sink.publish(message("a", "5").into()).await;
-    assert_eq!(closed.err(), Some(NotAdmitted::LinkDown));
+    assert_eq!(closed.err(), Some(AdmissionError::LinkDown));
 }
 
 #[tokio::test]
 async fn a_new_subscription_gets_the_retained_message_until_it_is_cleared() {
-    let (broker, _) = broker(Options::default());
+    let (broker, _) = broker(MemoryBrokerOptions::default());
     let retained = |payload: &str| {
         let mut message = message("t", payload);
         message.retain = true;
@@ -276,22 +276,22 @@ async fn a_new_subscription_gets_the_retained_message_until_it_is_cleared() {
 
 #[tokio::test]
 async fn a_broker_without_retained_messages_refuses_them() {
-    let (broker, _) = broker(Options {
+    let (broker, _) = broker(MemoryBrokerOptions {
         retained: None,
-        ..Options::default()
+        ..MemoryBrokerOptions::default()
     });
     let sink = broker.sink(name("writer"));
     let mut retained = message("t", "x");
     retained.retain = true;
     assert_eq!(
         sink.publish(retained.into()).await.err(),
-        Some(NotAdmitted::Refused(LocalRefusal::RetainUnavailable))
+        Some(AdmissionError::Refused(LocalRefusal::RetainUnavailable))
     );
 }
 
 #[tokio::test]
 async fn i19_a_mark_reaches_the_subscriptions_that_its_owner_reads_and_no_other() {
-    let (broker, _) = broker(Options::default());
+    let (broker, _) = broker(MemoryBrokerOptions::default());
     let source = broker.source(
         name("me"),
         &[asking("a/#"), asking("$share/g/a/#"), asking("b")],

@@ -15,11 +15,13 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    Link, Message, Name, QoS, Sink, Source, SourceState, Subscription, SystemClock, Topic,
+    LinkState, Message, Name, QoS, Sink, Source, SourceState, Subscription, SystemClock, Topic,
     TopicFilter,
 };
-use bridge_testkit::{Mosquitto, Publish, RawClient};
-use bridge_transport::{Address, Brokers, Endpoint, Reader, SessionConfig, Writer, WriterIdentity};
+use bridge_testkit::{Mosquitto, RawClient, RawPublish};
+use bridge_transport::{
+    Address, Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, WriterIdentity,
+};
 
 const COUNT: usize = 100_000;
 const PAYLOAD: usize = 256;
@@ -143,7 +145,7 @@ fn config(port: u16, client_id: &str, window: u16) -> SessionConfig {
 
 async fn write_raw(port: u16, window: usize) -> Cost {
     let mut client = RawClient::connect(port, "raw").await.unwrap();
-    let message = Publish::new("bench/none", vec![7; PAYLOAD]);
+    let message = RawPublish::new("bench/none", vec![7; PAYLOAD]);
     let messages = std::iter::repeat_n(message, COUNT);
     let watch = Watch::start();
     let report = client.publish_all(messages, window).await;
@@ -155,8 +157,8 @@ async fn write_raw(port: u16, window: usize) -> Cost {
 async fn write(port: u16, window: usize) -> Cost {
     let config = config(port, "session", u16::try_from(window).unwrap());
     let clock = Arc::new(SystemClock::new());
-    let writer = Writer::start(config, WriterIdentity::ClientId, clock);
-    while !writer.changed(Link::Down).await.is_up() {}
+    let writer = MqttWriter::start(config, WriterIdentity::ClientId, clock);
+    while !writer.changed(LinkState::Down).await.is_up() {}
     let watch = Watch::start();
     let message = Message::new(Topic::parse("bench/none").unwrap(), vec![7; PAYLOAD]);
     let mut answers = VecDeque::new();
@@ -180,7 +182,7 @@ async fn write(port: u16, window: usize) -> Cost {
 /// Publishes messages to a subscribed session that is not being read.
 async fn fill(port: u16) {
     let mut source = RawClient::connect(port, "source").await.unwrap();
-    let message = Publish::new("bench/read", vec![7; PAYLOAD]);
+    let message = RawPublish::new("bench/read", vec![7; PAYLOAD]);
     let messages = std::iter::repeat_n(message, COUNT);
     source
         .publish_all(messages, 500)
@@ -192,7 +194,7 @@ async fn read_raw(port: u16) -> Cost {
     let options = || {
         bridge_testkit::ClientOptions::new("raw-reader")
             .resumed(Duration::from_secs(600))
-            .with(bridge_testkit::Property::ReceiveMaximum(1000))
+            .with(bridge_testkit::RawProperty::ReceiveMaximum(1000))
     };
     let mut client = options().connect(port).await.unwrap();
     client.subscribe(&[("bench/read", 1)]).await.unwrap();
@@ -214,7 +216,7 @@ async fn read(port: u16) -> Cost {
         no_local: false,
     };
     let start = || {
-        Reader::start(
+        MqttReader::start(
             config(port, "reader", 100),
             vec![subscription.clone()],
             Arc::new(SystemClock::new()),

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
 use bridge_transport_kit::{
-    ProbeReport, Roles, Session, SessionInfo, SessionReader, SessionStats, SessionUse,
-    SessionWriter, Side, Wanted,
+    DesiredSubscriptions, ProbeReport, Roles, Session, SessionInfo, SessionReader, SessionStats,
+    SessionUse, SessionWriter, Side,
 };
 use futures_util::future::join_all;
 
 use crate::probe::probe;
-use crate::{Reader, SessionConfig, SessionKind, Writer, WriterIdentity};
+use crate::{MqttReader, MqttWriter, SessionConfig, SessionKind, WriterIdentity};
 
 /// If a session has two connections, only the writing one publishes the status.
 fn reader_config(config: &SessionConfig, roles: Roles) -> SessionConfig {
@@ -65,8 +65,8 @@ impl Session for SessionConfig {
     ) -> Option<Arc<dyn SessionReader>> {
         let (config, wanted) = (reader_config(self, usage.roles), usage.wanted.clone());
         Some(Arc::new(match permit {
-            Some(permit) => Reader::start_with_permit(config, wanted, clock, permit),
-            None => Reader::start(config, wanted, clock),
+            Some(permit) => MqttReader::start_with_permit(config, wanted, clock, permit),
+            None => MqttReader::start(config, wanted, clock),
         }))
     }
 
@@ -78,8 +78,8 @@ impl Session for SessionConfig {
     ) -> Arc<dyn SessionWriter> {
         let (config, identity) = (self.clone(), writer_identity(usage.roles));
         Arc::new(match permit {
-            Some(permit) => Writer::start_with_permit(config, identity, clock, permit),
-            None => Writer::start(config, identity, clock),
+            Some(permit) => MqttWriter::start_with_permit(config, identity, clock, permit),
+            None => MqttWriter::start(config, identity, clock),
         })
     }
 
@@ -96,13 +96,13 @@ impl Session for SessionConfig {
     }
 }
 
-impl SessionReader for Reader {
+impl SessionReader for MqttReader {
     fn stats(&self) -> SessionStats {
         Self::stats(self)
     }
 
-    fn resubscribe(&self, wanted: Wanted) -> BoxFuture<'_, ()> {
-        self.want(wanted);
+    fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {
+        self.set_subscriptions(wanted);
         Box::pin(async {
             if self.state() != SourceState::Down {
                 self.answered().await;
@@ -111,7 +111,7 @@ impl SessionReader for Reader {
     }
 }
 
-impl SessionWriter for Writer {
+impl SessionWriter for MqttWriter {
     fn stats(&self) -> SessionStats {
         Self::stats(self)
     }

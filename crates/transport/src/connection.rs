@@ -1,6 +1,6 @@
 //! One connection: transfers bytes between a socket and the state of the client.
 //!
-//! A connection has no task of its own. Its owner polls [`run`][Connection::run] while it does
+//! A connection has no task of its own. Its owner polls [`run`][MqttConnection::run] while it does
 //! other work, and learns from it why the connection has ended. Each step reads and writes many
 //! packets. While there is no room for more messages, nothing is read, but pings are still sent;
 //! the broker then only seems silent.
@@ -22,10 +22,10 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use bridge_core::{Answer, Limits, ReasonCode, Unanswered};
+use bridge_core::{Answer, ConnectionLimits, ReasonCode, Unanswered};
 use bridge_mqtt::{
-    ClientEvent, ConnAck, Connect, Decoder, KeepAliveStatus, OutputBuffer, Protocol,
-    ProtocolViolation, Publish, Ticket, Welcome,
+    AckTicket, ClientEvent, ConnAck, Connect, ConnectionParams, Decoder, KeepAliveStatus,
+    OutputBuffer, Protocol, ProtocolViolation, Publish,
 };
 use bytes::BytesMut;
 use tokio::io::AsyncWrite;
@@ -34,15 +34,15 @@ use tokio::time::{Instant, Sleep, sleep, timeout};
 use tracing::warn;
 
 use crate::dial::{SocketHandle, Stream};
-use crate::session::approach::Approach;
-use crate::session::gate::Pass;
+use crate::session::connector::BrokerConnector;
+use crate::session::gate::ConnectionPermit;
 use crate::session::reconnect::LossHint;
 use crate::session::status::StatusPublisher;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Oversized, SessionConfig};
 
 pub(crate) use disconnect_reason::DisconnectReason;
-pub(crate) use shared_client::{Line, ResponseSlot, SubscribeError, answer_of};
+pub(crate) use shared_client::{ResponseSlot, SharedClient, SubscribeError, answer_of};
 
 /// How many topic aliases a broker may use.
 const TOPIC_ALIASES: u16 = 64;
@@ -76,21 +76,21 @@ const DEADLINE_CHECK_DELAY: Duration = Duration::from_millis(250);
 
 /// Receives the messages of a connection. It is dropped when no more messages can arrive, before
 /// the publishers learn that their answers will not arrive.
-pub(crate) trait Receive: Send {
+pub(crate) trait MessageHandler: Send {
     /// Whether the connection expects messages.
     const READS: bool;
 
     /// The broker has accepted the connection. Later packets have not been handled yet.
-    fn connected(&mut self, params: &Welcome);
+    fn connected(&mut self, params: &ConnectionParams);
     /// Whether there is room for more messages. If not, `cx` is woken when there is room.
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool;
     /// A message has arrived. Without a ticket it needs no acknowledgement.
-    fn message(&mut self, publish: Publish, ticket: Option<Ticket>);
+    fn message(&mut self, publish: Publish, ticket: Option<AckTicket>);
 }
 
 /// The parameters of a new connection.
 #[derive(Debug)]
-pub(crate) struct Opening<'a> {
+pub(crate) struct ConnectOptions<'a> {
     pub(crate) client_id: &'a str,
     /// Whether the broker starts a new session.
     pub(crate) clean_start: bool,
@@ -107,15 +107,15 @@ pub(crate) struct Opening<'a> {
 pub(crate) struct ConnAckInfo {
     pub(crate) connack: ConnAck,
     /// The limits of the broker.
-    pub(crate) limits: Limits,
+    pub(crate) limits: ConnectionLimits,
     /// Receives the broker's answer to the birth message.
     pub(crate) birth: Option<oneshot::Receiver<Answer>>,
 }
 
 /// A connection to a broker. Dropping it closes the connection and tells all callers that their
 /// answers will not arrive.
-pub(crate) struct Connection<R: Receive> {
-    line: Arc<Line>,
+pub(crate) struct MqttConnection<R: MessageHandler> {
+    line: Arc<SharedClient>,
     /// `None` when no more messages can arrive.
     receive: Option<R>,
     counters: Arc<Counters>,
@@ -123,7 +123,7 @@ pub(crate) struct Connection<R: Receive> {
     stream: Stream,
     /// A second handle to the socket, for an orderly disconnect.
     shutdown_handle: Option<SocketHandle>,
-    pass: Pass,
+    pass: ConnectionPermit,
     decoder: Decoder,
     input: BytesMut,
     read_capacity: usize,
@@ -173,12 +173,12 @@ pub(crate) struct ConnectionHistory {
     pub(crate) birth_in_flight: bool,
 }
 
-impl<R: Receive> Connection<R> {
+impl<R: MessageHandler> MqttConnection<R> {
     /// Opens the socket, sends the CONNECT, and waits for the CONNACK.
     pub(crate) async fn open(
-        line: &Arc<Line>,
-        opening: Opening<'_>,
-        connector: &mut Approach,
+        line: &Arc<SharedClient>,
+        opening: ConnectOptions<'_>,
+        connector: &mut BrokerConnector,
         receive: R,
     ) -> Result<(Self, ConnAckInfo), DisconnectReason> {
         let began = Instant::now();
@@ -479,7 +479,7 @@ impl<R: Receive> Connection<R> {
     }
 }
 
-impl<R: Receive> Drop for Connection<R> {
+impl<R: MessageHandler> Drop for MqttConnection<R> {
     fn drop(&mut self) {
         let unconfirmed = self.line.lock().unconfirmed_qos0();
         if unconfirmed > 0 {

@@ -12,7 +12,7 @@ use std::time::Duration;
 use bridge_net::dial::{self, Deadline, DialError, Resolver, Steps};
 
 use crate::keys::Keys;
-use crate::session::gate::Pass;
+use crate::session::gate::ConnectionPermit;
 use crate::{Endpoint, Network, Place};
 
 use socket::Socket;
@@ -29,7 +29,7 @@ pub(crate) struct DialOptions {
     /// The largest MQTT packet that is accepted.
     pub(crate) max_packet_size: u32,
     /// Must permit each write.
-    pub(crate) pass: Pass,
+    pub(crate) pass: ConnectionPermit,
     /// The network that opens the socket.
     pub(crate) network: Network,
     /// Records the steps and their durations.

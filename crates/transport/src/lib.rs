@@ -1,6 +1,6 @@
 //! MQTT sessions: connect, subscribe, publish and report the answers, acknowledge in order.
 //!
-//! A [`Reader`] is a [`Source`](bridge_core::Source), a [`Writer`] is a
+//! A [`MqttReader`] is a [`Source`](bridge_core::Source), a [`MqttWriter`] is a
 //! [`Sink`](bridge_core::Sink). Each has one connection and reconnects whenever it is lost. A
 //! session that both receives and publishes has one of each, with two client ids.
 //!
@@ -27,9 +27,9 @@
 //! ```no_run
 //! # use std::sync::Arc;
 //! # use bridge_core::{Answer, Message, Sink, SystemClock, Topic};
-//! # use bridge_transport::{SessionConfig, Writer, WriterIdentity};
+//! # use bridge_transport::{SessionConfig, MqttWriter, WriterIdentity};
 //! # async fn publish(config: SessionConfig) -> Result<(), Box<dyn std::error::Error>> {
-//! let writer = Writer::start(config, WriterIdentity::ClientId, Arc::new(SystemClock::new()));
+//! let writer = MqttWriter::start(config, WriterIdentity::ClientId, Arc::new(SystemClock::new()));
 //! let link = writer.changed(writer.link()).await;
 //! assert!(link.is_up());
 //! let message = Message::new(Topic::parse("sensors/boiler/1")?, "21.5");
@@ -58,14 +58,14 @@ mod stats;
 mod trial;
 mod writer;
 
-pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
+pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_net::keys::certificate_unusable;
-pub use bridge_transport_kit::{BrokerLimits, SessionStats, Wanted};
+pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionStats};
 pub use config::{
     Address, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint, HttpProxy, Network,
     Oversized, Password, Place, QosUnavailable, RetainUnavailable, Secret, SessionConfig,
     SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
-pub use reader::{DowngradedSubscription, Reader, ReaderTuning, RefusedSubscription};
+pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};
 pub use trial::Trial;
-pub use writer::{Writer, WriterIdentity};
+pub use writer::{MqttWriter, WriterIdentity};

@@ -1,6 +1,6 @@
 //! The state of a link, which many tasks can watch.
 
-use bridge_core::Link;
+use bridge_core::LinkState;
 use tokio::sync::watch;
 
 /// A value that one task sets and other tasks watch.
@@ -41,4 +41,4 @@ impl<T: Copy + PartialEq> Observable<T> {
 }
 
 /// The watchable state of a link.
-pub(crate) type LinkWatch = Observable<Link>;
+pub(crate) type LinkWatch = Observable<LinkState>;

@@ -7,13 +7,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Clock, Message, NotAdmitted, Outgoing, QoS, Sink as _, Source as _, Subscription,
+    AdmissionError, Answer, Clock, Message, Outgoing, QoS, Sink as _, Source as _, Subscription,
     SystemClock, Topic, TopicFilter,
 };
 use bridge_transport_kit::{ProbeReport, SessionUse};
 use tokio::time::timeout;
 
-use crate::{Brokers, Endpoint, Reader, SessionConfig, SessionKind, Trial, Writer, WriterIdentity};
+use crate::{
+    Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, SessionKind, Trial, WriterIdentity,
+};
 
 /// How long the broker may take to answer to the subscriptions, and to each test message.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -71,7 +73,7 @@ async fn publish_to(
     topics: Vec<Topic>,
     clock: Arc<dyn Clock>,
 ) -> Vec<(String, Option<String>)> {
-    let writer = Writer::start(test_session, WriterIdentity::ClientId, clock);
+    let writer = MqttWriter::start(test_session, WriterIdentity::ClientId, clock);
     let mut answers = Vec::new();
     for topic in topics {
         let answer = timeout(TIMEOUT, why_not_accepted(&writer, topic.clone())).await;
@@ -82,7 +84,7 @@ async fn publish_to(
     answers
 }
 
-async fn why_not_accepted(writer: &Writer, topic: Topic) -> Option<String> {
+async fn why_not_accepted(writer: &MqttWriter, topic: Topic) -> Option<String> {
     while !writer.link().is_up() {
         writer.changed(writer.link()).await;
     }
@@ -92,8 +94,8 @@ async fn why_not_accepted(writer: &Writer, topic: Topic) -> Option<String> {
             Answer::Answered { code, .. } => Some(code.to_string()),
             _ => Some("the broker closed the connection because of it".to_owned()),
         },
-        Err(NotAdmitted::LinkDown) => Some("the connection ended".to_owned()),
-        Err(NotAdmitted::Refused(reason)) => Some(reason.to_string()),
+        Err(AdmissionError::LinkDown) => Some("the connection ended".to_owned()),
+        Err(AdmissionError::Refused(reason)) => Some(reason.to_string()),
     }
 }
 
@@ -118,7 +120,7 @@ async fn subscribe(
         qos: QoS::AtMostOnce,
         no_local: false,
     }));
-    let reader = Reader::start(test_session, subscriptions, clock.clone());
+    let reader = MqttReader::start(test_session, subscriptions, clock.clone());
     let answered = timeout(TIMEOUT, reader.answered()).await.is_ok();
     let version = async {
         loop {

@@ -19,16 +19,16 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BoxFuture, Clock, Delivery, Outage, Permit, Remainder, Source, SourceState,
-    TopicFilter,
+    Backoff, BoxFuture, Clock, Delivery, Outage, Permit, Source, SourceState, TopicFilter,
+    UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
-use bridge_transport_kit::Wanted;
+use bridge_transport_kit::DesiredSubscriptions;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until};
 use tokio_util::sync::CancellationToken;
 
-use crate::connection::Line;
+use crate::connection::SharedClient;
 use crate::link::Observable;
 use crate::session::lifecycle::SessionLifecycle;
 use crate::session::task::SessionTask;
@@ -75,7 +75,7 @@ impl Default for ReaderTuning {
 ///
 /// A reader connects and reconnects by itself. When it is dropped, it stops without a DISCONNECT.
 #[derive(Debug)]
-pub struct Reader {
+pub struct MqttReader {
     shared: Arc<ReaderShared>,
     task: SessionTask,
 }
@@ -83,9 +83,9 @@ pub struct Reader {
 #[derive(Debug)]
 struct ReaderShared {
     config: Arc<SessionConfig>,
-    wanted: watch::Sender<Arc<Wanted>>,
+    wanted: watch::Sender<Arc<DesiredSubscriptions>>,
     /// The latest subscriptions that the broker has completely answered.
-    answered: watch::Sender<Arc<Wanted>>,
+    answered: watch::Sender<Arc<DesiredSubscriptions>>,
     /// Whether the session has a shared subscription.
     shares: Arc<AtomicBool>,
     tuning: ReaderTuning,
@@ -104,27 +104,31 @@ struct ReaderShared {
     reconnecting: Notify,
 }
 
-impl Reader {
+impl MqttReader {
     /// Starts connecting and subscribing. Must be called within a tokio runtime.
-    pub fn start(config: SessionConfig, wanted: impl Into<Wanted>, clock: Arc<dyn Clock>) -> Self {
+    pub fn start(
+        config: SessionConfig,
+        wanted: impl Into<DesiredSubscriptions>,
+        clock: Arc<dyn Clock>,
+    ) -> Self {
         Self::start_tuned(config, wanted, clock, ReaderTuning::default())
     }
 
-    /// Like [`Reader::start`], with other delays.
+    /// Like [`MqttReader::start`], with other delays.
     pub fn start_tuned(
         config: SessionConfig,
-        wanted: impl Into<Wanted>,
+        wanted: impl Into<DesiredSubscriptions>,
         clock: Arc<dyn Clock>,
         tuning: ReaderTuning,
     ) -> Self {
         Self::begin(config, wanted.into(), clock, tuning, None)
     }
 
-    /// Like [`Reader::start`], for an exclusive session, which only connects while `permit` permits
-    /// it. Permit and reader must use the same clock.
+    /// Like [`MqttReader::start`], for an exclusive session, which only connects while `permit`
+    /// permits it. Permit and reader must use the same clock.
     pub fn start_with_permit(
         config: SessionConfig,
-        wanted: impl Into<Wanted>,
+        wanted: impl Into<DesiredSubscriptions>,
         clock: Arc<dyn Clock>,
         permit: Arc<dyn Permit>,
     ) -> Self {
@@ -134,7 +138,7 @@ impl Reader {
 
     fn begin(
         config: SessionConfig,
-        wanted: Wanted,
+        wanted: DesiredSubscriptions,
         clock: Arc<dyn Clock>,
         tuning: ReaderTuning,
         permit: Option<Arc<dyn Permit>>,
@@ -142,7 +146,7 @@ impl Reader {
         let config = Arc::new(config);
         let counters = Arc::new(Counters::default());
         let takes_part = Arc::new(AtomicBool::new(wanted.shares()));
-        let line = Arc::new(Line::reading(&config, Arc::clone(&clock)));
+        let line = Arc::new(SharedClient::reading(&config, Arc::clone(&clock)));
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
             config.client_id.clone(),
@@ -189,7 +193,7 @@ impl Reader {
 
     /// Changes the subscriptions without a reconnect: subscribes to new filters, and unsubscribes
     /// from those that are no longer wanted.
-    pub fn want(&self, wanted: Wanted) {
+    pub fn set_subscriptions(&self, wanted: DesiredSubscriptions) {
         let shares = wanted.shares();
         self.shared.shares.store(shares, Ordering::Relaxed);
         self.shared.wanted.send_if_modified(|current| {
@@ -237,7 +241,7 @@ impl Reader {
 
 // === impl Source for Reader ===
 
-impl Source for Reader {
+impl Source for MqttReader {
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         Box::pin(self.shared.inbox.next())
     }
@@ -266,12 +270,12 @@ impl Source for Reader {
     }
 
     /// If the broker keeps the session, there is nothing to do.
-    fn wind_down(&self) -> Remainder {
+    fn begin_drain(&self) -> UnsettledMessages {
         if self.shared.session_expiry().is_some() {
-            return Remainder::Kept;
+            return UnsettledMessages::Kept;
         }
         self.shared.draining.cancel();
-        Remainder::Lost
+        UnsettledMessages::Lost
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
@@ -290,7 +294,7 @@ impl ReaderShared {
         }
     }
 
-    fn is_wanted(&self, wanted: &Arc<Wanted>) -> bool {
+    fn is_wanted(&self, wanted: &Arc<DesiredSubscriptions>) -> bool {
         Arc::ptr_eq(wanted, &self.wanted.borrow())
     }
 
@@ -380,7 +384,7 @@ impl SessionRole for ReaderRole {
                     return CloseReason::Useless(disconnect_reason);
                 }
             }
-            drain::wind_down(shared, broker.connack, Duration::MAX).await;
+            drain::drain_session(shared, broker.connack, Duration::MAX).await;
             shared.inbox.close();
             std::future::pending().await
         };

@@ -9,7 +9,7 @@
 //!
 //! A [`SessionRole`] contains the differences between receiving and publishing.
 
-pub(crate) mod approach;
+pub(crate) mod connector;
 mod failover;
 pub(crate) mod gate;
 pub(crate) mod lifecycle;
@@ -22,18 +22,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Clock, Limits, Permit, ReasonCode};
+use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode};
 use bridge_mqtt::ConnAck;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use self::approach::{Approach, ReconnectCause};
-use self::gate::Gate;
+use self::connector::{BrokerConnector, ReconnectCause};
+use self::gate::PermitGate;
 use self::lifecycle::SessionLifecycle;
 use self::reconnect::LossHint;
 use crate::connection::{
-    ConnAckInfo, Connection, ConnectionHistory, DisconnectReason, Line, Opening, Receive, WITH_WILL,
+    ConnAckInfo, ConnectOptions, ConnectionHistory, DisconnectReason, MessageHandler,
+    MqttConnection, SharedClient, WITH_WILL,
 };
 use crate::stats::Counters;
 use crate::{Endpoint, SessionConfig};
@@ -47,7 +48,7 @@ const IN_FLIGHT_TIMEOUT_AT_CLOSE: Duration = Duration::from_secs(2);
 /// The differences between a side that receives and a side that publishes.
 pub(crate) trait SessionRole: Send + Sync {
     /// Receives the messages of a connection.
-    type Receive: Receive;
+    type Receive: MessageHandler;
 
     /// How many seconds the broker keeps the session, and whether the next connection resumes it.
     /// `follows` says that no other client can have used the session since the last connection.
@@ -101,7 +102,7 @@ pub(crate) struct ConnectedBroker<'a> {
     /// The CONNACK.
     pub(crate) connack: &'a ConnAck,
     /// The limits of the broker.
-    pub(crate) limits: Limits,
+    pub(crate) limits: ConnectionLimits,
     /// The free places in the window.
     pub(crate) window_permits: &'a Arc<Semaphore>,
     /// The number of this connection within the session.
@@ -128,10 +129,10 @@ pub(crate) enum CloseReason {
 #[derive(Debug)]
 pub(crate) struct MqttSession {
     config: Arc<SessionConfig>,
-    line: Arc<Line>,
+    line: Arc<SharedClient>,
     lifecycle: SessionLifecycle,
-    connector: Approach,
-    gate: Gate,
+    connector: BrokerConnector,
+    gate: PermitGate,
     /// The broker of the last connection, as long as no other client can have used the session
     /// since.
     last_broker: Option<Endpoint>,
@@ -140,7 +141,7 @@ pub(crate) struct MqttSession {
 
 impl MqttSession {
     pub(crate) fn new(
-        line: Arc<Line>,
+        line: Arc<SharedClient>,
         lifecycle: SessionLifecycle,
         clock: Arc<dyn Clock>,
         counters: Arc<Counters>,
@@ -150,8 +151,8 @@ impl MqttSession {
         let exclusive = permit.as_ref().is_some_and(|permit| permit.is_exclusive());
         let lifecycle = lifecycle.exclusive(exclusive);
         Self {
-            gate: Gate::new(config.name.clone(), role, permit, Arc::clone(&clock)),
-            connector: Approach::new(Arc::clone(&config), role, clock, counters),
+            gate: PermitGate::new(config.name.clone(), role, permit, Arc::clone(&clock)),
+            connector: BrokerConnector::new(Arc::clone(&config), role, clock, counters),
             config,
             line,
             lifecycle,
@@ -208,25 +209,25 @@ impl MqttSession {
     async fn open<S: SessionRole>(
         &mut self,
         side: &S,
-    ) -> Result<(Connection<S::Receive>, ConnAckInfo), DisconnectReason> {
+    ) -> Result<(MqttConnection<S::Receive>, ConnAckInfo), DisconnectReason> {
         side.ready().await;
         let follows = self.last_broker.as_ref() == Some(self.connector.endpoint());
         let (session_expiry, resumes) = side.session_expiry(follows);
-        let opening = Opening {
+        let opening = ConnectOptions {
             client_id: self.lifecycle.client_id(),
             clean_start: !resumes,
             session_expiry,
             follows,
             status: self.lifecycle.status(),
         };
-        Connection::open(&self.line, opening, &mut self.connector, side.receive()).await
+        MqttConnection::open(&self.line, opening, &mut self.connector, side.receive()).await
     }
 
     /// Uses a connection until it has ended.
     async fn run_connection<S: SessionRole>(
         &mut self,
         side: &S,
-        mut connection: Connection<S::Receive>,
+        mut connection: MqttConnection<S::Receive>,
         connack_info: ConnAckInfo,
         cancel: &CancellationToken,
     ) -> (DisconnectReason, ConnectionHistory) {

@@ -6,12 +6,12 @@ use std::task::Context;
 use std::time::Duration;
 
 use bridge_core::{Clock, ReasonCode};
-use bridge_mqtt::{Publish, Ticket, Welcome};
+use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use bridge_transport_kit::BrokerLimits;
 
 use crate::SessionConfig;
-use crate::connection::{Connection, Line, Opening, Receive};
-use crate::session::approach::Approach;
+use crate::connection::{ConnectOptions, MessageHandler, MqttConnection, SharedClient};
+use crate::session::connector::BrokerConnector;
 use crate::stats::Counters;
 
 /// The result of connecting once.
@@ -26,16 +26,16 @@ pub struct Trial {
 /// The connection subscribes to nothing, so no message arrives.
 struct NoMessages;
 
-impl Receive for NoMessages {
+impl MessageHandler for NoMessages {
     const READS: bool = false;
 
-    fn connected(&mut self, _: &Welcome) {}
+    fn connected(&mut self, _: &ConnectionParams) {}
 
     fn has_room(&mut self, _: &mut Context<'_>) -> bool {
         true
     }
 
-    fn message(&mut self, _: Publish, _: Option<Ticket>) {}
+    fn message(&mut self, _: Publish, _: Option<AckTicket>) {}
 }
 
 impl Trial {
@@ -43,11 +43,11 @@ impl Trial {
     /// session.
     pub async fn run(config: SessionConfig, clock: Arc<dyn Clock>) -> Self {
         let config = Arc::new(config);
-        let line = Arc::new(Line::writing(&config, Arc::clone(&clock)));
+        let line = Arc::new(SharedClient::writing(&config, Arc::clone(&clock)));
         let counters = Arc::new(Counters::default());
         let mut approach =
-            Approach::new(Arc::clone(&config), "trial", Arc::clone(&clock), counters);
-        let opening = Opening {
+            BrokerConnector::new(Arc::clone(&config), "trial", Arc::clone(&clock), counters);
+        let opening = ConnectOptions {
             client_id: &config.client_id,
             clean_start: true,
             session_expiry: 0,
@@ -55,7 +55,7 @@ impl Trial {
             status: None,
         };
         let began = clock.monotonic();
-        let opened = Connection::open(&line, opening, &mut approach, NoMessages).await;
+        let opened = MqttConnection::open(&line, opening, &mut approach, NoMessages).await;
         let mut steps = approach.steps().taken();
         let result = match opened {
             Ok((connection, greeting)) => {

@@ -12,11 +12,13 @@ mod publish_handle;
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bridge_core::{Admitted, BoxFuture, Clock, Link, NotAdmitted, Outage, Outgoing, Permit, Sink};
-use bridge_mqtt::{Publish, Ticket, Welcome};
+use bridge_core::{
+    AdmissionError, AnswerFuture, BoxFuture, Clock, LinkState, Outage, Outgoing, Permit, Sink,
+};
+use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use std::task::Context;
 
-use crate::connection::{Line, Receive};
+use crate::connection::{MessageHandler, SharedClient};
 use crate::link::LinkWatch;
 use crate::session::lifecycle::SessionLifecycle;
 use crate::session::task::SessionTask;
@@ -35,8 +37,8 @@ const SESSION_EXPIRY: u32 = 300;
 pub enum WriterIdentity {
     /// [`SessionConfig::client_id`]: the session only publishes.
     ClientId,
-    /// [`SessionConfig::publisher_client_id`]: a [`Reader`](crate::Reader) uses the other client
-    /// id.
+    /// [`SessionConfig::publisher_client_id`]: a [`MqttReader`](crate::MqttReader) uses the other
+    /// client id.
     PublisherClientId,
 }
 
@@ -44,7 +46,7 @@ pub enum WriterIdentity {
 ///
 /// A writer connects and reconnects by itself. When it is dropped, it stops without a DISCONNECT.
 #[derive(Debug)]
-pub struct Writer {
+pub struct MqttWriter {
     shared: Arc<WriterShared>,
     task: SessionTask,
 }
@@ -53,20 +55,20 @@ pub struct Writer {
 struct WriterShared {
     config: Arc<SessionConfig>,
     counters: Arc<Counters>,
-    line: Arc<Line>,
+    line: Arc<SharedClient>,
     link: LinkWatch,
     /// Publishes on the current connection; `None` without a connection.
     publish_handle: Mutex<Option<Arc<PublishHandle>>>,
 }
 
-impl Writer {
+impl MqttWriter {
     /// Starts connecting. Must be called within a tokio runtime.
     pub fn start(config: SessionConfig, identity: WriterIdentity, clock: Arc<dyn Clock>) -> Self {
         Self::begin(config, identity, clock, None)
     }
 
-    /// Like [`Writer::start`], for a session that only connects while `permit` permits it. Permit
-    /// and writer must use the same clock.
+    /// Like [`MqttWriter::start`], for a session that only connects while `permit` permits it.
+    /// Permit and writer must use the same clock.
     pub fn start_with_permit(
         config: SessionConfig,
         identity: WriterIdentity,
@@ -88,7 +90,7 @@ impl Writer {
             WriterIdentity::ClientId => config.client_id.clone(),
             WriterIdentity::PublisherClientId => config.publisher_client_id.clone(),
         };
-        let line = Arc::new(Line::writing(&config, Arc::clone(&clock)));
+        let line = Arc::new(SharedClient::writing(&config, Arc::clone(&clock)));
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
             client_id,
@@ -107,7 +109,7 @@ impl Writer {
             config,
             counters,
             line,
-            link: LinkWatch::new(Link::Down),
+            link: LinkWatch::new(LinkState::Down),
             publish_handle: Mutex::default(),
         });
         let side = WriterRole(Arc::clone(&shared));
@@ -131,15 +133,18 @@ impl Writer {
 
 // === impl Sink for Writer ===
 
-impl Sink for Writer {
-    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
+impl Sink for MqttWriter {
+    fn publish(&self, outgoing: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
         Box::pin(async move {
-            let publish_handle = self.shared.publish_handle().ok_or(NotAdmitted::LinkDown)?;
+            let publish_handle = self
+                .shared
+                .publish_handle()
+                .ok_or(AdmissionError::LinkDown)?;
             publish_handle.publish(&self.shared, outgoing.message).await
         })
     }
 
-    fn link(&self) -> Link {
+    fn link(&self) -> LinkState {
         self.shared.link.get()
     }
 
@@ -147,11 +152,11 @@ impl Sink for Writer {
         self.shared.counters.outage()
     }
 
-    fn hurry(&self) {
+    fn reconnect_now(&self) {
         self.shared.line.reconnect_now.notify_waiters();
     }
 
-    fn changed(&self, seen: Link) -> BoxFuture<'_, Link> {
+    fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(self.shared.link.changed(seen))
     }
 
@@ -204,7 +209,7 @@ impl SessionRole for WriterRole {
         let Self(shared) = self;
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));
-        shared.link.set(Link::Up {
+        shared.link.set(LinkState::Up {
             epoch: broker.epoch,
             after_refusal: broker.after_refusal,
             limits: broker.limits,
@@ -217,7 +222,7 @@ impl SessionRole for WriterRole {
         if let Some(publish_handle) = shared.publish_handle() {
             publish_handle.close();
         }
-        shared.link.set(Link::Down);
+        shared.link.set(LinkState::Down);
     }
 
     async fn settled(&self) {
@@ -230,17 +235,17 @@ impl SessionRole for WriterRole {
 /// The receiver of a connection that publishes. It is dropped when the connection has ended.
 struct WriterHandler(Arc<WriterShared>);
 
-impl Receive for WriterHandler {
+impl MessageHandler for WriterHandler {
     const READS: bool = false;
 
-    fn connected(&mut self, _: &Welcome) {}
+    fn connected(&mut self, _: &ConnectionParams) {}
 
     fn has_room(&mut self, _: &mut Context<'_>) -> bool {
         true
     }
 
     /// Counts an unexpected message: the session has no subscriptions here.
-    fn message(&mut self, _: Publish, _: Option<Ticket>) {
+    fn message(&mut self, _: Publish, _: Option<AckTicket>) {
         self.0.counters.odd_packets.add(1);
     }
 }
@@ -250,6 +255,6 @@ impl Drop for WriterHandler {
     fn drop(&mut self) {
         let Self(shared) = self;
         shared.set(None);
-        shared.link.set(Link::Down);
+        shared.link.set(LinkState::Down);
     }
 }

@@ -8,7 +8,9 @@ use bridge_core::{
     Clock, Name, QoS, Sink, Source, SourceState, Subscription, SystemClock, TopicFilter,
 };
 use bridge_testkit::{Mosquitto, resident_kib, wait_until};
-use bridge_transport::{Address, Brokers, Endpoint, Reader, SessionConfig, Writer, WriterIdentity};
+use bridge_transport::{
+    Address, Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, WriterIdentity,
+};
 
 const SESSIONS: u64 = 50;
 /// The memory limit for each session. Reserved room for 65,535 answers would need 18 MiB.
@@ -33,8 +35,8 @@ async fn fifty_sessions_that_wait_cost_less_than_a_mebibyte_each() {
             qos: QoS::AtLeastOnce,
             no_local: false,
         };
-        let reader = Reader::start(config.clone(), vec![subscription], Arc::clone(&clock));
-        let writer = Writer::start(
+        let reader = MqttReader::start(config.clone(), vec![subscription], Arc::clone(&clock));
+        let writer = MqttWriter::start(
             config,
             WriterIdentity::PublisherClientId,
             Arc::clone(&clock),

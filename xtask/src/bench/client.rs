@@ -5,8 +5,8 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
-use bridge_testkit::codec::Frame;
-use bridge_testkit::{Connect, Packet, Protocol, Subscribe};
+use bridge_testkit::codec::RawFrame;
+use bridge_testkit::{ProtocolLevel, RawConnect, RawPacket, RawSubscribe};
 use rustix::event::PollFlags;
 
 use super::load::FILTER;
@@ -15,32 +15,32 @@ use super::load::FILTER;
 const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Connects to a port of 127.0.0.1.
-pub(super) fn connect(port: u16, connect: Connect) -> Result<TcpStream> {
+pub(super) fn connect(port: u16, connect: RawConnect) -> Result<TcpStream> {
     let socket = TcpStream::connect(("127.0.0.1", port))?;
     socket.set_nodelay(true)?;
     socket.set_read_timeout(Some(PATIENCE))?;
     let protocol = connect.protocol;
-    match ask(&socket, &Packet::Connect(connect), protocol)? {
-        Packet::ConnAck(answer) if answer.code == 0 => Ok(socket),
+    match ask(&socket, &RawPacket::Connect(connect), protocol)? {
+        RawPacket::ConnAck(answer) if answer.code == 0 => Ok(socket),
         other => bail!("a broker does not accept a client: {other:?}"),
     }
 }
 
 /// Subscribes to all messages of the benchmark, with QoS 1.
-pub(super) fn subscribe(socket: &TcpStream, protocol: Protocol) -> Result<()> {
-    let subscribe = Packet::Subscribe(Subscribe {
+pub(super) fn subscribe(socket: &TcpStream, protocol: ProtocolLevel) -> Result<()> {
+    let subscribe = RawPacket::Subscribe(RawSubscribe {
         id: 1,
         filters: vec![(FILTER.to_owned(), 1)],
-        ..Subscribe::default()
+        ..RawSubscribe::default()
     });
     match ask(socket, &subscribe, protocol)? {
-        Packet::SubAck(answer) if answer.codes == [1] => Ok(()),
+        RawPacket::SubAck(answer) if answer.codes == [1] => Ok(()),
         other => bail!("a broker does not grant a subscription: {other:?}"),
     }
 }
 
 /// Sends a packet and reads its answer. Does not read more than the answer.
-fn ask(mut socket: &TcpStream, packet: &Packet, protocol: Protocol) -> Result<Packet> {
+fn ask(mut socket: &TcpStream, packet: &RawPacket, protocol: ProtocolLevel) -> Result<RawPacket> {
     socket.write_all(&packet.encode_as(protocol))?;
     let mut header = [0; 2];
     socket.read_exact(&mut header)?;
@@ -49,7 +49,7 @@ fn ask(mut socket: &TcpStream, packet: &Packet, protocol: Protocol) -> Result<Pa
     let mut body = vec![0; length.into()];
     socket.read_exact(&mut body)?;
     let body = body.into();
-    Ok(Packet::decode_as(Frame { first, body }, protocol)?)
+    Ok(RawPacket::decode_as(RawFrame { first, body }, protocol)?)
 }
 
 /// The flags for `poll`: whether to wait for bytes to read, and for room to write.

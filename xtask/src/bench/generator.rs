@@ -9,7 +9,7 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use bridge_testkit::{Connect, Mosquitto, Protocol, Publish, RawClient};
+use bridge_testkit::{Mosquitto, ProtocolLevel, RawClient, RawConnect, RawPublish};
 use rustix::event::{PollFd, Timespec, poll};
 use rustix::io::retry_on_intr;
 
@@ -57,22 +57,22 @@ impl Generator {
         let client = |port, client_id: &str| {
             connect(
                 port,
-                Connect {
-                    protocol: Protocol::V311,
+                RawConnect {
+                    protocol: ProtocolLevel::V311,
                     client_id: client_id.to_owned(),
                     clean_start: true,
-                    ..Connect::default()
+                    ..RawConnect::default()
                 },
             )
         };
         let publisher = client(source.port(), "bench-publisher")?;
         let receiver = client(destination.port(), "bench-receiver")?;
-        subscribe(&receiver, Protocol::V311)?;
+        subscribe(&receiver, ProtocolLevel::V311)?;
         for socket in [&publisher, &receiver] {
             socket.set_nonblocking(true)?;
         }
         let mut head = Vec::new();
-        Publish::new(TOPIC, vec![0; load.payload]).put_as(&mut head, Protocol::V311);
+        RawPublish::new(TOPIC, vec![0; load.payload]).put_as(&mut head, ProtocolLevel::V311);
         head.truncate(head.len() - load.payload - 2);
         Ok(Self {
             publisher,
@@ -181,7 +181,7 @@ async fn until_open(source: &Mosquitto, destination: &Mosquitto, delay: Duration
     receiver.subscribe(&[(TOPIC, 1)]).await?;
     let began = Instant::now();
     loop {
-        publisher.publish(Publish::new(TOPIC, "probe")).await?;
+        publisher.publish(RawPublish::new(TOPIC, "probe")).await?;
         match receiver.recv(PROBE).await {
             Ok(_) => break,
             Err(error) if error.kind() == io::ErrorKind::TimedOut => {}

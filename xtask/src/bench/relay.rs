@@ -7,7 +7,7 @@
 use std::collections::VecDeque;
 
 use anyhow::{Context, Result, bail, ensure};
-use bridge_testkit::{Connect, Property, Protocol};
+use bridge_testkit::{ProtocolLevel, RawConnect, RawProperty};
 use clap::Args;
 use rustix::event::{PollFd, Timespec, poll};
 use rustix::io::retry_on_intr;
@@ -40,17 +40,17 @@ pub(super) fn run(args: &RelayArgs) -> Result<()> {
     let client = |port, client_id: &str| {
         connect(
             port,
-            Connect {
+            RawConnect {
                 client_id: client_id.to_owned(),
                 clean_start: true,
-                properties: vec![Property::ReceiveMaximum(args.window)],
-                ..Connect::default()
+                properties: vec![RawProperty::ReceiveMaximum(args.window)],
+                ..RawConnect::default()
             },
         )
     };
     let destination = client(args.destination, "relay-destination")?;
     let source = client(args.source, "relay-source")?;
-    subscribe(&source, Protocol::V5)?;
+    subscribe(&source, ProtocolLevel::V5)?;
     for socket in [&source, &destination] {
         socket.set_nonblocking(true)?;
     }

@@ -9,8 +9,8 @@ use anyhow::Context as _;
 use bridge_config::Config;
 use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, Offline};
-use bridge_queue::{Holder, Journal, OpenError, ReadOnlyStore, Snapshot};
-use bridge_runtime::{AtRest, Trail};
+use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
+use bridge_runtime::{OfflineRuntime, Trail};
 use bridge_service::{TRAIL, TrackedClock};
 
 use super::admin::{AdminClient, block_on};
@@ -55,9 +55,9 @@ pub(crate) fn read<T>(
     command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     let snapshot = match config.and_then(|config| config.shared_queue.as_ref()) {
-        None => Snapshot::of(folder)?,
+        None => JournalSnapshot::of(folder)?,
         // There may be only the trail.
-        Some(_) => Snapshot::of_any(folder)?,
+        Some(_) => JournalSnapshot::of_any(folder)?,
     };
     let status = FolderStatus::of(&snapshot);
     output::eprint(status.damage_warning())?;
@@ -105,10 +105,10 @@ pub(crate) fn write<T>(
 }
 
 /// A snapshot of the journal, for commands that show what the admin API does not have.
-pub(crate) fn snapshot(args: &DataDirArgs) -> anyhow::Result<Snapshot> {
+pub(crate) fn snapshot(args: &DataDirArgs) -> anyhow::Result<JournalSnapshot> {
     Ok(match &args.data_dir {
-        Some(folder) => Snapshot::of(folder)?,
-        None => Snapshot::of(&require_journal(args.config.load()?)?.data_dir)?,
+        Some(folder) => JournalSnapshot::of(folder)?,
+        None => JournalSnapshot::of(&require_journal(args.config.load()?)?.data_dir)?,
     })
 }
 
@@ -118,9 +118,9 @@ impl LocalServer<'_> {
         command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
     ) -> anyhow::Result<T> {
         let holder = self.snapshot.as_ref().map(|status| &status.holder);
-        let is_written = holder.is_some_and(|holder| !matches!(holder, Holder::Nobody));
+        let is_written = holder.is_some_and(|holder| !matches!(holder, LockHolder::Nobody));
         let trail = Trail::reading(&self.folder.join(TRAIL), is_written);
-        let at_rest = AtRest::over(
+        let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,
             self.clock.clone(),
@@ -150,7 +150,7 @@ impl LocalServer<'_> {
 /// Refuses a configuration whose messages wait in a database, unless there still is a journal.
 fn require_journal(config: Config) -> Result<Config, Failure> {
     match &config.shared_queue {
-        Some(queue) if !Snapshot::exists(&config.data_dir) => Err(Failure::InDatabase {
+        Some(queue) if !JournalSnapshot::exists(&config.data_dir) => Err(Failure::InDatabase {
             database: queue.database.to_string(),
         }),
         _ => Ok(config),

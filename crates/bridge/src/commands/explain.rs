@@ -341,7 +341,7 @@ fn catch_up(binding: &BindingSpec) -> Option<String> {
 
 impl<'a> RouteMatch<'a> {
     fn of(route: &'a RouteSpec, topic: &Topic) -> Option<Self> {
-        if !route.takes(topic) {
+        if !route.matches(topic) {
             return None;
         }
         let filters: Vec<String> = route

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use bridge_config::Paint;
 use bridge_core::View;
-use bridge_queue::{Damage, Inspection, Snapshot, Unreadable, Verification, ViewInfo};
+use bridge_queue::{CorruptEntry, Damage, Inspection, JournalSnapshot, Verification, ViewInfo};
 use clap::Subcommand;
 use serde_json::{Value, json};
 
@@ -49,7 +49,7 @@ pub(super) fn run(command: &JournalCommand) -> anyhow::Result<ExitCode> {
     }
 }
 
-fn render(snapshot: &Snapshot, paint: Paint) -> Text {
+fn render(snapshot: &JournalSnapshot, paint: Paint) -> Text {
     let inspection = snapshot.inspection();
     let mut out = FolderStatus::of(snapshot).header();
     heading(&mut out, paint, "segments");
@@ -143,7 +143,7 @@ fn render_damage(out: &mut Text, inspection: &Inspection, paint: Paint) {
             paint.red(&text)
         };
         out.raw(format!("  {text}\n"));
-        for remnant in &damage.remains {
+        for remnant in &damage.salvaged {
             out.raw(format!(
                 "    by its looks: {}\n",
                 output::escape(&remnant.to_string())
@@ -166,14 +166,18 @@ fn render_quarantine(out: &mut Text, inspection: &Inspection, paint: Paint) {
     out.table(columns, rows);
 }
 
-fn render_verification(snapshot: &Snapshot, verification: &Verification, paint: Paint) -> Text {
+fn render_verification(
+    snapshot: &JournalSnapshot,
+    verification: &Verification,
+    paint: Paint,
+) -> Text {
     let inspection = &verification.inspection;
     let mut out = FolderStatus::of(snapshot).header();
     out.raw(format!(
         "read {} in {}, and {}\n",
         format::count(inspection.report.records, "record"),
         format::count(inspection.report.segments as u64, "file"),
-        format::count(verification.sound, "stored message"),
+        format::count(verification.readable, "stored message"),
     ));
     if verification.moved > 0 {
         out.raw(format!(
@@ -185,7 +189,7 @@ fn render_verification(snapshot: &Snapshot, verification: &Verification, paint: 
     if !verification.unreadable.is_empty() {
         heading(&mut out, paint, "messages that cannot be read");
     }
-    for Unreadable {
+    for CorruptEntry {
         binding,
         view,
         error,
@@ -214,7 +218,7 @@ fn render_verification(snapshot: &Snapshot, verification: &Verification, paint: 
     out
 }
 
-fn to_json(snapshot: &Snapshot, inspection: &Inspection) -> Value {
+fn to_json(snapshot: &JournalSnapshot, inspection: &Inspection) -> Value {
     let segments: Vec<Value> = inspection
         .segments
         .iter()
@@ -269,7 +273,7 @@ fn to_json(snapshot: &Snapshot, inspection: &Inspection) -> Value {
 
 fn damage_json(damage: &Damage) -> Value {
     let remains: Vec<Value> = damage
-        .remains
+        .salvaged
         .iter()
         .map(|remnant| {
             json!({
@@ -294,7 +298,7 @@ fn damage_json(damage: &Damage) -> Value {
     })
 }
 
-fn verification_json(snapshot: &Snapshot, verification: &Verification) -> Value {
+fn verification_json(snapshot: &JournalSnapshot, verification: &Verification) -> Value {
     let unreadable: Vec<Value> = verification
         .unreadable
         .iter()
@@ -311,7 +315,7 @@ fn verification_json(snapshot: &Snapshot, verification: &Verification) -> Value 
     let mut value = to_json(snapshot, &verification.inspection);
     if let Value::Object(fields) = &mut value {
         fields.insert("whole".to_owned(), json!(verification.is_clean()));
-        fields.insert("sound_messages".to_owned(), json!(verification.sound));
+        fields.insert("sound_messages".to_owned(), json!(verification.readable));
         fields.insert("moved_messages".to_owned(), json!(verification.moved));
         fields.insert("unreadable_messages".to_owned(), json!(unreadable));
     }

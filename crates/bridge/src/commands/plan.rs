@@ -9,7 +9,7 @@ use bridge_config::ConfigErrors;
 use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
-use bridge_queue::{BindingInfo, Snapshot};
+use bridge_queue::{BindingInfo, JournalSnapshot};
 use bridge_service::Difference;
 use clap::Args;
 
@@ -96,7 +96,7 @@ fn compare(new: &Path, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
     let load = |path| registry().load_for(path, old);
     let (old, new) = (load(old)?, load(new)?);
     // If there is no data folder yet, no messages wait.
-    let waiting = Snapshot::of(&old.data_dir).map(|snapshot| {
+    let waiting = JournalSnapshot::of(&old.data_dir).map(|snapshot| {
         let bindings = snapshot.inspection().bindings.into_iter();
         bindings.map(|info| (info.binding.clone(), info)).collect()
     });

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use bridge_service::TRAIL;
-use bridge_trail::{Record, Verified, verify, visit};
+use bridge_trail::{TrailRecord, VerifyReport, verify, visit};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -75,7 +75,7 @@ pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
 
 fn check(trail: &Path, asked: Option<&str>, json: bool) -> anyhow::Result<ExitCode> {
     let verified = verify(trail, asked).with_context(|| format!("reading {}", trail.display()))?;
-    let found = asked.map(|_| verified.has_asked);
+    let found = asked.map(|_| verified.has_expected_chain);
     if json {
         output::print_json(&to_json(&verified, found))?;
     } else {
@@ -86,7 +86,7 @@ fn check(trail: &Path, asked: Option<&str>, json: bool) -> anyhow::Result<ExitCo
     ))
 }
 
-fn render(verified: &Verified, found: Option<bool>) -> String {
+fn render(verified: &VerifyReport, found: Option<bool>) -> String {
     let mut out = String::new();
     for problem in &verified.problems {
         // Writing into a String cannot fail.
@@ -127,7 +127,7 @@ fn render(verified: &Verified, found: Option<bool>) -> String {
     out
 }
 
-fn to_json(verified: &Verified, found: Option<bool>) -> Value {
+fn to_json(verified: &VerifyReport, found: Option<bool>) -> Value {
     let problems: Vec<_> = verified.problems.iter().map(ToString::to_string).collect();
     json!({
         "records": verified.records,
@@ -159,9 +159,9 @@ struct ExportRow<'a> {
     payload_b3sum_start: String,
 }
 
-impl<'a> From<&'a Record> for ExportRow<'a> {
-    fn from(record: &'a Record) -> Self {
-        let way = &record.way;
+impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
+    fn from(record: &'a TrailRecord) -> Self {
+        let way = &record.message_path;
         Self {
             received: record.received().to_string(),
             ended: record.ended.to_string(),

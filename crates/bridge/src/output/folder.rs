@@ -1,6 +1,6 @@
 //! What every answer from a data folder says about the folder itself.
 
-use bridge_queue::{Holder, Snapshot};
+use bridge_queue::{JournalSnapshot, LockHolder};
 use serde_json::{Value, json};
 
 use super::text::Text;
@@ -8,12 +8,12 @@ use super::text::Text;
 /// Who uses a data folder, and whether its journal is damaged.
 #[derive(Debug, Clone)]
 pub(crate) struct FolderStatus {
-    pub(crate) holder: Holder,
+    pub(crate) holder: LockHolder,
     pub(crate) undamaged: bool,
 }
 
 impl FolderStatus {
-    pub(crate) fn of(snapshot: &Snapshot) -> Self {
+    pub(crate) fn of(snapshot: &JournalSnapshot) -> Self {
         Self {
             holder: snapshot.holder().clone(),
             undamaged: snapshot.report().is_clean(),
@@ -24,11 +24,11 @@ impl FolderStatus {
     pub(crate) fn header(&self) -> Text {
         let mut text = Text::default();
         match &self.holder {
-            Holder::Nobody => {}
-            Holder::Process(name) => text.line(format!(
+            LockHolder::Nobody => {}
+            LockHolder::Process(name) => text.line(format!(
                 "a bridge is running here ({name}); this is a snapshot"
             )),
-            Holder::Unknown(why) => text.line(format!(
+            LockHolder::Unknown(why) => text.line(format!(
                 "cannot find out whether a bridge is running here: {why}"
             )),
         }
@@ -47,9 +47,9 @@ impl FolderStatus {
     /// The field `bridge` of an answer in JSON.
     pub(crate) fn holder_json(&self) -> Value {
         match &self.holder {
-            Holder::Nobody => json!({ "running": false }),
-            Holder::Process(name) => json!({ "running": true, "holder": name }),
-            Holder::Unknown(why) => json!({ "running": null, "problem": why }),
+            LockHolder::Nobody => json!({ "running": false }),
+            LockHolder::Process(name) => json!({ "running": true, "holder": name }),
+            LockHolder::Unknown(why) => json!({ "running": null, "problem": why }),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::time::{Duration, UNIX_EPOCH};
 
 use bridge_core::Topic;
-use bridge_runtime::{MessageOutcome, Passage, Passed};
+use bridge_runtime::{MessageOutcome, TapEventKind, TapRecord};
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId};
 use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks};
@@ -14,8 +14,8 @@ use super::context::{self, Context};
 const LONGEST: usize = 512;
 
 /// The span of a message that a binding is done with; `None` if its trace is not recorded.
-pub(super) fn of(passed: &Passed) -> Option<SpanData> {
-    let Passage::Ended(outcome) = passed.event else {
+pub(super) fn of(passed: &TapRecord) -> Option<SpanData> {
+    let TapEventKind::Ended(outcome) = passed.event else {
         return None;
     };
     let stored = &*passed.stored;
@@ -24,7 +24,7 @@ pub(super) fn of(passed: &Passed) -> Option<SpanData> {
         return None;
     }
     let start_time =
-        UNIX_EPOCH.checked_add(Duration::from_millis(stored.id.given_at().as_millis()))?;
+        UNIX_EPOCH.checked_add(Duration::from_millis(stored.id.created_at().as_millis()))?;
     let mut attributes = vec![
         text("messaging.system", "mqtt"),
         text("messaging.destination.name", cut(&passed.sent_to)),
@@ -111,10 +111,10 @@ mod tests {
 
     use super::*;
 
-    fn dropped() -> Passed {
+    fn dropped() -> TapRecord {
         let received = Timestamp::from_millis(1_764_486_000_000);
         let topic = Topic::parse("t").unwrap();
-        Passed {
+        TapRecord {
             at: received,
             stored: Arc::new(StoredMessage {
                 id: MessageId::new(received, [7; 10]),
@@ -128,7 +128,7 @@ mod tests {
             size: 1,
             took: Duration::from_millis(2_500),
             queued: Some(Duration::from_secs(2)),
-            event: Passage::Ended(MessageOutcome::Dropped(DropPolicy::Expired)),
+            event: TapEventKind::Ended(MessageOutcome::Dropped(DropPolicy::Expired)),
             left_out: 0,
         }
     }
@@ -143,8 +143,8 @@ mod tests {
         assert_eq!(span.end_time, at(1_764_486_002_500));
         let waited = KeyValue::new("bridge.queue_wait_seconds", 2.0);
         assert!(span.attributes.contains(&waited), "{span:?}");
-        let queued = Passed {
-            event: Passage::Queued,
+        let queued = TapRecord {
+            event: TapEventKind::Queued,
             ..passed
         };
         assert_eq!(of(&queued), None, "it has not ended");

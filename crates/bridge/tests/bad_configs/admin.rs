@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use bridge_testkit::Authority;
+use bridge_testkit::CertificateAuthority;
 
 use super::{GOOD, check_in, refused};
 
@@ -56,7 +56,7 @@ fn files_and_doubts() {
     std::fs::write(path("short"), "hunter2\n").unwrap();
     std::fs::write(path("empty"), "\n").unwrap();
     std::fs::write(path("good"), "0123456789-abcdef\n").unwrap();
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let (one, other) = (authority.server(), authority.server());
     std::fs::copy(&one.certificate, path("one.pem")).unwrap();
     std::fs::copy(&one.key, path("one.key")).unwrap();

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
-use bridge_testkit::Authority;
+use bridge_testkit::CertificateAuthority;
 
 use super::{after, check, check_in, refused, with};
 
@@ -36,7 +36,7 @@ fn encryption() {
         std::fs::write(folder.path().join(name), content).unwrap();
     };
     let read = |path: &Path| std::fs::read(path).unwrap();
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let (client, other) = (authority.client("bridge"), authority.client("other"));
     write("ca.pem", &read(&authority.certificate()));
     write("client.pem", &read(&client.certificate));

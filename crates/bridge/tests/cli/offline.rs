@@ -8,8 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Cause, DeadLetterInfo, DeferInfo, Destination, Message, MessageId, Move, Name,
-    Placement, Reason, ReasonCode, Seq, Store as _, StoredMessage, Timestamp, Topic,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Move, Name, Placement, PutTarget,
+    Reason, ReasonCode, RedriveOrigin, Seq, Store as _, StoredMessage, Timestamp, Topic,
 };
 use bridge_queue::{Journal, JournalOptions};
 
@@ -43,7 +43,7 @@ fn refused(reason: Reason, said: Option<&str>, after: u64) -> DeadLetterInfo {
 
 async fn put(journal: &Journal, key: &str, message: StoredMessage, placement: Placement) -> Seq {
     let binding: BindingKey = key.parse().unwrap();
-    let to = vec![Destination { binding, placement }];
+    let to = vec![PutTarget { binding, placement }];
     journal.put(Arc::new(message), to).await.unwrap()
 }
 
@@ -75,7 +75,7 @@ async fn a_folder() -> (tempfile::TempDir, Journal) {
     let mut hostile = stored(20, "sensors/\u{1b}[2Jx", b"line one\nline two \x1b[31m");
     hostile.message.properties.content_type = Some("text/plain\r\nid: forged".to_owned());
     hostile.message.properties.user_properties = vec![("k\u{202e}".to_owned(), "v".to_owned())];
-    hostile.cause = Some(Cause {
+    hostile.cause = Some(RedriveOrigin {
         id: id(19),
         redrives: 1,
     });

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::{
-    BridgeProcess, Collector, Installation, Mosquitto, PortLease, numbered, wait_for,
+    BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease, numbered, wait_for,
 };
 use serde_json::{Value, json};
 
@@ -117,7 +117,7 @@ async fn i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_mi
     let admin = Admin(admin.port());
     let mut collectors = Vec::new();
     for (_, broker) in &brokers {
-        collectors.push(Collector::start(broker.port(), "t/#").await);
+        collectors.push(MessageCollector::start(broker.port(), "t/#").await);
     }
     let up = || async {
         let sessions = admin.get("/sessions").await;

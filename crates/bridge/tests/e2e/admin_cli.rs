@@ -6,7 +6,7 @@ mod transfer;
 
 use std::process::Stdio;
 
-use bridge_testkit::{Authority, PortLease, RawClient, wait_for};
+use bridge_testkit::{CertificateAuthority, PortLease, RawClient, wait_for};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
@@ -377,7 +377,7 @@ async fn who_cannot_ask_is_told_why_and_the_token_never() {
 
 #[tokio::test]
 async fn a_listener_of_its_own_authority_is_trusted_when_that_is_said() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.server();
     let site = Site::start(|port| {
         format!(

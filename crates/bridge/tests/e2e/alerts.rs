@@ -6,8 +6,9 @@ use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::time::Duration;
 
 use bridge_testkit::{
-    Authority, Behaviour, BridgeConfig, BridgeProcess, Disconnect, Identity, Installation,
-    Mosquitto, PortLease, Postgres, Prometheus, Publish, RawClient, Reply, ScriptedBroker,
+    Behaviour, BridgeProcess, CertificateAuthority, CertifiedKeyFiles, Installation, Mosquitto,
+    PortLease, Postgres, Prometheus, PublishReply, RawClient, RawDisconnect, RawPublish,
+    ScriptedBroker, TestConfig,
 };
 
 use crate::setup::{BRIDGE, Line, publish, until_live, until_queued};
@@ -52,7 +53,8 @@ async fn fires(prometheus: &Prometheus, bridge: u16, alert: &str, cure: impl Asy
 /// A broker that answers each message with the code that is set at the moment.
 async fn answering(code: &Arc<AtomicU8>) -> ScriptedBroker {
     let code = Arc::clone(code);
-    let behaviour = Behaviour::new().reply(move |_| Reply::Code(code.load(Ordering::SeqCst)));
+    let behaviour =
+        Behaviour::new().reply(move |_| PublishReply::Code(code.load(Ordering::SeqCst)));
     ScriptedBroker::behaving(behaviour).await
 }
 
@@ -75,7 +77,7 @@ async fn session_down(prometheus: &Prometheus) {
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
     line.destination.stop().await;
-    let messages = ["a", "b", "c"].map(|topic| Publish::new(topic, "1"));
+    let messages = ["a", "b", "c"].map(|topic| RawPublish::new(topic, "1"));
     let dropped = async {
         prometheus
             .until("BridgeSessionDown", Some(port), true)
@@ -98,7 +100,7 @@ async fn subscription_refused(prometheus: &Prometheus) {
     let behaviour = Behaviour::new().suback(move |_| granted.load(Ordering::SeqCst));
     let source = ScriptedBroker::behaving(behaviour).await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let bridge = installation.bridge(BRIDGE).spawn();
     let port = bridge.monitor_port();
     prometheus.watch(port);
@@ -113,7 +115,7 @@ async fn refused_messages(prometheus: &Prometheus) {
     let source = Mosquitto::builder().persistence(true).start().await;
     let code = Arc::new(AtomicU8::new(0));
     let destination = answering(&code).await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let few = config
         .clone()
         .binding("dead_letters: { max_entries: 1, on_full: hold }");
@@ -125,16 +127,16 @@ async fn refused_messages(prometheus: &Prometheus) {
     prometheus.until("BridgeDown", Some(port), false).await;
     // Quota exceeded: it stays at the head of the queue.
     code.store(0x97, Ordering::SeqCst);
-    publish(source.port(), [Publish::new("a", "1")]).await;
+    publish(source.port(), [RawPublish::new("a", "1")]).await;
     fires(prometheus, port, "BridgeQueueBlocked", async || {
         code.store(0, Ordering::SeqCst);
     })
     .await;
     // Payload format invalid.
     code.store(0x99, Ordering::SeqCst);
-    publish(source.port(), [Publish::new("a", "1")]).await;
+    publish(source.port(), [RawPublish::new("a", "1")]).await;
     fires(prometheus, port, "BridgeDeadLetters", async || ()).await;
-    publish(source.port(), [Publish::new("a", "2")]).await;
+    publish(source.port(), [RawPublish::new("a", "2")]).await;
     fires(prometheus, port, "BridgeDeadLettersFull", async || {
         installation.reconfigure(&config);
         bridge.sighup();
@@ -145,7 +147,7 @@ async fn refused_messages(prometheus: &Prometheus) {
 async fn lost_at_source(prometheus: &Prometheus) {
     let mut source = Mosquitto::builder().persistence(false).start().await;
     let destination = Mosquitto::start().await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let bridge = installation.bridge(BRIDGE).start().await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
@@ -166,9 +168,9 @@ async fn client_id_taken(prometheus: &Prometheus) {
         async move {
             let behaviour = Behaviour::new();
             let behaviour = if is_taken.load(Ordering::SeqCst) {
-                let taken_over = Disconnect {
+                let taken_over = RawDisconnect {
                     code: 0x8E,
-                    ..Disconnect::default()
+                    ..RawDisconnect::default()
                 };
                 behaviour.leave_after(Duration::from_millis(50), taken_over)
             } else {
@@ -179,7 +181,7 @@ async fn client_id_taken(prometheus: &Prometheus) {
     })
     .await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let bridge = installation.bridge(BRIDGE).spawn();
     let port = bridge.monitor_port();
     prometheus.watch(port);
@@ -193,7 +195,7 @@ async fn client_id_taken(prometheus: &Prometheus) {
 async fn disk_full(prometheus: &Prometheus) {
     let source = Mosquitto::builder().persistence(true).start().await;
     let mut destination = Mosquitto::start().await;
-    let installation = Installation::new(&BridgeConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
     let data = installation.data_dir();
     std::fs::create_dir(&data).unwrap();
     let small = "mount -t tmpfs -o size=80m tmpfs \"$0\" && exec \"$@\"";
@@ -223,7 +225,7 @@ async fn disk_full(prometheus: &Prometheus) {
         .unwrap();
     for _ in 0..200 {
         client
-            .publish(Publish::new("a", vec![1; 100_000]).qos(1))
+            .publish(RawPublish::new("a", vec![1; 100_000]).qos(1))
             .await
             .unwrap();
     }
@@ -253,7 +255,7 @@ async fn disk_fails(prometheus: &Prometheus) {
     let mut line = Line::start(|config| config).await;
     let port = line.bridge.monitor_port();
     line.destination.stop().await;
-    line.publish((0..100).map(|n| Publish::new("a", format!("message {n}"))))
+    line.publish((0..100).map(|n| RawPublish::new("a", format!("message {n}"))))
         .await;
     until_queued(&line.bridge, 100).await;
     line.bridge.sigterm();
@@ -319,7 +321,7 @@ async fn no_active_replica(prometheus: &Prometheus) {
 }
 
 async fn certificate_ends(prometheus: &Prometheus) {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.server();
     let broker = Mosquitto::builder().mutual_tls(&server, authority.certificate());
     let (source, destination) = (Mosquitto::start().await, broker.start().await);
@@ -329,11 +331,11 @@ async fn certificate_ends(prometheus: &Prometheus) {
     let day = u8::try_from(soon.day()).unwrap();
     let ends = authority.client_until("bridge", soon.year().into(), month, day);
     let folder = tempfile::tempdir().unwrap();
-    let files = Identity {
+    let files = CertifiedKeyFiles {
         certificate: folder.path().join("client.pem"),
         key: folder.path().join("client.key"),
     };
-    let put = |identity: &Identity| {
+    let put = |identity: &CertifiedKeyFiles| {
         std::fs::copy(&identity.certificate, &files.certificate).unwrap();
         std::fs::copy(&identity.key, &files.key).unwrap();
     };
@@ -345,7 +347,7 @@ async fn certificate_ends(prometheus: &Prometheus) {
         files.key.display()
     );
     let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
-    let installation = Installation::new(&BridgeConfig::between(source.url(), url).cloud(tls));
+    let installation = Installation::new(&TestConfig::between(source.url(), url).cloud(tls));
     let bridge = installation.bridge(BRIDGE).start().await;
     let port = bridge.monitor_port();
     prometheus.watch(port);

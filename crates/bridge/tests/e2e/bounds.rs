@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 use std::time::Duration;
 
 use bridge_testkit::{
-    Behaviour, BridgeConfig, BridgeProcess, Collector, Installation, Mosquitto, Proxy,
-    ScriptedBroker, Tally, numbered, wait_for, wait_until,
+    ArrivalCounts, Behaviour, BridgeProcess, Installation, MessageCollector, Mosquitto, Proxy,
+    ScriptedBroker, TestConfig, numbered, wait_for, wait_until,
 };
 use tokio::sync::watch;
 
@@ -22,10 +22,10 @@ const SENT: u64 = 1_000;
 async fn after_a_long_outage(policy: &str) -> Vec<u64> {
     let source = Mosquitto::start().await;
     let mut destination = Mosquitto::builder().persistence(true).start().await;
-    let collector = Collector::start(destination.port(), "t/#").await;
+    let collector = MessageCollector::start(destination.port(), "t/#").await;
     destination.stop().await;
     let line = Proxy::start(destination.port()).await;
-    let config = BridgeConfig::between(source.url(), line.url()).binding(format!(
+    let config = TestConfig::between(source.url(), line.url()).binding(format!(
         "queue: {{ max_entries: {BOUND}, on_full: {policy} }}"
     ));
     let installation = Installation::new(&config);
@@ -81,9 +81,9 @@ async fn case_06_a_bounded_queue_keeps_the_first_through_a_long_outage() {
 async fn case_06_back_pressure_leaves_the_rest_with_the_source_and_loses_nothing() {
     let source = Mosquitto::start().await;
     let mut destination = Mosquitto::builder().persistence(true).start().await;
-    let collector = Collector::start(destination.port(), "t/#").await;
+    let collector = MessageCollector::start(destination.port(), "t/#").await;
     destination.stop().await;
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .binding(format!("queue: {{ max_entries: {BOUND} }}"));
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
@@ -112,9 +112,9 @@ async fn case_42_a_source_that_is_held_back_for_long_keeps_the_connection_and_lo
     const PINGS: usize = 4;
     let source = Mosquitto::start().await;
     let mut destination = Mosquitto::builder().persistence(true).start().await;
-    let collector = Collector::start(destination.port(), "t/#").await;
+    let collector = MessageCollector::start(destination.port(), "t/#").await;
     destination.stop().await;
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .plant("session_mode: ephemeral")
         .plant("keep_alive: 2s")
         .binding("queue: { max_entries: 10, on_full: backpressure }");
@@ -178,7 +178,7 @@ async fn a_source_that_sends_more_than_it_may_is_held_back_and_all_crosses() {
     })
     .await;
     let destination = Withholding::start().await;
-    let config = BridgeConfig::between(source.url(), destination.broker.url())
+    let config = TestConfig::between(source.url(), destination.broker.url())
         .plant("receive_maximum: 10")
         .cloud("answer_timeout: 10m")
         .cloud("write_timeout: 10m")
@@ -201,7 +201,7 @@ async fn a_source_that_sends_more_than_it_may_is_held_back_and_all_crosses() {
     );
     destination.release().await;
     until_drained(&bridge, u64::from(MESSAGES)).await;
-    let mut tally = Tally::default();
+    let mut tally = ArrivalCounts::default();
     for received in destination.broker.publishes() {
         tally.record(&received.publish);
     }

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto, PortLease, Publish};
+use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig};
 use serde_json::Value;
 
 use crate::setup::{BRIDGE, PATIENCE, publish, subscriber};
 
-async fn check(config: &BridgeConfig, options: &[&str]) -> (bool, Value) {
+async fn check(config: &TestConfig, options: &[&str]) -> (bool, Value) {
     let installation = Installation::new(config);
     let mut program = std::process::Command::new(BRIDGE);
     program
@@ -26,7 +26,7 @@ async fn case_52_a_check_asks_the_brokers_and_says_what_to_change_there() {
     let acl = "topic read allowed/#\ntopic read $SYS/#\ntopic write good/#\n";
     let source = Mosquitto::builder().acl(acl).start().await;
     let destination = Mosquitto::builder().acl(acl).start().await;
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .topics(&["allowed/#", "$share/group/allowed/+"])
         .binding("topic: \"good/{topic}\"");
     let (fine, answer) = check(&config, &["--publish"]).await;
@@ -46,7 +46,7 @@ async fn case_52_a_check_asks_the_brokers_and_says_what_to_change_there() {
     assert!(advice.contains("max_queued_messages"), "{advice}");
     assert_eq!(cloud["publishes"][0]["granted"], true, "{cloud}");
 
-    let denied = BridgeConfig::between(source.url(), destination.url())
+    let denied = TestConfig::between(source.url(), destination.url())
         .topics(&["allowed/#"])
         .binding("topic: \"bad/{topic}\"");
     let (fine, answer) = check(&denied, &["--publish"]).await;
@@ -59,7 +59,7 @@ async fn case_52_a_check_asks_the_brokers_and_says_what_to_change_there() {
     );
 
     let nobody = PortLease::take();
-    let away = BridgeConfig::between(source.url(), format!("mqtt://127.0.0.1:{}", nobody.port()));
+    let away = TestConfig::between(source.url(), format!("mqtt://127.0.0.1:{}", nobody.port()));
     let (fine, answer) = check(&away, &[]).await;
     assert!(!fine);
     let why = answer["brokers"][0]["why_not"].as_str().unwrap();
@@ -72,12 +72,12 @@ async fn case_57_a_circle_that_no_single_file_shows_comes_to_an_end() {
     let mut subscriber = subscriber(east.port()).await;
     let mut bridges = Vec::new();
     for (from, to) in [(&east, &west), (&west, &east)] {
-        let config = BridgeConfig::between(from.url(), to.url()).binding("max_hops: 6");
+        let config = TestConfig::between(from.url(), to.url()).binding("max_hops: 6");
         let installation = Installation::new(&config);
         let bridge = installation.bridge(BRIDGE).start().await;
         bridges.push((bridge, installation));
     }
-    publish(east.port(), [Publish::new("t", "x")]).await;
+    publish(east.port(), [RawPublish::new("t", "x")]).await;
     let came = subscriber.collect(4, PATIENCE).await.unwrap();
     assert!(came.iter().all(|message| message.topic == "t"));
     let more = subscriber.collect_until_quiet(Duration::from_millis(500));

@@ -6,7 +6,8 @@ use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Collector, Installation, Mosquitto, RawClient, numbered, wait_for,
+    BridgeProcess, Installation, MessageCollector, Mosquitto, RawClient, TestConfig, numbered,
+    wait_for,
 };
 use tokio::time::{Instant, sleep};
 
@@ -33,7 +34,7 @@ enum Manner {
 /// Two bridges that differ only in their data folder. They have the default reconnect delays.
 fn replicas(ports: [u16; 2]) -> [Installation; 2] {
     let [plant, cloud] = ports.map(|port| format!("mqtt://127.0.0.1:{port}"));
-    let config = BridgeConfig::between(plant, cloud).topics(&["t/#"]);
+    let config = TestConfig::between(plant, cloud).topics(&["t/#"]);
     [(); 2].map(|()| {
         Installation::with(|port| {
             let yaml = config.to_yaml(port);
@@ -88,7 +89,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
     let seconds = std::env::var(SECONDS).map_or(20, |text| text.parse().unwrap());
     let lasts = Duration::from_secs(seconds);
     let [one, other] = replicas(ports);
-    let collector = Collector::start(ports[1], "t/#").await;
+    let collector = MessageCollector::start(ports[1], "t/#").await;
     let client = RawClient::connect(ports[0], "source").await.unwrap();
     let mut source = Source {
         client,

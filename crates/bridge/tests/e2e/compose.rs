@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use bridge_testkit::{
-    BridgeProcess, Collector, Ledger, PortLease, Postgres, Publish, RawClient, numbered,
-    require_mosquitto, wait_for,
+    BindingLedger, BridgeProcess, MessageCollector, PortLease, Postgres, RawClient, RawPublish,
+    numbered, require_mosquitto, wait_for,
 };
 use tempfile::TempDir;
 
@@ -153,13 +153,13 @@ impl Replica {
         assert!(status.success(), "{}", self.process.output());
     }
 
-    async fn ledger(&self, route: &str) -> Ledger {
-        Ledger::of(&self.process.metrics().await, route, "cloud")
+    async fn ledger(&self, route: &str) -> BindingLedger {
+        BindingLedger::of(&self.process.metrics().await, route, "cloud")
     }
 }
 
 /// The sum over both replicas.
-async fn sum(replicas: &[Replica], pick: impl Fn(&Ledger) -> u64) -> u64 {
+async fn sum(replicas: &[Replica], pick: impl Fn(&BindingLedger) -> u64) -> u64 {
     let mut sum = 0;
     for replica in replicas {
         sum += pick(&replica.ledger("telemetry").await);
@@ -181,7 +181,7 @@ async fn what_compose_runs_shares_the_work_survives_outages_and_keeps_what_is_re
         until_live(&replica.process, "telemetry/cloud", 1).await;
     }
 
-    let collector = Collector::start(cloud.port(), "plants/7/+/+").await;
+    let collector = MessageCollector::start(cloud.port(), "plants/7/+/+").await;
     publish(
         plant.port(),
         (0..MESSAGES).map(|n| numbered("sensors", n, 64)),
@@ -199,12 +199,12 @@ async fn what_compose_runs_shares_the_work_survives_outages_and_keeps_what_is_re
         assert!(ledger.received > MESSAGES / 4, "hardly took part: {ledger}");
         // Wait until the queue is empty: a refused message from the queue would be deferred first.
         let telemetry = ("telemetry", "cloud");
-        let drained = Ledger::is_drained;
-        Ledger::until(&replica.process, telemetry, "drained", PATIENCE, drained).await;
+        let drained = BindingLedger::is_drained;
+        BindingLedger::until(&replica.process, telemetry, "drained", PATIENCE, drained).await;
     }
 
     // The ACL of the cloud broker refuses this message.
-    publish(plant.port(), [Publish::new("sensors/denied", "x")]).await;
+    publish(plant.port(), [RawPublish::new("sensors/denied", "x")]).await;
     wait_for("one of them keeps what is refused", PATIENCE, async || {
         (sum(&replicas, |ledger| ledger.dead_letters).await == 1).then_some(())
     })

@@ -1,13 +1,14 @@
 //! Payload, topic and properties of a message arrive unchanged.
 
 use bridge_testkit::{
-    Behaviour, BridgeConfig, Installation, Property, Publish, RawClient, ScriptedBroker, wait_until,
+    Behaviour, Installation, RawClient, RawProperty, RawPublish, ScriptedBroker, TestConfig,
+    wait_until,
 };
 
 use crate::setup::{BRIDGE, Line, PATIENCE};
 
 /// Sends messages through the bridge, and returns what arrives.
-async fn cross(messages: &[Publish]) -> Vec<Publish> {
+async fn cross(messages: &[RawPublish]) -> Vec<RawPublish> {
     let line = Line::start(|config| config).await;
     let mut subscriber = line.subscriber().await;
     line.publish(messages.iter().cloned()).await;
@@ -18,11 +19,11 @@ async fn cross(messages: &[Publish]) -> Vec<Publish> {
     arrived
 }
 
-fn user_properties(message: &Publish) -> Vec<(String, String)> {
+fn user_properties(message: &RawPublish) -> Vec<(String, String)> {
     let properties = message.properties.iter();
     properties
         .filter_map(|property| match property {
-            Property::User(pair) => Some(pair.clone()),
+            RawProperty::User(pair) => Some(pair.clone()),
             _ => None,
         })
         .collect()
@@ -30,19 +31,19 @@ fn user_properties(message: &Publish) -> Vec<(String, String)> {
 
 #[tokio::test]
 async fn every_property_of_mqtt_5_crosses() {
-    let sent = Publish::new("sensors/1", "x")
-        .with(Property::PayloadFormat(1))
-        .with(Property::MessageExpiry(3_600))
-        .with(Property::ContentType(
+    let sent = RawPublish::new("sensors/1", "x")
+        .with(RawProperty::PayloadFormat(1))
+        .with(RawProperty::MessageExpiry(3_600))
+        .with(RawProperty::ContentType(
             "application/json; charset=utf-8".into(),
         ))
-        .with(Property::ResponseTopic("answers/für/1".into()))
-        .with(Property::CorrelationData(vec![0, 255, 0, 1, 128].into()))
-        .with(Property::user("b", "2"))
-        .with(Property::user("a", "1"))
-        .with(Property::user("b", ""))
-        .with(Property::user("ключ", "値"));
-    let [arrived] = <[Publish; 1]>::try_from(cross(std::slice::from_ref(&sent)).await).unwrap();
+        .with(RawProperty::ResponseTopic("answers/für/1".into()))
+        .with(RawProperty::CorrelationData(vec![0, 255, 0, 1, 128].into()))
+        .with(RawProperty::user("b", "2"))
+        .with(RawProperty::user("a", "1"))
+        .with(RawProperty::user("b", ""))
+        .with(RawProperty::user("ключ", "値"));
+    let [arrived] = <[RawPublish; 1]>::try_from(cross(std::slice::from_ref(&sent)).await).unwrap();
     assert_eq!(
         user_properties(&arrived),
         user_properties(&sent),
@@ -51,12 +52,12 @@ async fn every_property_of_mqtt_5_crosses() {
     for property in &sent.properties {
         match property {
             // Two brokers and the bridge each count down whole seconds.
-            Property::MessageExpiry(_) => {
+            RawProperty::MessageExpiry(_) => {
                 let left = arrived
                     .properties
                     .iter()
                     .find_map(|property| match property {
-                        Property::MessageExpiry(seconds) => Some(*seconds),
+                        RawProperty::MessageExpiry(seconds) => Some(*seconds),
                         _ => None,
                     });
                 assert!((3_570..=3_600).contains(&left.unwrap()), "{left:?}");
@@ -78,14 +79,14 @@ async fn every_qos_and_every_payload_crosses() {
         .map(|n: u32| (n >> 3).to_le_bytes()[0])
         .collect();
     let sent = [
-        Publish::new("qos/0", "zero").qos(0),
-        Publish::new("qos/1", "one").qos(1),
-        Publish::new("qos/2", "two").qos(2),
-        Publish::new("empty", ""),
-        Publish::new("bytes", bytes),
-        Publish::new("not/utf-8", vec![0xC3, 0x28, 0xFF, 0x00]),
-        Publish::new("large", large),
-        Publish::new("large/2", vec![7; 1 << 20]).qos(2),
+        RawPublish::new("qos/0", "zero").qos(0),
+        RawPublish::new("qos/1", "one").qos(1),
+        RawPublish::new("qos/2", "two").qos(2),
+        RawPublish::new("empty", ""),
+        RawPublish::new("bytes", bytes),
+        RawPublish::new("not/utf-8", vec![0xC3, 0x28, 0xFF, 0x00]),
+        RawPublish::new("large", large),
+        RawPublish::new("large/2", vec![7; 1 << 20]).qos(2),
     ];
     let arrived = cross(&sent).await;
     // A broker forwards a QoS 2 message only after PUBREL, so later messages may overtake it.
@@ -103,11 +104,11 @@ async fn every_qos_and_every_payload_crosses() {
 #[tokio::test]
 async fn messages_of_qos_2_cross_once_and_in_order() {
     let sent: Vec<_> = (0..500)
-        .map(|n| Publish::new("t", n.to_string()).qos(2))
+        .map(|n| RawPublish::new("t", n.to_string()).qos(2))
         .collect();
     let arrived = cross(&sent).await;
     assert!(arrived.iter().all(|message| message.qos == 2));
-    let payloads = |messages: &[Publish]| -> Vec<_> {
+    let payloads = |messages: &[RawPublish]| -> Vec<_> {
         messages
             .iter()
             .map(|message| message.payload.clone())
@@ -121,17 +122,17 @@ async fn long_and_unusual_topics_cross() {
     // A topic can have at most 65,535 bytes. Mosquitto accepts up to 200 levels.
     let long = format!("long/{}", "ä/".repeat(190)) + &"ö".repeat(32_000);
     let sent = [
-        Publish::new(long, "long"),
-        Publish::new("température/🌡/東京", "unicode"),
-        Publish::new("/leading", "empty first level"),
-        Publish::new("trailing/", "empty last level"),
-        Publish::new("//", "three empty levels"),
-        Publish::new("with space/and more", "white"),
-        Publish::new("brace/{topic}/${HOME}", "not a template"),
-        Publish::new("a.b$c", "dots and dollars"),
+        RawPublish::new(long, "long"),
+        RawPublish::new("température/🌡/東京", "unicode"),
+        RawPublish::new("/leading", "empty first level"),
+        RawPublish::new("trailing/", "empty last level"),
+        RawPublish::new("//", "three empty levels"),
+        RawPublish::new("with space/and more", "white"),
+        RawPublish::new("brace/{topic}/${HOME}", "not a template"),
+        RawPublish::new("a.b$c", "dots and dollars"),
     ];
     let arrived = cross(&sent).await;
-    let topics = |messages: &[Publish]| -> Vec<_> {
+    let topics = |messages: &[RawPublish]| -> Vec<_> {
         messages
             .iter()
             .map(|message| message.topic.clone())
@@ -144,7 +145,7 @@ async fn long_and_unusual_topics_cross() {
 
 #[tokio::test]
 async fn case_14_the_same_message_again_and_again_is_as_many_messages() {
-    let sent = vec![Publish::new("beat", "ten bytes!"); 12];
+    let sent = vec![RawPublish::new("beat", "ten bytes!"); 12];
     assert_eq!(cross(&sent).await.len(), 12);
 }
 
@@ -152,8 +153,8 @@ async fn case_14_the_same_message_again_and_again_is_as_many_messages() {
 async fn case_28_what_belongs_to_the_source_connection_is_never_forwarded() {
     let line = Line::start(|config| config).await;
     let mut subscriber = line.subscriber().await;
-    let aliased = Publish::new("aliased/topic", "1").with(Property::TopicAlias(1));
-    let by_alias = Publish::new("", "2").with(Property::TopicAlias(1));
+    let aliased = RawPublish::new("aliased/topic", "1").with(RawProperty::TopicAlias(1));
+    let by_alias = RawPublish::new("", "2").with(RawProperty::TopicAlias(1));
     let mut publisher = RawClient::connect(line.source.port(), "aliasing")
         .await
         .unwrap();
@@ -168,30 +169,30 @@ async fn case_28_what_belongs_to_the_source_connection_is_never_forwarded() {
 #[tokio::test]
 async fn case_28_alias_and_subscription_identifier_stay_behind_and_all_else_crosses_in_order() {
     let kept = [
-        Property::PayloadFormat(1),
-        Property::ContentType("text/plain".into()),
-        Property::user("z", "1"),
-        Property::user("a", "2"),
-        Property::user("z", "3"),
+        RawProperty::PayloadFormat(1),
+        RawProperty::ContentType("text/plain".into()),
+        RawProperty::user("z", "1"),
+        RawProperty::user("a", "2"),
+        RawProperty::user("z", "3"),
     ];
-    let mut named = Publish::new("a/b", "1").id(1);
+    let mut named = RawPublish::new("a/b", "1").id(1);
     named.properties = kept.to_vec();
     let own = [
-        Property::SubscriptionId(268_435_455),
-        Property::TopicAlias(1),
+        RawProperty::SubscriptionId(268_435_455),
+        RawProperty::TopicAlias(1),
     ];
     named.properties.splice(2..2, own);
-    let mut aliased = Publish::new("", "2").id(2);
+    let mut aliased = RawPublish::new("", "2").id(2);
     aliased.properties = named.properties.clone();
 
     let source = Behaviour::new().after_subscribe([named, aliased]);
     let source = ScriptedBroker::behaving(source).await;
     let destination = ScriptedBroker::accepting().await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = Installation::new(&config);
     let _bridge = installation.bridge(BRIDGE).start().await;
     let alias_maximum = source.connects()[0].property(|property| match property {
-        Property::TopicAliasMaximum(maximum) => Some(*maximum),
+        RawProperty::TopicAliasMaximum(maximum) => Some(*maximum),
         _ => None,
     });
     assert!(

@@ -4,8 +4,8 @@ use std::hash::{BuildHasher as _, RandomState};
 use std::time::{Duration, Instant};
 
 use bridge_testkit::{
-    BridgeConfig, Collector, Crossing, CrossingReport, Cut, Disturbance, Installation, Load,
-    Mosquitto, Proxy, numbered,
+    Crossing, CrossingReport, CutMode, Disturbance, FeedLoad, Installation, MessageCollector,
+    Mosquitto, Proxy, TestConfig, numbered,
 };
 
 use crate::setup::{BRIDGE, PATIENCE, publish, until_drained, until_queued};
@@ -13,7 +13,7 @@ use crate::setup::{BRIDGE, PATIENCE, publish, until_drained, until_queued};
 async fn crossing(messages: u64, delivery: &'static str, what: Disturbance) -> CrossingReport {
     let crossing = Crossing {
         program: BRIDGE.into(),
-        load: Load {
+        load: FeedLoad {
             messages,
             size: 256,
         },
@@ -96,13 +96,13 @@ async fn case_61_a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
     const CUTS: u64 = 10;
     let source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;
-    let collector = Collector::start(destination.port(), "t/#").await;
+    let collector = MessageCollector::start(destination.port(), "t/#").await;
     let mut line = Proxy::start(destination.port()).await;
     line.refuse().await;
     // Half of a round trip.
     line.delay(Duration::from_millis(75));
     let config =
-        BridgeConfig::between(source.url(), line.url()).cloud(format!("max_in_flight: {WINDOW}"));
+        TestConfig::between(source.url(), line.url()).cloud(format!("max_in_flight: {WINDOW}"));
     let installation = Installation::with(|port| {
         let (yaml, quick) = (config.to_yaml(port), "{ min: 20ms, max: 200ms }");
         assert!(yaml.contains(quick));
@@ -116,7 +116,7 @@ async fn case_61_a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
     line.accept().await;
     for cut in 1..=CUTS {
         collector.until(cut * 2 * WINDOW, PATIENCE).await;
-        line.cut(Cut::Reset);
+        line.cut(CutMode::Reset);
         let (before, began) = (collector.distinct(), Instant::now());
         collector.until(before + 1, PATIENCE).await;
         let waited = began.elapsed();

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_core::{Clock as _, SystemClock};
-use bridge_testkit::{Chance, numbered, trickle, wait_for, wait_until};
+use bridge_testkit::{SeededRng, numbered, trickle, wait_for, wait_until};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
@@ -294,11 +294,11 @@ fn seed() -> u64 {
 }
 
 /// A random time up to `most`.
-fn at_most(chance: &mut Chance, most: Duration) -> Duration {
+fn at_most(chance: &mut SeededRng, most: Duration) -> Duration {
     most.mul_f64(f64::from(u32::try_from(chance.below(1_000)).unwrap()) / 1_000.0)
 }
 
-async fn a_fault(pair: &mut Pair, chance: &mut Chance) -> &'static str {
+async fn a_fault(pair: &mut Pair, chance: &mut SeededRng) -> &'static str {
     for who in Who::BOTH {
         pair.bridge_mut(who).ready().await;
     }
@@ -349,7 +349,7 @@ async fn a_fault(pair: &mut Pair, chance: &mut Chance) -> &'static str {
 
 async fn rounds_of_faults(store: Store) {
     let mut pair = Pair::start(store, Destination::Exclusive).await;
-    let (rounds, mut chance) = (rounds(), Chance::new(seed()));
+    let (rounds, mut chance) = (rounds(), SeededRng::new(seed()));
     println!("{chance:?}");
     // After this, the source broker has a session, and keeps messages for it.
     pair.active().await;

@@ -3,7 +3,9 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use bridge_testkit::{Collector, Installation, Ledger, Mosquitto, Proxy, numbered, wait_until};
+use bridge_testkit::{
+    BindingLedger, Installation, MessageCollector, Mosquitto, Proxy, numbered, wait_until,
+};
 
 use crate::setup::{BRIDGE, PATIENCE, publish};
 
@@ -57,9 +59,9 @@ async fn case_25_one_destination_dead_one_slow_one_healthy_each_has_its_own_pace
     let healthy = Mosquitto::start().await;
     let slow = Mosquitto::builder().persistence(true).start().await;
     let mut dead = Mosquitto::builder().persistence(true).start().await;
-    let at_healthy = Collector::start(healthy.port(), "t/#").await;
-    let at_slow = Collector::start(slow.port(), "t/#").await;
-    let at_dead = Collector::start(dead.port(), "t/#").await;
+    let at_healthy = MessageCollector::start(healthy.port(), "t/#").await;
+    let at_slow = MessageCollector::start(slow.port(), "t/#").await;
+    let at_dead = MessageCollector::start(dead.port(), "t/#").await;
     dead.stop().await;
     let far = Proxy::start(slow.port()).await;
     let installation = installation(
@@ -92,9 +94,10 @@ async fn case_25_one_destination_dead_one_slow_one_healthy_each_has_its_own_pace
     at_healthy.until(SENT, PATIENCE).await;
     let reached = at_slow.distinct();
     assert!(reached < SENT, "{reached}: not slow, so nothing is shown");
-    let of_dead = Ledger::until(&bridge, ("all", "dead"), "its bound holds", PATIENCE, |l| {
-        l.received == SENT
-    });
+    let of_dead =
+        BindingLedger::until(&bridge, ("all", "dead"), "its bound holds", PATIENCE, |l| {
+            l.received == SENT
+        });
     let of_dead = of_dead.await;
     assert_eq!((of_dead.queued, of_dead.dropped), (ROOM, SENT - ROOM));
     // Every binding has settled its messages, so the source gets all acknowledgements.
@@ -103,8 +106,8 @@ async fn case_25_one_destination_dead_one_slow_one_healthy_each_has_its_own_pace
         told == SENT
     })
     .await;
-    let all = |ledger: &Ledger| ledger.is_drained() && ledger.delivered == SENT;
-    Ledger::until(&bridge, ("all", "healthy"), "all is there", PATIENCE, all).await;
+    let all = |ledger: &BindingLedger| ledger.is_drained() && ledger.delivered == SENT;
+    BindingLedger::until(&bridge, ("all", "healthy"), "all is there", PATIENCE, all).await;
 
     far.delay(Duration::ZERO);
     dead.restart().await;
@@ -115,9 +118,10 @@ async fn case_25_one_destination_dead_one_slow_one_healthy_each_has_its_own_pace
         ("dead", &at_dead, ROOM),
         ("healthy", &at_healthy, SENT),
     ] {
-        let ledger = Ledger::until(&bridge, ("all", binding), "it is drained", PATIENCE, |l| {
-            l.is_drained()
-        });
+        let ledger =
+            BindingLedger::until(&bridge, ("all", binding), "it is drained", PATIENCE, |l| {
+                l.is_drained()
+            });
         let ledger = ledger.await;
         assert_eq!(ledger.delivered, delivered, "{binding}: {ledger}");
         collector.barrier().await;

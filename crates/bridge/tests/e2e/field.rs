@@ -1,7 +1,8 @@
 //! The first message of a queue is refused, and thousands of messages wait behind it.
 
 use bridge_testkit::{
-    BridgeConfig, Collector, Installation, Mosquitto, Proxy, Publish, Tally, numbered,
+    ArrivalCounts, Installation, MessageCollector, Mosquitto, Proxy, RawPublish, TestConfig,
+    numbered,
 };
 
 use crate::judged::{Judged, refusing};
@@ -10,9 +11,9 @@ use crate::setup::{BRIDGE, PATIENCE, asked, publish, until, until_drained, until
 /// The number of waiting messages in the real incident that this test repeats.
 const BEHIND: u64 = 8_404;
 
-fn behind_a_refused_one() -> impl Iterator<Item = Publish> {
+fn behind_a_refused_one() -> impl Iterator<Item = RawPublish> {
     let rest = (0..BEHIND).map(|number| numbered("audit", number, 64));
-    std::iter::once(Publish::new("denied", "x")).chain(rest)
+    std::iter::once(RawPublish::new("denied", "x")).chain(rest)
 }
 
 #[tokio::test]
@@ -22,10 +23,10 @@ async fn i02_behind_what_an_acl_denies_8404_messages_arrive_in_the_same_pass() {
         .acl("topic read #\ntopic write audit/#\ntopic write testkit/#\n")
         .start()
         .await;
-    let collector = Collector::start(destination.port(), "audit/#").await;
+    let collector = MessageCollector::start(destination.port(), "audit/#").await;
     let mut line = Proxy::start(destination.port()).await;
     line.refuse().await;
-    let config = BridgeConfig::between(source.url(), line.url());
+    let config = TestConfig::between(source.url(), line.url());
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
     publish(source.port(), behind_a_refused_one()).await;
@@ -75,7 +76,7 @@ async fn i02_behind_what_is_refused_for_good_8404_messages_arrive_in_the_same_pa
     assert_eq!(judged.destination.connections(), connects + 1);
     let mut arrived = judged.destination.publishes().into_iter();
     assert_eq!(arrived.next().unwrap().publish.topic, "denied");
-    let mut tally = Tally::default();
+    let mut tally = ArrivalCounts::default();
     arrived.for_each(|received| tally.record(&received.publish));
     assert_eq!(tally.missing(BEHIND), [0_u64; 0]);
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));

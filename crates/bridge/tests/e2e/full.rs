@@ -1,7 +1,8 @@
 //! Full dead letters, and the log when there are many refusals.
 
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, BridgeConfig, Packet, Property, Publish, Reply, wait_for, wait_until,
+    Behaviour, PublishReply, RawAck, RawAckKind, RawPacket, RawProperty, RawPublish, TestConfig,
+    wait_for, wait_until,
 };
 
 use crate::judged::{Judged, refusing};
@@ -10,7 +11,7 @@ use crate::setup::{PATIENCE, asked, publish, until, until_drained, until_live};
 const KEPT: usize = 2;
 const SENT: u64 = 5;
 
-fn bounded(config: BridgeConfig, on_full: &str) -> BridgeConfig {
+fn bounded(config: TestConfig, on_full: &str) -> TestConfig {
     // No message is queued, however long a busy machine takes for the refusal.
     config.route("delivery: direct_hold").binding(format!(
         "dead_letters: {{ max_entries: {KEPT}, on_full: {on_full} }}"
@@ -21,7 +22,7 @@ fn bounded(config: BridgeConfig, on_full: &str) -> BridgeConfig {
 async fn overflowing(on_full: &str) -> Judged {
     let judged = Judged::start(refusing("bad", 0x99), |config| bounded(config, on_full)).await;
     until_live(&judged.bridge, "all/out", 1).await;
-    let messages = (0..SENT).map(|number| Publish::new("bad", number.to_string()));
+    let messages = (0..SENT).map(|number| RawPublish::new("bad", number.to_string()));
     publish(judged.source.port(), messages).await;
     wait_for("all are refused", PATIENCE, async || {
         let refused = [("outcome", "refused")];
@@ -103,7 +104,7 @@ async fn i13_full_dead_letters_that_hold_keep_all_and_acknowledge_nothing_for_it
     // With room for all dead letters, the source sends the unacknowledged messages again.
     judged.bridge.sigterm();
     assert!(judged.bridge.wait().await.success());
-    let more = BridgeConfig::between(judged.source.url(), judged.line.url());
+    let more = TestConfig::between(judged.source.url(), judged.line.url());
     judged.installation.reconfigure(&more);
     judged.bridge.relaunch();
     judged.bridge.ready().await;
@@ -129,17 +130,17 @@ async fn until_delivered(judged: &Judged, messages: u64) {
 async fn case_64_long_reasons_of_many_refusals_fill_neither_the_journal_nor_the_log() {
     const REFUSED: u64 = 2_000;
     const MIB: u64 = 1 << 20;
-    let reason = Property::ReasonString("because ".repeat(7_500));
+    let reason = RawProperty::ReasonString("because ".repeat(7_500));
     let behaviour = Behaviour::new().reply(move |received| {
-        Reply::Packet(Box::new(Packet::Ack(Ack {
-            kind: AckKind::PubAck,
+        PublishReply::Packet(Box::new(RawPacket::Ack(RawAck {
+            kind: RawAckKind::PubAck,
             id: received.publish.id,
             code: 0x99,
             properties: vec![reason.clone()],
         })))
     });
     let judged = Judged::start(behaviour, |config| config).await;
-    let messages = (0..REFUSED).map(|n| Publish::new(format!("bad/{n}"), "x"));
+    let messages = (0..REFUSED).map(|n| RawPublish::new(format!("bad/{n}"), "x"));
     publish(judged.source.port(), messages).await;
     let ledger = until_drained(&judged.bridge, REFUSED).await;
     assert_eq!(ledger.dead_letters, REFUSED, "{ledger}");

@@ -2,7 +2,7 @@
 
 use std::process::Output;
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto, wait_for};
+use bridge_testkit::{Installation, Mosquitto, TestConfig, wait_for};
 
 use crate::setup::{BRIDGE, PATIENCE};
 
@@ -21,7 +21,7 @@ fn said(output: &Output) -> String {
 }
 
 /// An installation whose file says that the monitor listens on every address.
-fn everywhere(config: &BridgeConfig) -> Installation {
+fn everywhere(config: &TestConfig) -> Installation {
     Installation::with(|port| {
         let yaml = config.to_yaml(port);
         let here = format!("127.0.0.1:{port}");
@@ -34,7 +34,7 @@ fn everywhere(config: &BridgeConfig) -> Installation {
 async fn a_health_check_says_whether_the_bridge_is_ready_and_why_not() {
     let mut source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = everywhere(&config);
     let file = installation.config_path();
     let file = file.to_str().unwrap();

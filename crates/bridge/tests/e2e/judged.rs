@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use bridge_testkit::{
-    Behaviour, BridgeConfig, BridgeProcess, Cut, Installation, Metrics, Mosquitto, Proxy, Publish,
-    ReceivedPublish, Reply, ScriptedBroker, wait_for,
+    Behaviour, BridgeProcess, CutMode, Installation, Mosquitto, Proxy, PublishReply, RawPublish,
+    ReceivedPublish, ScrapedMetrics, ScriptedBroker, TestConfig, wait_for,
 };
 
 use crate::setup::{BRIDGE, PATIENCE, of_session, publish, until_queued};
@@ -22,12 +22,12 @@ pub(crate) struct Judged {
 impl Judged {
     pub(crate) async fn start(
         behaviour: Behaviour,
-        config: impl FnOnce(BridgeConfig) -> BridgeConfig,
+        config: impl FnOnce(TestConfig) -> TestConfig,
     ) -> Self {
         let source = Mosquitto::start().await;
         let destination = ScriptedBroker::behaving(behaviour).await;
         let line = Proxy::start(destination.port()).await;
-        let config = config(BridgeConfig::between(source.url(), line.url()));
+        let config = config(TestConfig::between(source.url(), line.url()));
         let installation = Installation::new(&config);
         let process = installation.bridge(BRIDGE).ready_path("/readyz?level=full");
         let bridge = process.start().await;
@@ -43,7 +43,7 @@ impl Judged {
     /// Ends the connection to the destination, and refuses the next ones.
     pub(crate) async fn lose_the_line(&mut self) {
         self.line.refuse().await;
-        self.line.cut(Cut::Reset);
+        self.line.cut(CutMode::Reset);
         wait_for("the line is down", PATIENCE, async || {
             let connected = of_session(&self.bridge, "bridge_session_connected", "cloud");
             (connected.await == 0).then_some(())
@@ -59,7 +59,7 @@ impl Judged {
     }
 
     pub(crate) async fn publish(&self, topics: &[&str]) {
-        let messages = topics.iter().map(|topic| Publish::new(*topic, "x"));
+        let messages = topics.iter().map(|topic| RawPublish::new(*topic, "x"));
         publish(self.source.port(), messages).await;
     }
 
@@ -69,7 +69,7 @@ impl Judged {
     }
 
     pub(crate) async fn dead_lettered(&self, reason: &str) -> Option<u64> {
-        let metrics: Metrics = self.bridge.metrics().await;
+        let metrics: ScrapedMetrics = self.bridge.metrics().await;
         metrics.whole("bridge_queue_dead_lettered_total", &[("reason", reason)])
     }
 }
@@ -78,9 +78,9 @@ impl Judged {
 pub(crate) fn refusing(topic: &'static str, code: u8) -> Behaviour {
     Behaviour::new().reply(move |received: &ReceivedPublish| {
         if received.publish.topic == topic {
-            Reply::Code(code)
+            PublishReply::Code(code)
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     })
 }
@@ -100,14 +100,14 @@ impl Grant {
     pub(crate) fn withholding(
         &self,
         code: u8,
-        concerns: impl Fn(&Publish) -> bool + Send + Sync + 'static,
+        concerns: impl Fn(&RawPublish) -> bool + Send + Sync + 'static,
     ) -> Behaviour {
         let granted = Arc::clone(&self.0);
         Behaviour::new().reply(move |received: &ReceivedPublish| {
             if concerns(&received.publish) && !granted.load(Ordering::SeqCst) {
-                Reply::Code(code)
+                PublishReply::Code(code)
             } else {
-                Reply::Accept
+                PublishReply::Accept
             }
         })
     }

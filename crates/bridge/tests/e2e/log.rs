@@ -1,7 +1,7 @@
 //! The log never stops the bridge.
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Installation, Mosquitto, PortLease, numbered, wait_for,
+    BridgeProcess, Installation, Mosquitto, PortLease, TestConfig, numbered, wait_for,
 };
 
 use crate::setup::{BRIDGE, PATIENCE, publish, subscriber};
@@ -11,7 +11,7 @@ use crate::setup::{BRIDGE, PATIENCE, publish, subscriber};
 async fn works_after(redirect: &str, loses_lines: bool) {
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);
     let monitor = PortLease::take();
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = Installation::with(|_| config.to_yaml(monitor.port()));
     let file = installation.config_path();
     let script = format!(r#"mkfifo "$PIPE"; {redirect}; exec "$0" run "$1" --log debug"#);

@@ -1,6 +1,6 @@
 //! Topic templates, prefixes and `except`.
 
-use bridge_testkit::{Mosquitto, Publish};
+use bridge_testkit::{Mosquitto, RawPublish};
 
 use crate::setup::{Line, PATIENCE, publish};
 
@@ -10,7 +10,7 @@ async fn case_04_retained_queued_and_live_messages_are_mapped_alike() {
     let destination = Mosquitto::builder().persistence(true).start().await;
     publish(
         source.port(),
-        [Publish::new("status/retained", "1").retained()],
+        [RawPublish::new("status/retained", "1").retained()],
     )
     .await;
     let mut line = Line::between(source, destination, |config| {
@@ -18,11 +18,11 @@ async fn case_04_retained_queued_and_live_messages_are_mapped_alike() {
     })
     .await;
     line.drained(1).await;
-    line.publish([Publish::new("status/live", "2").retained()])
+    line.publish([RawPublish::new("status/live", "2").retained()])
         .await;
     line.drained(2).await;
     line.destination.stop().await;
-    line.publish([Publish::new("status/queued", "3").retained()])
+    line.publish([RawPublish::new("status/queued", "3").retained()])
         .await;
     line.queued(1).await;
     line.destination.restart().await;
@@ -41,7 +41,7 @@ async fn case_69_what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
     let line = Line::start(|config| config.topics(&["a/#"]).except(&["a/not/#", "a/+/not"])).await;
     let mut subscriber = line.subscriber().await;
     let topics = ["a/1", "a/not/1", "a/not", "a/x/not", "a/x/2"];
-    line.publish(topics.map(|topic| Publish::new(topic, topic)))
+    line.publish(topics.map(|topic| RawPublish::new(topic, topic)))
         .await;
     let arrived = subscriber.collect(2, PATIENCE).await.unwrap();
     let arrived: Vec<_> = arrived
@@ -61,7 +61,7 @@ async fn case_05_every_message_of_a_topic_is_mapped_not_only_the_first() {
     })
     .await;
     let mut subscriber = line.subscriber().await;
-    let sent = (0..30).map(|n| Publish::new(format!("sensors/{}/t/°C", n % 3), n.to_string()));
+    let sent = (0..30).map(|n| RawPublish::new(format!("sensors/{}/t/°C", n % 3), n.to_string()));
     line.publish(sent).await;
     let arrived = subscriber.collect(30, PATIENCE).await.unwrap();
     for (n, message) in arrived.iter().enumerate() {
@@ -83,9 +83,9 @@ async fn a_prefix_is_taken_off() {
     .await;
     let mut subscriber = line.subscriber().await;
     line.publish([
-        Publish::new("plants/7/plants/7/t", "1"),
-        Publish::new("plants/8/t", "not ours"),
-        Publish::new("plants/7/t", "2"),
+        RawPublish::new("plants/7/plants/7/t", "1"),
+        RawPublish::new("plants/8/t", "not ours"),
+        RawPublish::new("plants/7/t", "2"),
     ])
     .await;
     let arrived = subscriber.collect(2, PATIENCE).await.unwrap();

@@ -5,8 +5,8 @@ use std::fs;
 use std::time::Instant;
 
 use bridge_testkit::{
-    Authority, Behaviour, BridgeConfig, BridgeProcess, Installation, Mosquitto, PortLease,
-    Property, Publish, Reply, ScriptedBroker, wait_for, wait_until,
+    Behaviour, BridgeProcess, CertificateAuthority, Installation, Mosquitto, PortLease,
+    PublishReply, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 
 use crate::setup::{BRIDGE, Line, PATIENCE, publish, until_live};
@@ -43,7 +43,7 @@ fn ready_at(asked: &str, reached: &str) -> u16 {
 async fn readiness_follows_the_sessions_up_and_down() {
     let mut source = Mosquitto::start().await;
     let mut destination = Mosquitto::start().await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = Installation::new(&config);
     source.stop().await;
     destination.stop().await;
@@ -69,7 +69,7 @@ async fn a_refused_subscription_keeps_readiness_down() {
     let refusing = Behaviour::new().suback(|_| 0x87);
     let source = ScriptedBroker::behaving(refusing).await;
     let destination = ScriptedBroker::accepting().await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = Installation::new(&config);
     let process = installation
         .bridge(BRIDGE)
@@ -91,13 +91,13 @@ fn named_in_the_book() -> BTreeSet<String> {
 /// The names of the metrics of a bridge in which every metric has a value. It has accepted, refused
 /// and dropped a message, and has a client certificate and a lease.
 async fn exposed_by_a_bridge() -> BTreeSet<String> {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let client = authority.client("plant");
     let builder = Mosquitto::builder().mutual_tls(&authority.server(), authority.certificate());
     let source = builder.start().await;
     let refusing = Behaviour::new().reply(|received| match received.publish.topic.as_str() {
-        "refused" => Reply::Code(0x99),
-        _ => Reply::Accept,
+        "refused" => PublishReply::Code(0x99),
+        _ => PublishReply::Accept,
     });
     let fine = ScriptedBroker::behaving(refusing).await;
     let nobody = PortLease::take();
@@ -132,8 +132,8 @@ async fn exposed_by_a_bridge() -> BTreeSet<String> {
         )
     });
     let bridge = installation.bridge(BRIDGE).start().await;
-    let accepted = Publish::new("accepted", "x").with(Property::MessageExpiry(60));
-    publish(source.port(), [accepted, Publish::new("refused", "x")]).await;
+    let accepted = RawPublish::new("accepted", "x").with(RawProperty::MessageExpiry(60));
+    publish(source.port(), [accepted, RawPublish::new("refused", "x")]).await;
     wait_for("one is refused and one is dropped", PATIENCE, async || {
         let metrics = bridge.metrics().await;
         let dead = metrics.whole("bridge_queue_dead_lettered_total", &[("binding", "fine")])?;
@@ -180,7 +180,7 @@ async fn delivered_messages_count_with_their_time_in_the_bridge_also_after_a_res
     until_live(&line.bridge, "all/out", 1).await;
     let began = Instant::now();
     line.destination.stop().await;
-    line.publish(["a", "b", "c"].map(|topic| Publish::new(topic, "x")))
+    line.publish(["a", "b", "c"].map(|topic| RawPublish::new(topic, "x")))
         .await;
     line.queued(3).await;
     let queued = Instant::now();
@@ -199,7 +199,7 @@ async fn delivered_messages_count_with_their_time_in_the_bridge_also_after_a_res
     line.drained(0).await;
     let most = began.elapsed().as_secs_f64();
     until_live(&line.bridge, "all/out", 2).await;
-    line.publish([Publish::new("d", "x")]).await;
+    line.publish([RawPublish::new("d", "x")]).await;
     line.drained(1).await;
     let metrics = line.bridge.metrics().await;
     let count = |name: &str| metrics.whole(&format!("bridge_{name}_seconds_count"), &[]);
@@ -228,8 +228,8 @@ async fn one_thread_carries_messages_unless_told_otherwise_and_another_one_answe
     let source = ScriptedBroker::accepting().await;
     let destination = ScriptedBroker::accepting().await;
     let start = async |more: Option<&str>| {
-        let config = BridgeConfig::between(source.url(), destination.url());
-        let installation = Installation::new(&more.into_iter().fold(config, BridgeConfig::top));
+        let config = TestConfig::between(source.url(), destination.url());
+        let installation = Installation::new(&more.into_iter().fold(config, TestConfig::top));
         let bridge = installation.bridge(BRIDGE).start().await;
         (installation, bridge)
     };

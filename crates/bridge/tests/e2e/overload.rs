@@ -4,7 +4,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use bridge_testkit::overload::{Fault, Overload, Routes, SourceProtocol, Transport};
+use bridge_testkit::overload::{
+    DestinationFault, DestinationProtocol, Overload, RouteLayout, SourceProtocol,
+};
 
 /// At this rate, Mosquitto's queue lasts for about four seconds in which a busy machine does not
 /// run the bridge.
@@ -12,7 +14,12 @@ const RATE: u32 = 200;
 /// This allows for a busy machine. A route that waits for the end of the fault needs 10 s.
 const MAX_P99: Duration = Duration::from_secs(4);
 
-async fn check(source: SourceProtocol, fault: Fault, destination: Transport, routes: Routes) {
+async fn check(
+    source: SourceProtocol,
+    fault: DestinationFault,
+    destination: DestinationProtocol,
+    routes: RouteLayout,
+) {
     let run = Overload {
         destination,
         routes,
@@ -31,12 +38,28 @@ async fn i31_case_71_case_72_a_slow_or_halted_destination_costs_no_message() {
     use SourceProtocol::{V5, V311};
     let far = async {
         if cfg!(feature = "http") {
-            check(V5, Fault::Latency, Transport::Http, Routes::Alone).await;
+            check(
+                V5,
+                DestinationFault::Latency,
+                DestinationProtocol::Http,
+                RouteLayout::Alone,
+            )
+            .await;
         }
     };
     tokio::join!(
-        check(V311, Fault::Slow, Transport::Mqtt, Routes::Alone),
-        check(V5, Fault::Halted, Transport::Mqtt, Routes::Beside),
+        check(
+            V311,
+            DestinationFault::Slow,
+            DestinationProtocol::Mqtt,
+            RouteLayout::Alone
+        ),
+        check(
+            V5,
+            DestinationFault::Halted,
+            DestinationProtocol::Mqtt,
+            RouteLayout::Beside
+        ),
         far,
     );
 }

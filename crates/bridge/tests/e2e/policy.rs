@@ -1,6 +1,6 @@
 //! A real broker whose ACL first denies a topic, and later grants it.
 
-use bridge_testkit::{Mosquitto, Publish};
+use bridge_testkit::{Mosquitto, RawPublish};
 
 use crate::setup::{Line, PATIENCE, RETAIN_AS_PUBLISHED, asked, of_session, until, until_live};
 
@@ -35,7 +35,7 @@ async fn i10_what_an_acl_denies_is_recovered_first_on_the_same_connection_once_i
     let publish = |range: std::ops::Range<u32>| {
         range.map(|n| {
             let topic = if n % 2 == 0 { "denied/1" } else { "open/1" };
-            Publish::new(topic, n.to_string())
+            RawPublish::new(topic, n.to_string())
         })
     };
     line.publish(publish(0..20)).await;
@@ -84,7 +84,7 @@ async fn i01_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor
     let line = denying(&[]).await;
     until_live(&line.bridge, "all/out", 1).await;
     let mut subscriber = line.subscriber().await;
-    line.publish(["open/1", "denied/1", "open/2"].map(|topic| Publish::new(topic, "before")))
+    line.publish(["open/1", "denied/1", "open/2"].map(|topic| RawPublish::new(topic, "before")))
         .await;
     let ledger = line.drained(3).await;
     assert_eq!((ledger.delivered, ledger.dead_letters), (2, 1), "{ledger}");
@@ -98,7 +98,7 @@ async fn i01_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor
     assert_eq!(letter["code"], 0x87, "{letters}");
 
     line.destination.reload(GRANTING).await;
-    line.publish([Publish::new("denied/1", "after")]).await;
+    line.publish([RawPublish::new("denied/1", "after")]).await;
     let message = subscriber.recv(PATIENCE).await.unwrap();
     assert_eq!(
         (message.topic.as_str(), message.text()),
@@ -113,7 +113,7 @@ async fn i01_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor
 async fn i08_after_a_recovery_the_broker_retains_the_newest_value_of_each_topic() {
     let line = denying(&["delivery: outbox"]).await;
     let retained = |range: std::ops::Range<u32>| {
-        range.map(|n| Publish::new(format!("denied/{}", n % 2), n.to_string()).retained())
+        range.map(|n| RawPublish::new(format!("denied/{}", n % 2), n.to_string()).retained())
     };
     line.publish(retained(0..10)).await;
     until(&line.bridge, "all are deferred", |ledger| {

@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use bridge_testkit::{
-    Authority, BridgeConfig, BridgeProcess, Collector, Feeder, HttpProxy, Identity, Installation,
-    Load, Mosquitto, Publish, RawClient, wait_for, wait_until,
+    BridgeProcess, CertificateAuthority, CertifiedKeyFiles, FeedLoad, Feeder, Installation,
+    MessageCollector, Mosquitto, RawClient, RawPublish, TestConfig, TunnelProxy, wait_for,
+    wait_until,
 };
 
 use crate::setup::{
@@ -16,7 +17,7 @@ const MESSAGES: u64 = 300;
 
 /// A bridge between these URLs. Both sessions get these lines of configuration.
 async fn bridge(plant: String, cloud: String, lines: &[String]) -> (Installation, BridgeProcess) {
-    let mut config = BridgeConfig::between(plant, cloud);
+    let mut config = TestConfig::between(plant, cloud);
     for line in lines {
         config = config.plant(line).cloud(line);
     }
@@ -31,7 +32,7 @@ async fn cross(bridge: &BridgeProcess, source: &Mosquitto, destination: &Mosquit
     publish(
         source.port(),
         (0..MESSAGES).map(|number| {
-            let mut message = Publish::new("numbers", number.to_string());
+            let mut message = RawPublish::new("numbers", number.to_string());
             message.qos = u8::try_from(number % 3).unwrap();
             message
         }),
@@ -56,9 +57,9 @@ async fn cross(bridge: &BridgeProcess, source: &Mosquitto, destination: &Mosquit
     }
 }
 
-fn tls(authority: &Authority, client: Option<&Identity>) -> String {
+fn tls(authority: &CertificateAuthority, client: Option<&CertifiedKeyFiles>) -> String {
     let ca = authority.certificate();
-    let client = client.map_or_else(String::new, |Identity { certificate, key }| {
+    let client = client.map_or_else(String::new, |CertifiedKeyFiles { certificate, key }| {
         let (certificate, key) = (certificate.display(), key.display());
         format!(", certificate_file: {certificate}, key_file: {key}")
     });
@@ -67,7 +68,7 @@ fn tls(authority: &Authority, client: Option<&Identity>) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_cross_by_tls_with_a_client_certificate() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.server();
     let broker = || Mosquitto::builder().mutual_tls(&server, authority.certificate());
     let (source, destination) = (broker().start().await, broker().start().await);
@@ -86,7 +87,7 @@ async fn messages_cross_by_tls_with_a_client_certificate() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_cross_by_secure_websocket() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.server();
     let broker = || Mosquitto::builder().secure_websocket(&server);
     let (source, destination) = (broker().start().await, broker().start().await);
@@ -101,11 +102,11 @@ async fn messages_cross_by_secure_websocket() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_cross_by_a_proxy_that_asks_for_a_password() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.server_named(&["broker.example"]);
     let broker = || Mosquitto::builder().tls(&server);
     let (source, destination) = (broker().start().await, broker().start().await);
-    let proxy = HttpProxy::start().await;
+    let proxy = TunnelProxy::start().await;
     // `bridge:secret`
     proxy.require("Basic YnJpZGdlOnNlY3JldA==");
     proxy.lead("broker.example:8883", source.tls_port());
@@ -165,11 +166,11 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     let (mut first, second) = (Mosquitto::start().await, Mosquitto::start().await);
     first.stop().await;
     let list = format!("[\"{}\", \"{}\"]", first.url(), second.url());
-    let config = BridgeConfig::between(source.url(), list).cloud("fail_back: 1s");
+    let config = TestConfig::between(source.url(), list).cloud("fail_back: 1s");
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
     let mut at_second = subscriber(second.port()).await;
-    publish(source.port(), [Publish::new("a", "1")]).await;
+    publish(source.port(), [RawPublish::new("a", "1")]).await;
     let came = at_second.recv(PATIENCE).await.unwrap();
     assert_eq!(came.payload.as_ref(), b"1");
     let failures = of_session(&bridge, "bridge_session_connect_failures_total", "cloud").await;
@@ -179,7 +180,7 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     // Messages go to the second broker until the first one is back.
     let mut number = 2_u64;
     let back = loop {
-        publish(source.port(), [Publish::new("a", number.to_string())]).await;
+        publish(source.port(), [RawPublish::new("a", number.to_string())]).await;
         until_drained(&bridge, number).await;
         if let Ok(came) = at_first.recv(Duration::from_millis(100)).await {
             break came;
@@ -194,7 +195,7 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     assert_eq!(connects, 2, "{}", bridge.output());
     // When the first broker is away again, messages go to the second one.
     first.stop().await;
-    publish(source.port(), [Publish::new("a", "last")]).await;
+    publish(source.port(), [RawPublish::new("a", "last")]).await;
     loop {
         let came = at_second.recv(PATIENCE).await.unwrap();
         if came.payload.as_ref() == b"last" {
@@ -205,14 +206,14 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
-    let (authority, other) = (Authority::new(), Authority::new());
+    let (authority, other) = (CertificateAuthority::new(), CertificateAuthority::new());
     let source = Mosquitto::start().await;
     let destination = Mosquitto::builder().tls(&authority.server()).start().await;
     let url = format!("mqtts://localhost:{}", destination.tls_port());
-    let config = BridgeConfig::between(source.url(), url).cloud(tls(&other, None));
+    let config = TestConfig::between(source.url(), url).cloud(tls(&other, None));
     let installation = Installation::new(&config);
     let mut bridge = installation.bridge(BRIDGE).start().await;
-    publish(source.port(), [Publish::new("a", "1")]).await;
+    publish(source.port(), [RawPublish::new("a", "1")]).await;
     until_queued(&bridge, 1).await;
     assert_eq!(
         of_session(&bridge, "bridge_session_connects_total", "cloud").await,
@@ -227,7 +228,7 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
     bridge.sigterm();
     bridge.wait().await;
     let url = format!("mqtts://localhost:{}", destination.tls_port());
-    let config = BridgeConfig::between(source.url(), url).cloud(tls(&authority, None));
+    let config = TestConfig::between(source.url(), url).cloud(tls(&authority, None));
     installation.reconfigure(&config);
     let mut subscriber = subscriber(destination.port()).await;
     bridge.relaunch();
@@ -238,7 +239,7 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
-    let load = Load {
+    let load = FeedLoad {
         messages: 10_000,
         size: 64,
     };
@@ -252,12 +253,12 @@ async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("password");
     std::fs::write(&file, "first\n").unwrap();
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .cloud("username: bridge")
         .cloud(format!("password_file: {}", file.display()));
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
-    let collector = Collector::start(destination.port(), "load/#").await;
+    let collector = MessageCollector::start(destination.port(), "load/#").await;
     let feeder = Feeder::start(source.port(), "load/a", load);
     let connects = || of_session(&bridge, "bridge_session_connects_total", "cloud");
     for (renewed, at) in [("second", 2_000), ("third", 5_000)] {
@@ -310,11 +311,11 @@ async fn case_08_a_status_topic_says_whether_the_session_is_there() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn case_24_a_certificate_is_renewed_one_file_after_the_other_and_nothing_is_lost() {
-    let load = Load {
+    let load = FeedLoad {
         messages: 4_000,
         size: 64,
     };
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = authority.server();
     let source = Mosquitto::builder().persistence(true).start().await;
     let destination = Mosquitto::builder()
@@ -322,7 +323,7 @@ async fn case_24_a_certificate_is_renewed_one_file_after_the_other_and_nothing_i
         .start()
         .await;
     let folder = tempfile::tempdir().unwrap();
-    let files = Identity {
+    let files = CertifiedKeyFiles {
         certificate: folder.path().join("client.pem"),
         key: folder.path().join("client.key"),
     };
@@ -333,10 +334,10 @@ async fn case_24_a_certificate_is_renewed_one_file_after_the_other_and_nothing_i
     std::fs::copy(&old.certificate, &files.certificate).unwrap();
     std::fs::copy(&old.key, &files.key).unwrap();
     let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
-    let config = BridgeConfig::between(source.url(), url).cloud(tls(&authority, Some(&files)));
+    let config = TestConfig::between(source.url(), url).cloud(tls(&authority, Some(&files)));
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
-    let collector = Collector::start(destination.port(), "load/#").await;
+    let collector = MessageCollector::start(destination.port(), "load/#").await;
     let feeder = Feeder::start(source.port(), "load/a", load);
     collector.until(500, PATIENCE).await;
     // Replace the two files one after the other, as programs that renew certificates do.

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Installation, Mosquitto, PortLease, Proxy, Publish,
+    BridgeProcess, Installation, Mosquitto, PortLease, Proxy, RawPublish, TestConfig,
 };
 
 use self::sent::Sent;
@@ -43,7 +43,7 @@ impl Night {
         let line = Proxy::start(destination.port()).await;
         let admin = PortLease::take();
         let listen = format!("127.0.0.1:{}", admin.port());
-        let config = BridgeConfig::between(source.url(), line.url())
+        let config = TestConfig::between(source.url(), line.url())
             .top(format!(
                 "admin: {{ listen: \"{listen}\", token_file: token }}"
             ))
@@ -54,7 +54,7 @@ impl Night {
         let installation = Installation::new(&config);
         put_token(&installation);
         let bridge = installation.bridge(BRIDGE).start().await;
-        let messages = (0..count).map(|n| Publish::new(format!("t/{n}"), n.to_string()));
+        let messages = (0..count).map(|n| RawPublish::new(format!("t/{n}"), n.to_string()));
         publish(source.port(), messages).await;
         until(&bridge, "all are dead letters", |ledger| {
             ledger.dead_letters == count as u64

@@ -3,7 +3,7 @@
 use std::fs;
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, ClientOptions, Installation, Mosquitto, Publish, ScriptedBroker,
+    BridgeProcess, ClientOptions, Installation, Mosquitto, RawPublish, ScriptedBroker, TestConfig,
 };
 
 use crate::setup::{BRIDGE, PATIENCE};
@@ -55,7 +55,7 @@ async fn case_33_a_password_of_any_characters_works_and_is_never_shown() {
         .start()
         .await;
     let destination = Mosquitto::builder().users([("cloud", CLOUD)]).start().await;
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .plant("username: \"plant@7\"")
         .plant("password: \"${PLANT_PASSWORD}\"")
         .cloud("username: cloud")
@@ -76,7 +76,10 @@ async fn case_33_a_password_of_any_characters_works_and_is_never_shown() {
     subscriber.subscribe(&[("#", 1)]).await.unwrap();
     let client = ClientOptions::new("publisher").user("plant@7", PLANT);
     let mut publisher = client.connect(source.port()).await.unwrap();
-    assert_eq!(publisher.publish(Publish::new("t", "x")).await.unwrap(), 0);
+    assert_eq!(
+        publisher.publish(RawPublish::new("t", "x")).await.unwrap(),
+        0
+    );
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().text(), "x");
 
     // Check the whole log, because an error message could contain a password.
@@ -99,7 +102,7 @@ async fn case_33_a_wrong_password_is_not_shown_either() {
         .start()
         .await;
     let destination = Mosquitto::start().await;
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .plant("username: plant")
         .plant("password: wr0ng-s3cret");
     let installation = Installation::new(&config);
@@ -126,7 +129,7 @@ async fn case_33_a_wrong_password_is_not_shown_either() {
 
 #[tokio::test]
 async fn case_33_a_url_with_user_info_is_refused_with_the_remedy_and_not_shown() {
-    let config = BridgeConfig::between(
+    let config = TestConfig::between(
         "\"mqtt://plant:s3cret%40x@127.0.0.1:1883\"",
         "mqtt://127.0.0.1:1884",
     );

@@ -4,7 +4,7 @@ use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto, Publish};
+use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
 use crate::setup::{BRIDGE, PATIENCE, asked, publish, said, subscriber, until, until_queued};
 
@@ -36,7 +36,7 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
         let source = Mosquitto::start().await;
         let destination = Mosquitto::start().await;
         let mut arrivals = subscriber(destination.port()).await;
-        let config = BridgeConfig::between(source.url(), destination.url());
+        let config = TestConfig::between(source.url(), destination.url());
         let installation = Installation::new(&config);
         copy(&release, &installation.data_dir());
 
@@ -74,7 +74,7 @@ async fn keep_the_data_of_this_release() {
     let acl = "topic write first\ntopic write second\ntopic read #\n";
     let mut destination = Mosquitto::builder().acl(acl).start().await;
     let config = |window: &str| {
-        BridgeConfig::between(source.url(), destination.url())
+        TestConfig::between(source.url(), destination.url())
             .route("delivery: outbox")
             .binding(format!(
                 "deferred: {{ window: {window}, retry_interval: 1s }}"
@@ -83,7 +83,7 @@ async fn keep_the_data_of_this_release() {
     let installation = Installation::new(&config("1s"));
     let later = config("1h");
     let mut bridge = installation.bridge(BRIDGE).start().await;
-    publish(source.port(), [Publish::new("dead", "0")]).await;
+    publish(source.port(), [RawPublish::new("dead", "0")]).await;
     until(&bridge, "it is a dead letter", |ledger| {
         ledger.dead_letters == 1
     })
@@ -94,10 +94,13 @@ async fn keep_the_data_of_this_release() {
     installation.reconfigure(&later);
     bridge.relaunch();
     bridge.ready().await;
-    publish(source.port(), [Publish::new("deferred", "1")]).await;
+    publish(source.port(), [RawPublish::new("deferred", "1")]).await;
     until(&bridge, "it is deferred", |ledger| ledger.deferred == 1).await;
     destination.stop().await;
-    let waiting = [Publish::new("first", "2"), Publish::new("second", "3")];
+    let waiting = [
+        RawPublish::new("first", "2"),
+        RawPublish::new("second", "3"),
+    ];
     publish(source.port(), waiting).await;
     until_queued(&bridge, 2).await;
     bridge.sigterm();

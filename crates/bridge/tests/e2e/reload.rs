@@ -7,8 +7,8 @@ use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, Collector, Feeder, Installation, Load, Mosquitto, Publish, numbered, wait_for,
-    wait_until,
+    BridgeProcess, FeedLoad, Feeder, Installation, MessageCollector, Mosquitto, RawPublish,
+    numbered, wait_for, wait_until,
 };
 
 use crate::setup::{BRIDGE, PATIENCE, publish, subscriber, until_live};
@@ -108,7 +108,7 @@ async fn case_53_a_route_is_added_changed_and_removed_and_no_session_connects_an
     let arrives = async |subscriber: &mut bridge_testkit::RawClient, sent: &str, came: &str| {
         // Repeat the message, because the bridge may not be subscribed yet.
         let message = wait_for(came, PATIENCE, async || {
-            publish(site.source.port(), [Publish::new(sent, "x")]).await;
+            publish(site.source.port(), [RawPublish::new(sent, "x")]).await;
             subscriber.recv(Duration::from_millis(500)).await.ok()
         })
         .await;
@@ -125,7 +125,7 @@ async fn case_53_a_route_is_added_changed_and_removed_and_no_session_connects_an
     site.reload(&base, true).await;
     publish(
         site.source.port(),
-        ["two/x", "one/x"].map(|topic| Publish::new(topic, "x")),
+        ["two/x", "one/x"].map(|topic| RawPublish::new(topic, "x")),
     )
     .await;
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "one/x");
@@ -150,7 +150,7 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
     .await;
     assert!(answer.contains("unknown field `topcs`"), "{answer}");
     assert_eq!(site.bridge.metrics().await.whole(RUNS, &[]), Some(0));
-    publish(site.source.port(), [Publish::new("t", "x")]).await;
+    publish(site.source.port(), [RawPublish::new("t", "x")]).await;
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "t");
     site.reload(&good.replace("data_dir: data", "data_dir: other"), false)
         .await;
@@ -168,10 +168,10 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
 #[tokio::test]
 async fn case_53_another_topic_filter_of_a_session_loses_no_message_of_its_other_routes() {
     let site = Site::start(&route("one", "t/#", "{ session: cloud }")).await;
-    let collector = Collector::start(site.destination.port(), "t/#").await;
+    let collector = MessageCollector::start(site.destination.port(), "t/#").await;
     let narrow = site.yaml();
     let wide = narrow.clone() + &route("all", "#", "{ session: cloud, topic: \"all/{topic}\" }");
-    let load = Load {
+    let load = FeedLoad {
         messages: 20_000,
         size: 64,
     };
@@ -197,7 +197,7 @@ async fn what_waits_at_a_removed_binding_is_kept_sent_or_given_up_as_the_file_sa
         let base = site.yaml();
         let binding = format!("{{ session: cloud, on_removed: {then} }}");
         let with = base.clone() + &route("one", "t/#", &binding);
-        let collector = Collector::start(site.destination.port(), "t/#").await;
+        let collector = MessageCollector::start(site.destination.port(), "t/#").await;
         site.reload(&with, true).await;
         until_live(&site.bridge, "one/out", 1).await;
         site.destination.stop().await;

@@ -1,10 +1,10 @@
 //! Restarts and kills of the bridge.
 
 use bridge_core::View;
-use bridge_queue::Snapshot;
+use bridge_queue::JournalSnapshot;
 use bridge_testkit::{
-    Behaviour, BridgeConfig, BridgeProcess, Collector, Installation, Ledger, Mosquitto, Publish,
-    Reply, ScriptedBroker, numbered, wait_until,
+    Behaviour, BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto,
+    PublishReply, RawPublish, ScriptedBroker, TestConfig, numbered, wait_until,
 };
 
 use crate::setup::{BRIDGE, Line, PATIENCE, ledger, publish, until_drained, until_live};
@@ -23,7 +23,7 @@ pub(crate) async fn until_acknowledged(source: &Mosquitto, client_id: &str, mess
 /// again.
 async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str) {
     wait_until("the journal knows what was delivered", PATIENCE, || {
-        let mut snapshot = Snapshot::of(&installation.data_dir()).unwrap();
+        let mut snapshot = JournalSnapshot::of(&installation.data_dir()).unwrap();
         let mut queued = 0;
         snapshot.visit(&binding.parse().unwrap(), View::Queue, |_, _| queued += 1);
         queued == 0
@@ -34,7 +34,7 @@ async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str
 /// Messages that wait when the bridge ends are delivered after its next start.
 async fn what_waits_survives(killed: bool) {
     let mut line = Line::start(|config| config).await;
-    let collector = Collector::start(line.destination.port(), "t/#").await;
+    let collector = MessageCollector::start(line.destination.port(), "t/#").await;
     line.publish((0..10).map(|n| numbered("t", n, 256))).await;
     collector.until(10, PATIENCE).await;
     line.drained(10).await;
@@ -81,19 +81,19 @@ async fn case_03_a_bridge_killed_while_the_destination_is_away_delivers_all_that
 async fn i24_the_ledger_balances_across_restarts_with_every_kind_of_end() {
     let refusing = Behaviour::new().reply(|received| {
         if received.publish.topic.starts_with("denied/") {
-            Reply::Code(0x87)
+            PublishReply::Code(0x87)
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     });
     let source = Mosquitto::start().await;
     let destination = ScriptedBroker::behaving(refusing).await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = Installation::new(&config);
     let mut bridge = installation.bridge(BRIDGE).start().await;
     for round in 1..=3_u64 {
         let topics = ["fine/1", "denied/1", "fine/2", "denied/2", "fine/3"];
-        let messages = topics.map(|topic| Publish::new(topic, round.to_string()));
+        let messages = topics.map(|topic| RawPublish::new(topic, round.to_string()));
         until_live(&bridge, "all/out", usize::try_from(round).unwrap()).await;
         publish(source.port(), messages).await;
         let settled = until_drained(&bridge, 5).await;
@@ -133,8 +133,8 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
     let up = Mosquitto::builder().persistence(true).start().await;
     let mut away = Mosquitto::builder().persistence(true).start().await;
     let collectors = [
-        Collector::start(up.port(), "t/#").await,
-        Collector::start(away.port(), "t/#").await,
+        MessageCollector::start(up.port(), "t/#").await,
+        MessageCollector::start(away.port(), "t/#").await,
     ];
     away.stop().await;
     let installation = Installation::with(|port| {
@@ -156,9 +156,10 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
         )
     });
     let mut bridge = installation.bridge(BRIDGE).start().await;
-    let until = async |bridge: &BridgeProcess, binding, condition: &dyn Fn(&Ledger) -> bool| {
-        Ledger::until(bridge, ("all", binding), "its ledger", PATIENCE, condition).await
-    };
+    let until =
+        async |bridge: &BridgeProcess, binding, condition: &dyn Fn(&BindingLedger) -> bool| {
+            BindingLedger::until(bridge, ("all", binding), "its ledger", PATIENCE, condition).await
+        };
     until_live(&bridge, "all/up", 1).await;
     publish(source.port(), (0..500).map(|n| numbered("t", n, 256))).await;
     collectors[0].until(500, PATIENCE).await;
@@ -195,7 +196,7 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
 #[tokio::test]
 async fn a_second_bridge_on_the_same_data_is_refused_and_harms_nothing() {
     let line = Line::start(|config| config).await;
-    let other = BridgeConfig::between(line.source.url(), line.destination.url())
+    let other = TestConfig::between(line.source.url(), line.destination.url())
         .top("# another port for the monitor, the same data");
     let other = Installation::with(|port| {
         let data = line.installation.data_dir();
@@ -212,7 +213,7 @@ async fn a_second_bridge_on_the_same_data_is_refused_and_harms_nothing() {
         second.stderr()
     );
     let mut subscriber = line.subscriber().await;
-    line.publish([Publish::new("t", "x")]).await;
+    line.publish([RawPublish::new("t", "x")]).await;
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "t");
 }
 
@@ -221,7 +222,7 @@ async fn a_monitor_port_in_use_stops_the_start_before_anything_connects() {
     let line = Line::start(|config| config).await;
     let taken = line.bridge.monitor_port();
     let source = ScriptedBroker::accepting().await;
-    let config = BridgeConfig::between(source.url(), line.destination.url());
+    let config = TestConfig::between(source.url(), line.destination.url());
     let installation = Installation::with(|_| config.to_yaml(taken));
     let mut second = installation.bridge(BRIDGE).spawn();
     assert_eq!(second.wait().await.code(), Some(1), "{}", second.output());

@@ -1,6 +1,6 @@
 //! Retained messages.
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto, Publish};
+use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
 use crate::setup::{BRIDGE, Line, PATIENCE, publish, subscriber, until};
 
@@ -11,7 +11,7 @@ const BEHIND: &str = "behind";
 async fn retained_at_the_destination(line: &Line) -> Vec<(String, String)> {
     let mut late = line.subscriber().await;
     // The broker sends the retained messages at once, and then this later message.
-    publish(line.destination.port(), [Publish::new(BEHIND, "")]).await;
+    publish(line.destination.port(), [RawPublish::new(BEHIND, "")]).await;
     let mut values = Vec::new();
     loop {
         let message = late.recv(PATIENCE).await.unwrap();
@@ -42,7 +42,7 @@ async fn case_50_the_newest_value_is_retained_though_the_one_before_it_has_a_hig
         for (text, qos) in [("old", 2), ("new", 1)] {
             let values = topics
                 .iter()
-                .map(|topic| Publish::new(topic, text).qos(qos).retained());
+                .map(|topic| RawPublish::new(topic, text).qos(qos).retained());
             line.publish(values).await;
         }
         if away {
@@ -63,8 +63,8 @@ async fn case_50_the_newest_value_is_retained_though_the_one_before_it_has_a_hig
 async fn case_01_a_value_cleared_while_the_destination_is_away_is_cleared_there_too() {
     let mut line = Line::start(|config| config).await;
     line.publish([
-        Publish::new("status/pump", "on").retained(),
-        Publish::new("status/valve", "open").retained(),
+        RawPublish::new("status/pump", "on").retained(),
+        RawPublish::new("status/valve", "open").retained(),
     ])
     .await;
     line.drained(2).await;
@@ -74,8 +74,8 @@ async fn case_01_a_value_cleared_while_the_destination_is_away_is_cleared_there_
     );
     line.destination.stop().await;
     line.publish([
-        Publish::new("status/pump", "").retained(),
-        Publish::new("status/valve", "shut").retained(),
+        RawPublish::new("status/pump", "").retained(),
+        RawPublish::new("status/valve", "shut").retained(),
     ])
     .await;
     line.queued(2).await;
@@ -91,9 +91,9 @@ async fn case_01_a_value_cleared_while_the_destination_is_away_is_cleared_there_
 async fn a_value_cleared_while_the_destination_is_there_is_cleared_there_too() {
     let line = Line::start(|config| config).await;
     line.publish([
-        Publish::new("status/pump", "on").retained(),
-        Publish::new("status/pump", "").retained(),
-        Publish::new("status/valve", "open").retained(),
+        RawPublish::new("status/pump", "on").retained(),
+        RawPublish::new("status/pump", "").retained(),
+        RawPublish::new("status/valve", "open").retained(),
     ])
     .await;
     line.drained(3).await;
@@ -108,8 +108,8 @@ async fn case_16_a_late_subscriber_gets_what_was_retained() {
     let line = Line::start(|config| config).await;
     let mut early = line.subscriber().await;
     line.publish([
-        Publish::new("status/pump", "on").retained(),
-        Publish::new("event/pump", "started"),
+        RawPublish::new("status/pump", "on").retained(),
+        RawPublish::new("event/pump", "started"),
     ])
     .await;
     let seen = early.collect(2, PATIENCE).await.unwrap();
@@ -128,7 +128,7 @@ async fn a_binding_may_retain_always_or_never() {
         ("never", "status/pump", vec![]),
     ] {
         let line = Line::start(|config| config.binding(format!("retain: {policy}"))).await;
-        let mut message = Publish::new(topic, "x");
+        let mut message = RawPublish::new(topic, "x");
         message.retain = policy == "never";
         line.publish([message]).await;
         line.drained(1).await;
@@ -140,9 +140,9 @@ async fn a_binding_may_retain_always_or_never() {
 #[tokio::test]
 async fn case_66_a_binding_that_is_new_gets_the_values_that_its_source_has_retained() {
     let (source, destination) = (Mosquitto::start().await, Mosquitto::start().await);
-    let values = ["a", "b"].map(|topic| Publish::new(topic, "1").retained());
+    let values = ["a", "b"].map(|topic| RawPublish::new(topic, "1").retained());
     publish(source.port(), values).await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let moved = config.clone().binding("topic: \"moved/{topic}\"");
     let installation = Installation::new(&config);
     let mut received = Vec::new();
@@ -150,7 +150,7 @@ async fn case_66_a_binding_that_is_new_gets_the_values_that_its_source_has_retai
         installation.reconfigure(config);
         let mut bridge = installation.bridge(BRIDGE).start().await;
         // Retained messages arrive before this one.
-        publish(source.port(), [Publish::new("live", "x")]).await;
+        publish(source.port(), [RawPublish::new("live", "x")]).await;
         let ledger = until(&bridge, "the live one is delivered", |ledger| {
             ledger.delivered == ledger.received && ledger.received % 2 == 1
         })
@@ -181,7 +181,7 @@ async fn case_67_a_source_on_mqtt_3_1_1_keeps_the_flag_for_a_bridge() {
         (false, vec![value("s", "old")]),
     ] {
         let source = Mosquitto::start().await;
-        publish(source.port(), [Publish::new("s", "old").retained()]).await;
+        publish(source.port(), [RawPublish::new("s", "old").retained()]).await;
         let line = Line::between(source, Mosquitto::start().await, |config| {
             config
                 .plant("protocol: 3.1.1")
@@ -189,7 +189,7 @@ async fn case_67_a_source_on_mqtt_3_1_1_keeps_the_flag_for_a_bridge() {
         })
         .await;
         line.drained(1).await;
-        line.publish([Publish::new("s", "new").retained()]).await;
+        line.publish([RawPublish::new("s", "new").retained()]).await;
         line.drained(2).await;
         assert_eq!(retained_at_the_destination(&line).await, expected, "{bit}");
     }

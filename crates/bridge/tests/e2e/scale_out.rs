@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, BridgeProcessBuilder, Collector, Ledger, Mosquitto, PortLease, RawClient,
-    numbered, wait_until,
+    BindingLedger, BridgeProcess, BridgeProcessBuilder, MessageCollector, Mosquitto, PortLease,
+    RawClient, numbered, wait_until,
 };
 use tempfile::TempDir;
 use tokio::time::Instant;
@@ -168,7 +168,7 @@ async fn share_the_work(
     let distinct: BTreeSet<_> = ids.iter().flatten().collect();
     assert_eq!(distinct.len(), 2 * REPLICAS, "{ids:?}");
 
-    let collector = Collector::start(broker.port(), "out/#").await;
+    let collector = MessageCollector::start(broker.port(), "out/#").await;
     let mut client = RawClient::connect(broker.port(), "publisher")
         .await
         .unwrap();
@@ -183,8 +183,9 @@ async fn share_the_work(
 
     let mut received = 0;
     for bridge in &replicas.bridges {
-        let all_settled = |ledger: &Ledger| ledger.is_drained();
-        let ledger = Ledger::until(bridge, ("all", "out"), "drained", PATIENCE, all_settled).await;
+        let all_settled = |ledger: &BindingLedger| ledger.is_drained();
+        let ledger =
+            BindingLedger::until(bridge, ("all", "out"), "drained", PATIENCE, all_settled).await;
         assert!(
             ledger.received > MESSAGES / 10,
             "hardly took part: {ledger}"
@@ -232,7 +233,7 @@ async fn i15_three_replicas_on_three_hosts_share_the_work() {
 async fn i07_a_replica_that_is_killed_and_comes_back_under_its_name_loses_nothing() {
     let broker = Mosquitto::builder().terse().start().await;
     let mut replicas = Replicas::start(&file(&broker, LASTING), on_edge).await;
-    let collector = Collector::start(broker.port(), "out/#").await;
+    let collector = MessageCollector::start(broker.port(), "out/#").await;
     let port = broker.port();
     let feeding = tokio::spawn(async move {
         let mut client = RawClient::connect(port, "publisher").await.unwrap();
@@ -264,7 +265,7 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
             until_live(bridge, "all/out", 1).await;
         }
     }
-    let collector = Collector::start(broker.port(), "out/#").await;
+    let collector = MessageCollector::start(broker.port(), "out/#").await;
     let stopped = Cell::new(false);
     // Publish until the replica has stopped, also on a fast machine.
     let feeding = async {
@@ -318,7 +319,7 @@ async fn case_53_replicas_go_over_to_another_file_and_roll_and_nothing_is_lost()
     for bridge in &replicas.bridges {
         until_live(bridge, "all/out", 1).await;
     }
-    let collector = Collector::start(broker.port(), "out/#").await;
+    let collector = MessageCollector::start(broker.port(), "out/#").await;
     let rolled = Cell::new(false);
     let feeding = async {
         let mut client = RawClient::connect(broker.port(), "publisher")

@@ -2,13 +2,13 @@
 
 use std::time::{Duration, Instant};
 
-use bridge_testkit::{BridgeConfig, Publish, wait_for, wait_until};
+use bridge_testkit::{RawPublish, TestConfig, wait_for, wait_until};
 use serde_json::Value;
 
 use crate::judged::{Grant, Judged, refusing};
 use crate::setup::{PATIENCE, asked, ledger, of_session, publish, until, until_drained};
 
-fn deferring(config: BridgeConfig, window: &str) -> BridgeConfig {
+fn deferring(config: TestConfig, window: &str) -> TestConfig {
     config.binding(format!(
         "deferred: {{ window: {window}, retry_interval: 1s }}"
     ))
@@ -76,7 +76,7 @@ async fn i10_a_window_goes_on_from_its_stored_instant_through_restart_kill_and_o
     assert_eq!(waits["deferred"]["first_refusal"], first, "{waits}");
 
     // Make the window so short that it has already ended. Then the next refusal makes dead letters.
-    let shorter = BridgeConfig::between(judged.source.url(), judged.line.url());
+    let shorter = TestConfig::between(judged.source.url(), judged.line.url());
     judged.installation.reconfigure(&deferring(shorter, "1s"));
     judged.bridge.relaunch();
     judged.bridge.ready().await;
@@ -143,7 +143,7 @@ async fn i09_kills_in_the_middle_of_deferral_leave_every_message_in_one_place() 
         } else {
             "open"
         };
-        Publish::new(format!("{kind}/{}", number % 12), number.to_string())
+        RawPublish::new(format!("{kind}/{}", number % 12), number.to_string())
     };
     for round in 0..ROUNDS {
         judged.lose_the_line().await;

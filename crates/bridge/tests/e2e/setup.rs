@@ -4,8 +4,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, BridgeConfig, BridgeProcess, ClientOptions, Installation, Ledger,
-    Mosquitto, Packet, Publish, RawClient, Reply, ScriptedBroker, wait_until,
+    Behaviour, BindingLedger, BridgeProcess, ClientOptions, Installation, Mosquitto, PublishReply,
+    RawAck, RawAckKind, RawClient, RawPacket, RawPublish, ScriptedBroker, TestConfig, wait_until,
 };
 
 /// The binary under test.
@@ -25,7 +25,7 @@ pub(crate) struct Line {
 
 impl Line {
     /// Starts the brokers and the bridge. The brokers keep their messages on disk.
-    pub(crate) async fn start(config: impl FnOnce(BridgeConfig) -> BridgeConfig) -> Self {
+    pub(crate) async fn start(config: impl FnOnce(TestConfig) -> TestConfig) -> Self {
         let source = Mosquitto::builder().persistence(true).start().await;
         let destination = Mosquitto::builder().persistence(true).start().await;
         Self::between(source, destination, config).await
@@ -35,9 +35,9 @@ impl Line {
     pub(crate) async fn between(
         source: Mosquitto,
         destination: Mosquitto,
-        config: impl FnOnce(BridgeConfig) -> BridgeConfig,
+        config: impl FnOnce(TestConfig) -> TestConfig,
     ) -> Self {
-        let config = config(BridgeConfig::between(source.url(), destination.url()));
+        let config = config(TestConfig::between(source.url(), destination.url()));
         let installation = Installation::new(&config);
         let bridge = installation.bridge(BRIDGE).start().await;
         Self {
@@ -49,7 +49,7 @@ impl Line {
     }
 
     /// Publishes at the source. Every message must be accepted.
-    pub(crate) async fn publish(&self, messages: impl IntoIterator<Item = Publish>) {
+    pub(crate) async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
         publish(self.source.port(), messages).await;
     }
 
@@ -64,13 +64,13 @@ impl Line {
     }
 
     /// Waits until the bridge has received `received` messages and none of them waits.
-    pub(crate) async fn drained(&self, received: u64) -> Ledger {
+    pub(crate) async fn drained(&self, received: u64) -> BindingLedger {
         until_drained(&self.bridge, received).await
     }
 }
 
 /// Publishes at a port of 127.0.0.1. Every message must be accepted.
-pub(crate) async fn publish(port: u16, messages: impl IntoIterator<Item = Publish>) {
+pub(crate) async fn publish(port: u16, messages: impl IntoIterator<Item = RawPublish>) {
     let mut client = RawClient::connect(port, "publisher").await.unwrap();
     client
         .publish_all(messages, 100)
@@ -98,7 +98,7 @@ pub(crate) async fn until_queued(bridge: &BridgeProcess, messages: u64) {
 
 /// Waits until the bridge has received `received` messages, none of them waits, and the ledger
 /// balances.
-pub(crate) async fn until_drained(bridge: &BridgeProcess, received: u64) -> Ledger {
+pub(crate) async fn until_drained(bridge: &BridgeProcess, received: u64) -> BindingLedger {
     let what = format!("{received} messages are received and none waits");
     until(bridge, &what, |ledger| {
         ledger.received >= received && ledger.is_drained()
@@ -123,14 +123,14 @@ pub(crate) async fn until_live(bridge: &BridgeProcess, binding: &str, times: usi
 pub(crate) async fn until(
     bridge: &BridgeProcess,
     what: &str,
-    condition: impl Fn(&Ledger) -> bool,
-) -> Ledger {
-    Ledger::until(bridge, ("all", "out"), what, PATIENCE, condition).await
+    condition: impl Fn(&BindingLedger) -> bool,
+) -> BindingLedger {
+    BindingLedger::until(bridge, ("all", "out"), what, PATIENCE, condition).await
 }
 
 /// The ledger of the only binding.
-pub(crate) async fn ledger(bridge: &BridgeProcess) -> Ledger {
-    Ledger::of(&bridge.metrics().await, "all", "out")
+pub(crate) async fn ledger(bridge: &BridgeProcess) -> BindingLedger {
+    BindingLedger::of(&bridge.metrics().await, "all", "out")
 }
 
 /// Runs a `mqtt-bridge` command on the data folder with `--json`, and returns its answer.
@@ -183,10 +183,10 @@ impl Withholding {
         let behaviour = Behaviour::new().reply(move |received| {
             let mut state = shared.lock().unwrap();
             if state.open {
-                return Reply::Accept;
+                return PublishReply::Accept;
             }
             state.ids.push(received.publish.id);
-            Reply::Silence
+            PublishReply::Silence
         });
         Self {
             broker: ScriptedBroker::behaving(behaviour).await,
@@ -202,7 +202,7 @@ impl Withholding {
             std::mem::take(&mut state.ids)
         };
         for id in ids {
-            let accepted = Packet::Ack(Ack::new(AckKind::PubAck, id, 0));
+            let accepted = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, id, 0));
             self.broker.send_packet_to_all(&accepted).await;
         }
     }

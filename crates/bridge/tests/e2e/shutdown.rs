@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Installation, Mosquitto, Packet, Publish, ScriptedBroker,
+    BridgeProcess, Installation, Mosquitto, RawPacket, RawPublish, ScriptedBroker, TestConfig,
     wait_for, wait_until,
 };
 use tokio::time::Instant;
@@ -18,7 +18,7 @@ fn farewells(broker: &ScriptedBroker) -> Vec<usize> {
     let packets = broker.packets().into_iter();
     packets
         .filter_map(|(connection, packet)| match packet {
-            Packet::Disconnect(disconnect) if disconnect.code == 0 => Some(connection),
+            RawPacket::Disconnect(disconnect) if disconnect.code == 0 => Some(connection),
             _ => None,
         })
         .collect()
@@ -27,7 +27,7 @@ fn farewells(broker: &ScriptedBroker) -> Vec<usize> {
 async fn ends_in_good_order(signal: impl Fn(&BridgeProcess)) {
     let source = ScriptedBroker::accepting().await;
     let destination = ScriptedBroker::accepting().await;
-    let config = BridgeConfig::between(source.url(), destination.url()).top("drain_timeout: 10s");
+    let config = TestConfig::between(source.url(), destination.url()).top("drain_timeout: 10s");
     let installation = Installation::new(&config);
     let process = installation.bridge(BRIDGE).ready_path("/readyz?level=full");
     let mut bridge = process.start().await;
@@ -65,7 +65,7 @@ async fn case_53_sighup_stops_nothing_and_has_the_configuration_read_again() {
             line.bridge.output().matches("config_reloaded").count() == number
         })
         .await;
-        line.publish([Publish::new("t", "x")]).await;
+        line.publish([RawPublish::new("t", "x")]).await;
         line.drained(number as u64).await;
     }
 }
@@ -89,7 +89,7 @@ async fn a_service_that_never_got_a_connection_ends_as_well() {
         bridge_testkit::PortLease::take(),
     );
     let url = |port: u16| format!("mqtt://127.0.0.1:{port}");
-    let config = BridgeConfig::between(url(nobody.port()), url(nothing.port()));
+    let config = TestConfig::between(url(nobody.port()), url(nothing.port()));
     let installation = Installation::new(&config);
     let mut bridge = installation
         .bridge(BRIDGE)
@@ -118,7 +118,7 @@ impl Busy {
             .start()
             .await;
         let destination = Withholding::start().await;
-        let config = BridgeConfig::between(source.url(), destination.broker.url())
+        let config = TestConfig::between(source.url(), destination.broker.url())
             .top(format!("drain_timeout: {drain_timeout}"))
             // In the other modes, the messages would settle in the queue.
             .route("delivery: direct_hold")
@@ -150,8 +150,8 @@ impl Busy {
     }
 }
 
-fn message(number: u64) -> Publish {
-    Publish::new("t", number.to_string())
+fn message(number: u64) -> RawPublish {
+    RawPublish::new("t", number.to_string())
 }
 
 #[tokio::test]

@@ -1,8 +1,8 @@
 //! Special behaviour of source brokers.
 
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, BridgeConfig, BridgeProcess, Installation, Mosquitto, Packet,
-    Property, Publish, RawClient, ScriptedBroker, wait_for, wait_until,
+    Behaviour, BridgeProcess, Installation, Mosquitto, RawAck, RawAckKind, RawClient, RawPacket,
+    RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 use tokio::sync::watch;
 
@@ -19,7 +19,7 @@ struct Scripted {
 impl Scripted {
     async fn start(source: ScriptedBroker, topics: &[&str]) -> Self {
         let destination = ScriptedBroker::accepting().await;
-        let config = BridgeConfig::between(source.url(), destination.url()).topics(topics);
+        let config = TestConfig::between(source.url(), destination.url()).topics(topics);
         let installation = Installation::new(&config);
         let bridge = installation.bridge(BRIDGE).start().await;
         Self {
@@ -31,7 +31,7 @@ impl Scripted {
     }
 
     /// Waits until `count` messages have arrived, and returns them.
-    async fn arrived(&self, count: usize) -> Vec<Publish> {
+    async fn arrived(&self, count: usize) -> Vec<RawPublish> {
         wait_until("the messages arrive", PATIENCE, || {
             self.destination.publish_count() >= count
         })
@@ -43,7 +43,7 @@ impl Scripted {
     /// Waits until the bridge has acknowledged these packet identifiers at the source.
     async fn acknowledged(&self, ids: &[u16]) {
         let acknowledged = |id: u16| {
-            let ack = Packet::Ack(Ack::new(AckKind::PubAck, id, 0));
+            let ack = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, id, 0));
             let packets = self.source.packets();
             packets.iter().any(|(_, packet)| *packet == ack)
         };
@@ -59,7 +59,7 @@ async fn case_18_a_large_retained_message_crosses_and_the_limit_is_declared() {
     let source = Mosquitto::start().await;
     publish(
         source.port(),
-        [Publish::new("big", vec![7; 64 << 10]).retained()],
+        [RawPublish::new("big", vec![7; 64 << 10]).retained()],
     )
     .await;
     let line = Line::between(source, Mosquitto::start().await, |config| config).await;
@@ -68,13 +68,13 @@ async fn case_18_a_large_retained_message_crosses_and_the_limit_is_declared() {
     assert_eq!(late.recv(PATIENCE).await.unwrap().payload.len(), 64 << 10);
 
     let scripted = ScriptedBroker::accepting().await;
-    let config = BridgeConfig::between(scripted.url(), line.destination.url())
+    let config = TestConfig::between(scripted.url(), line.destination.url())
         .plant("max_packet_size: 16 KiB")
         .plant("on_too_large: withhold");
     let installation = Installation::new(&config);
     let _bridge = installation.bridge(BRIDGE).start().await;
     let declared = scripted.connects()[0].property(|property| match property {
-        Property::MaximumPacketSize(bytes) => Some(*bytes),
+        RawProperty::MaximumPacketSize(bytes) => Some(*bytes),
         _ => None,
     });
     assert_eq!(declared, Some(16 << 10));
@@ -89,8 +89,8 @@ async fn case_51_a_message_over_the_limit_is_reported_with_its_topic_and_size() 
     )
     .await;
     let mut subscriber = line.subscriber().await;
-    let large = Publish::new("big/one", vec![7; 5_000_000]);
-    line.publish([large, Publish::new("small", "1")]).await;
+    let large = RawPublish::new("big/one", vec![7; 5_000_000]);
+    line.publish([large, RawPublish::new("small", "1")]).await;
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "small");
     let counted = of_session(&line.bridge, "bridge_session_too_large_total", "plant").await;
     assert_eq!(counted, 1);
@@ -107,7 +107,7 @@ async fn case_18_a_message_over_the_limit_is_no_endless_redelivery() {
     let source = Mosquitto::start().await;
     publish(
         source.port(),
-        [Publish::new("big", vec![7; 64 << 10]).retained()],
+        [RawPublish::new("big", vec![7; 64 << 10]).retained()],
     )
     .await;
     let line = Line::between(source, Mosquitto::start().await, |config| {
@@ -115,7 +115,7 @@ async fn case_18_a_message_over_the_limit_is_no_endless_redelivery() {
     })
     .await;
     let mut subscriber = line.subscriber().await;
-    line.publish([Publish::new("small", "1"), Publish::new("small", "2")])
+    line.publish([RawPublish::new("small", "1"), RawPublish::new("small", "2")])
         .await;
     let arrived = subscriber.collect(2, PATIENCE).await.unwrap();
     assert!(arrived.iter().all(|message| message.topic == "small"));
@@ -141,7 +141,7 @@ async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() 
     })
     .await;
     let destination = ScriptedBroker::accepting().await;
-    let config = BridgeConfig::between(source.url(), destination.url());
+    let config = TestConfig::between(source.url(), destination.url());
     let installation = Installation::new(&config);
     let process = installation
         .bridge(BRIDGE)
@@ -151,7 +151,7 @@ async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() 
         let packets = source.packets();
         packets
             .iter()
-            .any(|(_, packet)| matches!(packet, Packet::Subscribe(_)))
+            .any(|(_, packet)| matches!(packet, RawPacket::Subscribe(_)))
     })
     .await;
     for path in ["/readyz", "/readyz?level=subscribed", "/readyz?level=full"] {
@@ -174,7 +174,7 @@ async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_
     let source = Mosquitto::start().await;
     let mut line = Line::between(source, Mosquitto::start().await, |config| config).await;
     let mut subscriber = line.subscriber().await;
-    line.publish([Publish::new("before", "1")]).await;
+    line.publish([RawPublish::new("before", "1")]).await;
     assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "before");
     assert_eq!(of_session(&line.bridge, LOST, "plant").await, 0);
     for restarts in 1..=2 {
@@ -189,7 +189,7 @@ async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_
             },
         )
         .await;
-        line.publish([Publish::new("after", restarts.to_string())])
+        line.publish([RawPublish::new("after", restarts.to_string())])
             .await;
         let arrived = subscriber.recv(PATIENCE).await.unwrap();
         assert_eq!(
@@ -223,7 +223,7 @@ async fn case_30_everything_is_not_what_a_broker_says_of_itself() {
                 .iter()
                 .all(|message| message.topic.starts_with("$SYS/"))
         );
-        line.publish([Publish::new("ours/1", "x")]).await;
+        line.publish([RawPublish::new("ours/1", "x")]).await;
         assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "ours/1");
         let ledger = line.drained(1).await;
         assert_eq!(
@@ -241,9 +241,9 @@ async fn case_30_everything_is_not_what_a_broker_says_of_itself() {
 #[tokio::test]
 async fn case_30_a_broker_that_sends_it_all_the_same_is_acknowledged_and_nothing_is_forwarded() {
     let sent = [
-        Publish::new("$SYS/broker/uptime", "1").id(1),
-        Publish::new("$internal", "2").id(2),
-        Publish::new("ours/1", "3").id(3),
+        RawPublish::new("$SYS/broker/uptime", "1").id(1),
+        RawPublish::new("$internal", "2").id(2),
+        RawPublish::new("ours/1", "3").id(3),
     ];
     let source = ScriptedBroker::behaving(Behaviour::new().after_subscribe(sent)).await;
     let scripted = Scripted::start(source, &["#"]).await;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bridge_testkit::{Behaviour, ReceivedPublish, Reply, wait_for, wait_until};
+use bridge_testkit::{Behaviour, PublishReply, ReceivedPublish, wait_for, wait_until};
 
 use crate::judged::Judged;
 use crate::setup::{PATIENCE, asked, ledger, of_session, until, until_drained};
@@ -11,9 +11,9 @@ use crate::setup::{PATIENCE, asked, ledger, of_session, until, until_drained};
 fn closing_on_bad() -> Behaviour {
     Behaviour::new().reply(|received: &ReceivedPublish| {
         if received.publish.topic == "bad" {
-            Reply::Close
+            PublishReply::Close
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     })
 }
@@ -97,9 +97,9 @@ async fn case_13_an_outage_with_the_same_head_condemns_nobody() {
     let asked_for = Arc::clone(&away);
     let behaviour = Behaviour::new().reply(move |_: &ReceivedPublish| {
         if asked_for.load(Ordering::SeqCst) {
-            Reply::Close
+            PublishReply::Close
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     });
     // This broker accepts connections, and closes each one at its first message, whatever the

@@ -1,8 +1,8 @@
 //! What the commands and the log report about refused messages.
 
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, BridgeConfig, Ledger, Mosquitto, Packet, Property, Publish,
-    ReceivedPublish, Reply, ScriptedBroker,
+    Behaviour, BindingLedger, Mosquitto, PublishReply, RawAck, RawAckKind, RawPacket, RawProperty,
+    RawPublish, ReceivedPublish, ScriptedBroker, TestConfig,
 };
 use serde_json::Value;
 
@@ -16,11 +16,11 @@ fn explaining() -> Behaviour {
         let (code, why) = match received.publish.topic.as_str() {
             "denied" => (0x87, "ACL plant-7: no write"),
             "bad" => (0x99, "not JSON"),
-            _ => return Reply::Accept,
+            _ => return PublishReply::Accept,
         };
-        let mut ack = Ack::new(AckKind::PubAck, received.publish.id, code);
-        ack.properties = vec![Property::ReasonString(why.to_owned())];
-        Reply::Packet(Box::new(Packet::Ack(ack)))
+        let mut ack = RawAck::new(RawAckKind::PubAck, received.publish.id, code);
+        ack.properties = vec![RawProperty::ReasonString(why.to_owned())];
+        PublishReply::Packet(Box::new(RawPacket::Ack(ack)))
     })
 }
 
@@ -49,7 +49,7 @@ async fn the_commands_tell_the_whole_story_of_what_was_refused() {
     // Add queued and deferred messages, which still wait when the bridge ends.
     judged.bridge.sigterm();
     assert!(judged.bridge.wait().await.success());
-    let longer = BridgeConfig::between(judged.source.url(), judged.line.url());
+    let longer = TestConfig::between(judged.source.url(), judged.line.url());
     judged.installation.reconfigure(&longer);
     judged.bridge.relaunch();
     judged.bridge.ready().await;
@@ -165,7 +165,7 @@ async fn i26_the_log_names_a_refused_topic_once_per_binding_and_reason() {
             let mut refused = refused.lock().unwrap();
             let times = refused.entry(received.publish.topic.clone()).or_default();
             *times += 1;
-            Reply::Code(if *times <= TIMES / 2 { 0x99 } else { 0x83 })
+            PublishReply::Code(if *times <= TIMES / 2 { 0x99 } else { 0x83 })
         })
     };
     let source = Mosquitto::start().await;
@@ -182,11 +182,11 @@ async fn i26_the_log_names_a_refused_topic_once_per_binding_and_reason() {
     let bridge = installation.bridge(BRIDGE).args(["--log-format", "json"]);
     let bridge = bridge.ready_path("/readyz?level=full").start().await;
     let topics = ["hall/1", "hall/2"];
-    let messages = (0..TIMES).flat_map(|_| topics.map(|topic| Publish::new(topic, "x")));
+    let messages = (0..TIMES).flat_map(|_| topics.map(|topic| RawPublish::new(topic, "x")));
     publish(source.port(), messages).await;
     let all = u64::try_from(TIMES * topics.len()).unwrap();
     for binding in ["one", "other"] {
-        let ledger = Ledger::until(
+        let ledger = BindingLedger::until(
             &bridge,
             ("all", binding),
             "all are refused",

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bridge_testkit::{Behaviour, Property, Publish, ReceivedPublish, Reply, wait_for, wait_until};
+use bridge_testkit::{
+    Behaviour, PublishReply, RawProperty, RawPublish, ReceivedPublish, wait_for, wait_until,
+};
 
 use crate::judged::{Judged, refusing};
 use crate::setup::{
@@ -31,9 +33,9 @@ async fn i10_what_is_not_authorized_in_the_queue_is_deferred_and_recovered_in_or
     let asked = Arc::clone(&granted);
     let policy = Behaviour::new().reply(move |received: &ReceivedPublish| {
         if received.publish.topic == "denied" && !asked.load(Ordering::SeqCst) {
-            Reply::Code(0x87)
+            PublishReply::Code(0x87)
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     });
     let mut judged = Judged::start(policy, |config| {
@@ -110,9 +112,9 @@ async fn i12_a_refusal_for_now_blocks_says_so_and_loses_nothing() {
     let asked = Arc::clone(&over_quota);
     let quota = Behaviour::new().reply(move |_: &ReceivedPublish| {
         if asked.load(Ordering::SeqCst) {
-            Reply::Code(0x97)
+            PublishReply::Code(0x97)
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     });
     let judged = Judged::start(quota, |config| config).await;
@@ -147,14 +149,14 @@ async fn i12_a_refusal_for_now_blocks_says_so_and_loses_nothing() {
 #[tokio::test]
 async fn i05_what_this_broker_can_never_take_is_decided_without_asking_it() {
     let narrow = Behaviour::new().connack([
-        Property::RetainAvailable(0),
-        Property::MaximumPacketSize(1_000),
+        RawProperty::RetainAvailable(0),
+        RawProperty::MaximumPacketSize(1_000),
     ]);
     let judged = Judged::start(narrow, |config| config).await;
     let messages = [
-        Publish::new("retained", "x").retained(),
-        Publish::new("large", vec![7; 2_000]),
-        Publish::new("fine", "x"),
+        RawPublish::new("retained", "x").retained(),
+        RawPublish::new("large", vec![7; 2_000]),
+        RawPublish::new("fine", "x"),
     ];
     publish(judged.source.port(), messages).await;
     let ledger = until_drained(&judged.bridge, 3).await;
@@ -169,9 +171,9 @@ async fn i05_what_this_broker_can_never_take_is_decided_without_asking_it() {
 async fn case_02_a_destination_that_pings_and_never_answers_a_message_is_noticed() {
     let deaf = Behaviour::new().reply(|received: &ReceivedPublish| {
         if received.connection == 0 {
-            Reply::Silence
+            PublishReply::Silence
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     });
     let judged = Judged::start(deaf, |config| {
@@ -201,7 +203,7 @@ async fn case_02_a_destination_that_pings_and_never_answers_a_message_is_noticed
 async fn case_27_an_expiry_counts_down_in_the_queue_and_what_is_expired_is_counted() {
     let mut judged = Judged::start(Behaviour::new(), |config| config).await;
     judged.publish_to_the_queue(&[]).await;
-    let messages = [4, 60].map(|s| Publish::new("t", "x").with(Property::MessageExpiry(s)));
+    let messages = [4, 60].map(|s| RawPublish::new("t", "x").with(RawProperty::MessageExpiry(s)));
     publish(judged.source.port(), messages).await;
     until_queued(&judged.bridge, 2).await;
     wait_for("both have waited for five seconds", PATIENCE, async || {
@@ -226,7 +228,7 @@ async fn case_27_an_expiry_counts_down_in_the_queue_and_what_is_expired_is_count
         .properties
         .iter()
         .find_map(|property| match property {
-            Property::MessageExpiry(seconds) => Some(*seconds),
+            RawProperty::MessageExpiry(seconds) => Some(*seconds),
             _ => None,
         });
     assert!(

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use bridge_testkit::{Behaviour, PortLease, ReceivedPublish, Reply, wait_for};
+use bridge_testkit::{Behaviour, PortLease, PublishReply, ReceivedPublish, wait_for};
 
 use crate::admin::{Admin, TOKEN};
 use crate::judged::{Grant, Judged};
@@ -120,13 +120,13 @@ async fn i12_blocked_is_one_exactly_while_the_latest_attempt_on_the_head_has_fai
     let counting = Arc::clone(&asked_for);
     let behaviour = Behaviour::new().reply(move |received: &ReceivedPublish| {
         if received.publish.topic != "head" {
-            return Reply::Accept;
+            return PublishReply::Accept;
         }
         match counting.fetch_add(1, Ordering::SeqCst) {
-            0 | 1 => Reply::Code(0x97),
-            2 => Reply::Silence,
-            3 => Reply::Code(0x91),
-            _ => Reply::Accept,
+            0 | 1 => PublishReply::Code(0x97),
+            2 => PublishReply::Silence,
+            3 => PublishReply::Code(0x91),
+            _ => PublishReply::Accept,
         }
     });
     let mut judged = Judged::start(behaviour, |config| config.cloud("max_in_flight: 1")).await;
@@ -146,7 +146,7 @@ async fn i12_blocked_is_one_exactly_while_the_latest_attempt_on_the_head_has_fai
         },
     )
     .await;
-    judged.line.cut(bridge_testkit::Cut::Reset);
+    judged.line.cut(bridge_testkit::CutMode::Reset);
     until_drained(&judged.bridge, 2).await;
     until_seen(&judged, "idle", state(1, 0, 0, 0, &["ready"])).await;
     assert_eq!(asked_for.load(Ordering::SeqCst), 5);

@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, BridgeConfig, Collector, ConnAck, Installation, Ledger, Mosquitto,
-    Packet, Property, Proxy, Publish, RawClient, ReceivedPublish, Reply, ScriptedBroker, numbered,
-    wait_for, wait_until,
+    Behaviour, BindingLedger, Installation, MessageCollector, Mosquitto, Proxy, PublishReply,
+    RawAck, RawAckKind, RawClient, RawConnAck, RawPacket, RawProperty, RawPublish, ReceivedPublish,
+    ScriptedBroker, TestConfig, numbered, wait_for, wait_until,
 };
 
 use crate::judged::Judged;
@@ -26,33 +26,33 @@ async fn case_17_never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog
     let sharing = Arc::clone(&withheld);
     let second = AtomicUsize::new(0);
     let behaviour = Behaviour::new()
-        .connacks(|number| ConnAck {
-            properties: vec![Property::ReceiveMaximum(ALLOWED[number.min(1)])],
-            ..ConnAck::default()
+        .connacks(|number| RawConnAck {
+            properties: vec![RawProperty::ReceiveMaximum(ALLOWED[number.min(1)])],
+            ..RawConnAck::default()
         })
         .reply(move |received: &ReceivedPublish| {
             let mut withheld = sharing.lock().unwrap();
             let Some(ids) = withheld.as_mut() else {
-                return Reply::Accept;
+                return PublishReply::Accept;
             };
             if received.connection > 0 {
                 if second.fetch_add(1, Ordering::SeqCst) == 0 {
-                    return Reply::Accept;
+                    return PublishReply::Accept;
                 }
                 ids.push(received.publish.id);
             }
-            Reply::Silence
+            PublishReply::Silence
         });
     let source = Mosquitto::start().await;
     let destination = ScriptedBroker::behaving(behaviour).await;
     let mut line = Proxy::start(destination.port()).await;
     line.refuse().await;
-    let config = BridgeConfig::between(source.url(), line.url()).cloud("keep_alive: 3s");
+    let config = TestConfig::between(source.url(), line.url()).cloud("keep_alive: 3s");
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
     publish(
         source.port(),
-        (0..BACKLOG).map(|n| Publish::new("t", n.to_string())),
+        (0..BACKLOG).map(|n| RawPublish::new("t", n.to_string())),
     )
     .await;
     until_queued(&bridge, BACKLOG as u64).await;
@@ -65,8 +65,8 @@ async fn case_17_never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog
             let (mut sent, answered) = (0, connection);
             for (_, packet) in own {
                 match packet {
-                    Packet::Publish(_) => sent += 1,
-                    Packet::PingReq if sent > answered => return Some(sent - answered),
+                    RawPacket::Publish(_) => sent += 1,
+                    RawPacket::PingReq if sent > answered => return Some(sent - answered),
                     _ => {}
                 }
             }
@@ -80,7 +80,7 @@ async fn case_17_never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog
     }
     let open = withheld.lock().unwrap().take().unwrap();
     for id in open {
-        let accepted = Packet::Ack(Ack::new(AckKind::PubAck, id, 0));
+        let accepted = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, id, 0));
         destination.send_packet_to_all(&accepted).await;
     }
     let ledger = until_drained(&bridge, BACKLOG as u64).await;
@@ -98,14 +98,14 @@ async fn case_17_never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog
 /// Sends a retained message, on the live path and from the queue, to a destination that does not
 /// support retained messages.
 async fn where_nothing_is_retained(policy: &str) -> Judged {
-    let behaviour = Behaviour::new().connack([Property::RetainAvailable(0)]);
+    let behaviour = Behaviour::new().connack([RawProperty::RetainAvailable(0)]);
     let mut judged = Judged::start(behaviour, |config| {
         config.cloud(format!("on_retain_unavailable: {policy}"))
     })
     .await;
-    let messages = || ["before", "behind"].map(|topic| Publish::new(topic, "x"));
+    let messages = || ["before", "behind"].map(|topic| RawPublish::new(topic, "x"));
     let [before, behind] = messages();
-    let retained = Publish::new("retained", "x").retained();
+    let retained = RawPublish::new("retained", "x").retained();
     publish(judged.source.port(), [before, retained.clone(), behind]).await;
     until_drained(&judged.bridge, 3).await;
     judged.lose_the_line().await;
@@ -143,10 +143,10 @@ async fn case_26_a_long_backlog_drains_by_the_window_while_live_traffic_joins_it
     const BACKLOG: u64 = 20_000;
     let source = Mosquitto::start().await;
     let destination = Mosquitto::start().await;
-    let collector = Collector::start(destination.port(), "t/#").await;
+    let collector = MessageCollector::start(destination.port(), "t/#").await;
     let mut line = Proxy::start(destination.port()).await;
     line.refuse().await;
-    let config = BridgeConfig::between(source.url(), line.url());
+    let config = TestConfig::between(source.url(), line.url());
     let installation = Installation::new(&config);
     let bridge = installation.bridge(BRIDGE).start().await;
     publish(source.port(), (0..BACKLOG).map(|n| numbered("t", n, 64))).await;
@@ -175,7 +175,7 @@ async fn case_26_a_long_backlog_drains_by_the_window_while_live_traffic_joins_it
     );
 
     // New messages now use the live path.
-    until(&bridge, "all is delivered", Ledger::is_drained).await;
+    until(&bridge, "all is delivered", BindingLedger::is_drained).await;
     until_live(&bridge, "all/out", 1).await;
     let metrics = bridge.metrics().await;
     let published = [("outcome", "published")];

@@ -1,7 +1,7 @@
 //! Sends messages through two bridges. The tested broker is the destination of the first one and
 //! the source of the second one. The clients at both ends use another MQTT library than the bridge.
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto};
+use bridge_testkit::{Installation, Mosquitto, TestConfig};
 use bridge_transport::Protocol;
 use rumqttc::{AsyncClient, Event, EventLoop, MqttOptions, Packet, Publish, PublishOptions, QoS};
 
@@ -18,10 +18,10 @@ pub(crate) async fn messages_pass_through(place: Place) {
         Protocol::V5 => "protocol: 5",
         Protocol::V311 => "protocol: 3.1.1",
     };
-    let inward = BridgeConfig::between(first.url(), &there)
+    let inward = TestConfig::between(first.url(), &there)
         .topics(&["chain/#"])
         .cloud(protocol);
-    let outward = BridgeConfig::between(&there, last.url())
+    let outward = TestConfig::between(&there, last.url())
         .topics(&["chain/#"])
         .plant(protocol);
     let (inward, outward) = (Installation::new(&inward), Installation::new(&outward));

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Backoff, Message, Name, NotAdmitted, QoS, Sink, Source, SourceState, Subscription,
+    AdmissionError, Answer, Backoff, Message, Name, QoS, Sink, Source, SourceState, Subscription,
     SystemClock, Topic, TopicFilter,
 };
 use bridge_transport::{
-    Address, Brokers, Endpoint, Protocol, Reader, SessionConfig, Writer, WriterIdentity,
+    Address, Brokers, Endpoint, MqttReader, MqttWriter, Protocol, SessionConfig, WriterIdentity,
 };
 
 /// How long a test waits for something that has to happen.
@@ -40,23 +40,23 @@ impl Place {
         }
     }
 
-    pub(crate) async fn writer(self, client_id: &str) -> Writer {
+    pub(crate) async fn writer(self, client_id: &str) -> MqttWriter {
         let config = self.config(client_id);
         let clock = Arc::new(SystemClock::new());
-        let writer = Writer::start(config, WriterIdentity::ClientId, clock);
+        let writer = MqttWriter::start(config, WriterIdentity::ClientId, clock);
         up(&writer).await;
         writer
     }
 
     /// A reader that is subscribed with QoS 2.
-    pub(crate) async fn reader(self, client_id: &str, filters: &[&str]) -> Reader {
+    pub(crate) async fn reader(self, client_id: &str, filters: &[&str]) -> MqttReader {
         let filters = filters.iter().map(|filter| Subscription {
             filter: TopicFilter::parse(filter).unwrap(),
             qos: QoS::ExactlyOnce,
             no_local: false,
         });
         let clock = Arc::new(SystemClock::new());
-        let reader = Reader::start(self.config(client_id), filters.collect::<Vec<_>>(), clock);
+        let reader = MqttReader::start(self.config(client_id), filters.collect::<Vec<_>>(), clock);
         within("the reader is subscribed", async {
             let mut state = reader.state();
             while state != SourceState::Subscribed {
@@ -68,7 +68,7 @@ impl Place {
     }
 }
 
-pub(crate) async fn up(writer: &Writer) {
+pub(crate) async fn up(writer: &MqttWriter) {
     within("the link comes up", async {
         let mut link = writer.link();
         while !link.is_up() {
@@ -91,13 +91,13 @@ pub(crate) fn message(topic: &str, payload: impl Into<Vec<u8>>, qos: QoS) -> Mes
 }
 
 /// Publishes a message as soon as there is a connection, and returns the answer.
-pub(crate) async fn publish(writer: &Writer, message: Message) -> Answer {
+pub(crate) async fn publish(writer: &MqttWriter, message: Message) -> Answer {
     within("the message is answered", async {
         loop {
             match writer.publish(message.clone().into()).await {
                 Ok(admitted) => return admitted.await,
-                Err(NotAdmitted::LinkDown) => up(writer).await,
-                Err(NotAdmitted::Refused(why)) => panic!("refused: {why}"),
+                Err(AdmissionError::LinkDown) => up(writer).await,
+                Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
             }
         }
     })
@@ -105,14 +105,14 @@ pub(crate) async fn publish(writer: &Writer, message: Message) -> Answer {
 }
 
 /// Publishes a message. It must be accepted.
-pub(crate) async fn deliver(writer: &Writer, message: Message) {
+pub(crate) async fn deliver(writer: &MqttWriter, message: Message) {
     let answer = publish(writer, message).await;
     let accepted = matches!(&answer, Answer::Answered { code, .. } if !code.is_refusal());
     assert!(accepted, "{answer:?}");
 }
 
 /// Receives and acknowledges the next message.
-pub(crate) async fn take(reader: &Reader) -> Message {
+pub(crate) async fn take(reader: &MqttReader) -> Message {
     let delivery = within("a message comes", reader.next()).await;
     let delivery = delivery.expect("the reader is open");
     delivery.acknowledge.settled();

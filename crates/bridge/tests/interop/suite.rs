@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use bridge_core::{Answer, Link, PayloadFormat, Properties, QoS, Sink, Source};
+use bridge_core::{Answer, LinkState, PayloadFormat, Properties, QoS, Sink, Source};
 use bridge_testkit::{ClientOptions, wait_until};
 use bridge_transport::Protocol;
 
@@ -357,8 +357,8 @@ async fn properties(place: Place) -> Carried {
 async fn takeover(place: Place) -> bool {
     let writer = place.writer("taken").await;
     let protocol = match place.protocol {
-        Protocol::V5 => bridge_testkit::Protocol::V5,
-        Protocol::V311 => bridge_testkit::Protocol::V311,
+        Protocol::V5 => bridge_testkit::ProtocolLevel::V5,
+        Protocol::V311 => bridge_testkit::ProtocolLevel::V311,
     };
     let other = ClientOptions::new("taken").protocol(protocol);
     let other = other.connect(place.port).await.expect("the other gets in");
@@ -376,7 +376,7 @@ async fn takeover(place: Place) -> bool {
 
 async fn window(place: Place) -> u16 {
     let writer = place.writer("window").await;
-    let Link::Up { limits, .. } = writer.link() else {
+    let LinkState::Up { limits, .. } = writer.link() else {
         panic!("the link is up");
     };
     tokio::time::timeout(Duration::from_secs(10), writer.close())

@@ -1,6 +1,6 @@
 //! Accessibility: names for screen readers, contrast, and narrow windows.
 
-use bridge_testkit::Publish;
+use bridge_testkit::RawPublish;
 use bridge_testkit::browser::Scheme;
 use serde_json::{Value, json};
 
@@ -107,8 +107,8 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() 
     let long = format!("sensors/{}", "very-long-name".repeat(20));
     stage
         .publish([
-            Publish::new("sensors/kiln", r#"{"value":1}"#),
-            Publish::new(long, "x".repeat(5_000)),
+            RawPublish::new("sensors/kiln", r#"{"value":1}"#),
+            RawPublish::new(long, "x".repeat(5_000)),
         ])
         .await;
     stage.dead_letters(2).await;

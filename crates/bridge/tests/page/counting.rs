@@ -1,6 +1,6 @@
 //! The number of dead letters when the bridge has not counted all of them.
 
-use bridge_testkit::Publish;
+use bridge_testkit::RawPublish;
 use serde_json::json;
 
 use crate::desk::Desk;
@@ -19,7 +19,7 @@ const CUT_OFF: &str = "const ask = window.fetch; \
 #[tokio::test]
 async fn what_was_not_counted_to_its_end_is_told_as_that_and_counted_whole_when_asked_for() {
     let stage = Stage::start().await;
-    let denied = ["1", "2", "3"].map(|text| Publish::new("sensors/boiler", text));
+    let denied = ["1", "2", "3"].map(|text| RawPublish::new("sensors/boiler", text));
     stage.publish(denied).await;
     stage.dead_letters(3).await;
     let desk = Desk::logged_in(&stage).await;

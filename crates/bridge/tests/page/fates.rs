@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::{Duration, Instant};
 
 use bridge_testkit::browser::ENTER;
-use bridge_testkit::{Property, Publish, wait_for};
+use bridge_testkit::{RawProperty, RawPublish, wait_for};
 use serde_json::Value;
 
 use crate::desk::Desk;
@@ -37,8 +37,8 @@ async fn cloud_has(stage: &Stage, queued: u64, deferred: u64) {
     .await;
 }
 
-fn line(topic: &str) -> Publish {
-    Publish::new(format!("sensors/{topic}"), "1")
+fn line(topic: &str) -> RawPublish {
+    RawPublish::new(format!("sensors/{topic}"), "1")
 }
 
 #[tokio::test]
@@ -53,7 +53,7 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
     stage.dead_letters(1).await;
 
     post(&stage, &pause).await;
-    let expiring = line("line-1/expired").with(Property::MessageExpiry(1));
+    let expiring = line("line-1/expired").with(RawProperty::MessageExpiry(1));
     let waiting = [line("line-1/late"), line("deferred"), expiring];
     stage.publish(waiting).await;
     cloud_has(&stage, 3, 0).await;

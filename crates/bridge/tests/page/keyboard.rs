@@ -1,6 +1,6 @@
 //! Using the page without a mouse.
 
-use bridge_testkit::Publish;
+use bridge_testkit::RawPublish;
 use bridge_testkit::browser::{ENTER, ESCAPE, SHIFT_TAB, SPACE, TAB};
 
 use crate::desk::Desk;
@@ -34,8 +34,8 @@ async fn the_night_call_needs_no_mouse() {
     let stage = Stage::start().await;
     stage
         .publish([
-            Publish::new("sensors/boiler", "1"),
-            Publish::new("sensors/kiln", "2"),
+            RawPublish::new("sensors/boiler", "1"),
+            RawPublish::new("sensors/kiln", "2"),
         ])
         .await;
     stage.dead_letters(2).await;
@@ -103,7 +103,7 @@ async fn the_night_call_needs_no_mouse() {
 #[tokio::test]
 async fn what_is_over_and_goes_from_the_list_does_not_take_the_focus_along() {
     let mut stage = Stage::start().await;
-    stage.publish([Publish::new("sensors/kiln", "1")]).await;
+    stage.publish([RawPublish::new("sensors/kiln", "1")]).await;
     stage.dead_letters(1).await;
     stage.historian.stop().await;
     let desk = Desk::logged_in(&stage).await;

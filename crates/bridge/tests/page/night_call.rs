@@ -1,6 +1,6 @@
 //! A typical emergency: find the missing messages, see why they were refused, and redrive them.
 
-use bridge_testkit::Publish;
+use bridge_testkit::RawPublish;
 use serde_json::json;
 
 use crate::desk::Desk;
@@ -15,11 +15,11 @@ async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
     let mut at_historian = subscriber(&stage.historian).await;
     let denied = "sensors/boiler-3/temperature";
     let messages = ["1", "2", READING]
-        .map(|payload| Publish::new(denied, payload.to_owned()))
+        .map(|payload| RawPublish::new(denied, payload.to_owned()))
         .into_iter()
         .chain([
-            Publish::new("sensors/boiler-3/pressure", "7"),
-            Publish::new("sensors/line-1/speed", "8"),
+            RawPublish::new("sensors/boiler-3/pressure", "7"),
+            RawPublish::new("sensors/line-1/speed", "8"),
         ]);
     stage.publish(messages).await;
     stage.dead_letters(4).await;
@@ -64,7 +64,7 @@ async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
     assert!(!stage.bridge.output().contains(TOKEN));
 
     // The redriven messages arrive once and in order at the cloud, and not again at the historian.
-    let last = [Publish::new("sensors/line-1/last", "")];
+    let last = [RawPublish::new("sensors/line-1/last", "")];
     stage.publish(last).await;
     let came = until_topic(&mut at_cloud, "plants/7/sensors/line-1/last").await;
     let own = |topic: &str, payload: &str| (topic.to_owned(), payload.to_owned());
@@ -84,7 +84,7 @@ async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
 #[tokio::test]
 async fn what_is_refused_again_and_what_somebody_else_moved_is_told_for_each() {
     let stage = Stage::start().await;
-    let denied = ["a", "b", "c"].map(|n| Publish::new(format!("sensors/{n}"), n.to_owned()));
+    let denied = ["a", "b", "c"].map(|n| RawPublish::new(format!("sensors/{n}"), n.to_owned()));
     stage.publish(denied).await;
     stage.dead_letters(3).await;
     let desk = Desk::logged_in(&stage).await;
@@ -149,7 +149,7 @@ async fn case_37_what_is_refused_again_is_told_with_its_reason_and_the_new_dead_
     let stage = Stage::start().await;
     let large = "long ".repeat(TOO_LARGE / 5);
     stage
-        .publish([Publish::new("sensors/line-1/log", large)])
+        .publish([RawPublish::new("sensors/line-1/log", large)])
         .await;
     stage.dead_letters(1).await;
     let desk = Desk::logged_in(&stage).await;

@@ -1,6 +1,6 @@
 //! Pausing a binding, sending a test message, and redriving very many dead letters.
 
-use bridge_testkit::Publish;
+use bridge_testkit::RawPublish;
 use serde_json::json;
 
 use crate::desk::Desk;
@@ -18,7 +18,7 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
         .sees("telemetry/historian is paused by hand; 0 messages in the queue.")
         .await;
     stage
-        .publish([Publish::new("sensors/line-1/speed", "1")])
+        .publish([RawPublish::new("sensors/line-1/speed", "1")])
         .await;
     browser
         .sees("telemetry/historian is paused by hand; 1 message in the queue.")
@@ -50,7 +50,7 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
         .until("!document.body.innerText.includes('paused by hand')")
         .await;
     stage
-        .publish([Publish::new("sensors/line-1/last", "")])
+        .publish([RawPublish::new("sensors/line-1/last", "")])
         .await;
     let came = until_topic(&mut at_historian, "sensors/line-1/last").await;
     let own = |topic: &str, payload: &str| (topic.to_owned(), payload.to_owned());
@@ -68,7 +68,7 @@ async fn very_many_become_a_job_that_tells_how_far_it_is() {
     let stage = Stage::with_cloud(", deferred: { window: 1s, retry_interval: 1s }").await;
     let mut at_cloud = subscriber(&stage.cloud).await;
     let numbers = 0..1_200_u32;
-    let denied = numbers.map(|n| Publish::new("sensors/boiler", n.to_string()));
+    let denied = numbers.map(|n| RawPublish::new("sensors/boiler", n.to_string()));
     stage.publish(denied).await;
     stage.dead_letters(1_200).await;
     stage.mend().await;
@@ -108,7 +108,7 @@ async fn very_many_become_a_job_that_tells_how_far_it_is() {
 async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
     let bounds = ", queue: { max_entries: 4 }, dead_letters: { max_entries: 5 }";
     let stage = Stage::with_cloud(bounds).await;
-    let denied = (0..5).map(|n| Publish::new("sensors/boiler", n.to_string()));
+    let denied = (0..5).map(|n| RawPublish::new("sensors/boiler", n.to_string()));
     stage.publish(denied).await;
     stage.dead_letters(5).await;
     stage.mend().await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_testkit::browser::Scheme;
-use bridge_testkit::{Property, Publish, RawClient};
+use bridge_testkit::{RawClient, RawProperty, RawPublish};
 use tokio::time::sleep;
 
 use crate::desk::Desk;
@@ -43,20 +43,23 @@ async fn picture_of(
     }
 }
 
-fn reading(sensor: &str, value: u32) -> Publish {
+fn reading(sensor: &str, value: u32) -> RawPublish {
     let payload = format!(
         r#"{{"sensor":"{sensor}","value":{value}.50,"unit":"°C","quality":"good","limits":{{"low":20,"high":400}},"tags":["kiln-hall","shift-2"]}}"#
     );
-    Publish::new(format!("sensors/{sensor}"), payload)
-        .with(Property::ContentType("application/json".to_owned()))
-        .with(Property::user("trace", "4bf92f3577b34da6a3ce929d0e0e4736"))
+    RawPublish::new(format!("sensors/{sensor}"), payload)
+        .with(RawProperty::ContentType("application/json".to_owned()))
+        .with(RawProperty::user(
+            "trace",
+            "4bf92f3577b34da6a3ce929d0e0e4736",
+        ))
 }
 
 /// Publishes the messages of line 1 until it is aborted.
 async fn traffic(port: u16) {
     let mut client = RawClient::connect(port, "line-1").await.unwrap();
     for n in 0_u32.. {
-        let message = Publish::new(format!("sensors/line-1/axis-{}", n % 3), n.to_string());
+        let message = RawPublish::new(format!("sensors/line-1/axis-{}", n % 3), n.to_string());
         client.publish(message.qos(1)).await.unwrap();
         let wave = 12 + 6 * (n / 50 % 3) + n % 5;
         sleep(Duration::from_millis(wave.into())).await;
@@ -72,7 +75,7 @@ async fn screenshots() {
         reading("boiler-3/pressure", 7),
         reading("kiln/zone-1", 812),
         reading("kiln/zone-2", 806),
-        Publish::new("sensors/<img src=x onerror=alert(1)>", "x".repeat(700)),
+        RawPublish::new("sensors/<img src=x onerror=alert(1)>", "x".repeat(700)),
         reading("boiler-3/temperature", 411),
         reading("boiler-3/temperature", 412),
     ];

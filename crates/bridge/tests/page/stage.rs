@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::{
-    BridgeProcess, ClientOptions, Installation, Mosquitto, PortLease, Publish, RawClient, wait_for,
+    BridgeProcess, ClientOptions, Installation, Mosquitto, PortLease, RawClient, RawPublish,
+    wait_for,
 };
 use serde_json::Value;
 
@@ -137,7 +138,7 @@ routes:
     }
 
     /// Publishes at the plant.
-    pub(crate) async fn publish(&self, messages: impl IntoIterator<Item = Publish>) {
+    pub(crate) async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
         let client = RawClient::connect(self.plant.port(), "sensor").await;
         let mut client = client.unwrap();
         for message in messages {

@@ -1,6 +1,6 @@
 //! Topics, payloads and properties come from other people. The page must show them as plain text.
 
-use bridge_testkit::{Property, Publish, wait_for};
+use bridge_testkit::{RawProperty, RawPublish, wait_for};
 use serde_json::json;
 
 use crate::desk::Desk;
@@ -20,10 +20,10 @@ async fn a_topic_and_a_payload_that_are_markup_stay_text() {
     let stage = Stage::start().await;
     let topic = format!("sensors/{MARKUP}");
     let payload = json!({ "name": MARKUP, "text": SCRIPT }).to_string();
-    let message = Publish::new(topic.as_str(), payload)
-        .with(Property::user(MARKUP, SCRIPT))
-        .with(Property::ContentType(MARKUP.to_owned()));
-    let reversed = Publish::new("sensors/\u{202e}gnp.exe", vec![0xff, b'<', 0]);
+    let message = RawPublish::new(topic.as_str(), payload)
+        .with(RawProperty::user(MARKUP, SCRIPT))
+        .with(RawProperty::ContentType(MARKUP.to_owned()));
+    let reversed = RawPublish::new("sensors/\u{202e}gnp.exe", vec![0xff, b'<', 0]);
     stage.publish([message, reversed]).await;
     stage.dead_letters(2).await;
 

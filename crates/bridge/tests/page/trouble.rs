@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::Publish;
+use bridge_testkit::RawPublish;
 use serde_json::json;
 use tokio::time::sleep;
 
@@ -134,7 +134,7 @@ const HELD: &str = "const ask = window.fetch; \
 #[tokio::test]
 async fn a_list_that_is_slow_to_come_is_asked_for_once() {
     let stage = Stage::start().await;
-    stage.publish([Publish::new("sensors/kiln", "1")]).await;
+    stage.publish([RawPublish::new("sensors/kiln", "1")]).await;
     stage.dead_letters(1).await;
     let desk = Desk::logged_in(&stage).await;
     let browser = &desk.browser;
@@ -150,6 +150,6 @@ async fn a_list_that_is_slow_to_come_is_asked_for_once() {
     browser.run("let_letters()", json!([])).await;
     browser.sees("sensors/kiln").await;
     // After the answer, the list is updated again.
-    stage.publish([Publish::new("sensors/oven", "2")]).await;
+    stage.publish([RawPublish::new("sensors/oven", "2")]).await;
     browser.sees("The list has changed: load it again").await;
 }

@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use bridge_testkit::{Aedes, Mosquitto, Nats, Protocol, Rabbitmq};
+use bridge_testkit::{Aedes, Mosquitto, Nats, ProtocolLevel, Rabbitmq};
 
 /// Clients may not publish or subscribe to this topic and the topics below it.
 const DENIED: &str = "denied";
@@ -11,7 +11,7 @@ const DENIED: &str = "denied";
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Kind {
     Mosquitto {
-        protocol: Protocol,
+        protocol: ProtocolLevel,
         max_queued_messages: u32,
     },
     Aedes,
@@ -78,18 +78,18 @@ impl Kind {
         }
     }
 
-    pub(crate) const fn protocol(self) -> Protocol {
+    pub(crate) const fn protocol(self) -> ProtocolLevel {
         match self {
             Self::Mosquitto { protocol, .. } => protocol,
-            Self::Aedes | Self::Rabbitmq | Self::Nats => Protocol::V311,
+            Self::Aedes | Self::Rabbitmq | Self::Nats => ProtocolLevel::V311,
         }
     }
 
     /// The value of `protocol` in the configuration of the bridge.
     pub(crate) const fn version(self) -> &'static str {
         match self.protocol() {
-            Protocol::V5 => "5",
-            Protocol::V311 => "3.1.1",
+            ProtocolLevel::V5 => "5",
+            ProtocolLevel::V311 => "3.1.1",
         }
     }
 
@@ -97,7 +97,7 @@ impl Kind {
     /// message and drop it.
     pub(crate) const fn shows_refusals(self) -> bool {
         match self {
-            Self::Mosquitto { protocol, .. } => matches!(protocol, Protocol::V5),
+            Self::Mosquitto { protocol, .. } => matches!(protocol, ProtocolLevel::V5),
             Self::Aedes | Self::Rabbitmq => true,
             Self::Nats => false,
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{Installation, Mosquitto, Protocol};
+use bridge_testkit::{Installation, Mosquitto, ProtocolLevel};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::BRIDGE;
@@ -57,7 +57,7 @@ routes:
     let permitted = topics("permitted", PERMITTED_TOPICS);
     let denied_topics = topics("denied", denied);
     let mut publisher =
-        Publisher::start(source.port(), Protocol::V5, permitted, denied_topics).await;
+        Publisher::start(source.port(), ProtocolLevel::V5, permitted, denied_topics).await;
     let began = Instant::now();
     publisher.publish_for(BEGINNING + plan::measured()).await;
 

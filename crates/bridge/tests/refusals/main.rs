@@ -19,7 +19,7 @@ mod plan;
 mod source;
 mod traffic;
 
-use bridge_testkit::Protocol;
+use bridge_testkit::ProtocolLevel;
 
 use broker::Kind;
 
@@ -27,7 +27,7 @@ use broker::Kind;
 const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 
 /// With `max_queued_messages 0`, Mosquitto 2.0.11 closes the connection after each denied publish.
-const fn mosquitto(protocol: Protocol, max_queued_messages: u32) -> Kind {
+const fn mosquitto(protocol: ProtocolLevel, max_queued_messages: u32) -> Kind {
     Kind::Mosquitto {
         protocol,
         max_queued_messages,
@@ -36,25 +36,25 @@ const fn mosquitto(protocol: Protocol, max_queued_messages: u32) -> Kind {
 
 #[tokio::test]
 async fn i06_permitted_messages_reach_mosquitto_by_mqtt_5_with_an_unlimited_queue() {
-    destination::permitted_messages_reach(mosquitto(Protocol::V5, 0)).await;
+    destination::permitted_messages_reach(mosquitto(ProtocolLevel::V5, 0)).await;
 }
 
 #[tokio::test]
 #[ignore = "`cargo xtask refusals` runs it"]
 async fn i06_permitted_messages_reach_mosquitto_by_mqtt_5_with_a_limited_queue() {
-    destination::permitted_messages_reach(mosquitto(Protocol::V5, 1_000)).await;
+    destination::permitted_messages_reach(mosquitto(ProtocolLevel::V5, 1_000)).await;
 }
 
 #[tokio::test]
 #[ignore = "`cargo xtask refusals` runs it"]
 async fn i06_permitted_messages_reach_mosquitto_by_mqtt_3_1_1_with_an_unlimited_queue() {
-    destination::permitted_messages_reach(mosquitto(Protocol::V311, 0)).await;
+    destination::permitted_messages_reach(mosquitto(ProtocolLevel::V311, 0)).await;
 }
 
 #[tokio::test]
 #[ignore = "`cargo xtask refusals` runs it"]
 async fn i06_permitted_messages_reach_mosquitto_by_mqtt_3_1_1_with_a_limited_queue() {
-    destination::permitted_messages_reach(mosquitto(Protocol::V311, 1_000)).await;
+    destination::permitted_messages_reach(mosquitto(ProtocolLevel::V311, 1_000)).await;
 }
 
 #[tokio::test]
@@ -74,13 +74,13 @@ async fn i06_permitted_messages_reach_nats() {
 
 #[tokio::test]
 async fn i27_permitted_routes_are_served_by_mosquitto_by_mqtt_5() {
-    source::permitted_routes_are_served_by(mosquitto(Protocol::V5, 1_000)).await;
+    source::permitted_routes_are_served_by(mosquitto(ProtocolLevel::V5, 1_000)).await;
 }
 
 #[tokio::test]
 #[ignore = "`cargo xtask refusals` runs it"]
 async fn i27_permitted_routes_are_served_by_mosquitto_by_mqtt_3_1_1() {
-    source::permitted_routes_are_served_by(mosquitto(Protocol::V311, 1_000)).await;
+    source::permitted_routes_are_served_by(mosquitto(ProtocolLevel::V311, 1_000)).await;
 }
 
 #[tokio::test]

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashMap};
 use std::path::Path;
 
-use bridge_core::{Reason, Seated, View};
-use bridge_queue::Snapshot;
+use bridge_core::{Reason, StoredEntry, View};
+use bridge_queue::JournalSnapshot;
 
 /// Where a message is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,7 +22,7 @@ pub(crate) struct Places(HashMap<usize, Place>);
 impl Places {
     /// Reads the data folder, also while the bridge runs.
     pub(crate) fn of(folder: &Path) -> Self {
-        let mut snapshot = Snapshot::of(folder).unwrap();
+        let mut snapshot = JournalSnapshot::of(folder).unwrap();
         let mut places = HashMap::new();
         for binding in snapshot.bindings() {
             for view in [View::Queue, View::Deferred, View::DeadLetters] {
@@ -57,7 +57,7 @@ impl Places {
     }
 }
 
-fn placed(seated: &Seated) -> (usize, Place) {
+fn placed(seated: &StoredEntry) -> (usize, Place) {
     let stored = seated.message.as_ref().expect("the message is readable");
     let payload = str::from_utf8(&stored.message.payload).unwrap();
     let place = match (&seated.deferred, &seated.dead_letter) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{Installation, Mosquitto, Protocol};
+use bridge_testkit::{Installation, Mosquitto, ProtocolLevel};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::BRIDGE;
@@ -47,7 +47,7 @@ routes:
     });
     let mut bridge = installation.bridge(BRIDGE).spawn();
     bridge.first_metrics().await;
-    let subscriber = Subscriber::start(destination.port(), Protocol::V5).await;
+    let subscriber = Subscriber::start(destination.port(), ProtocolLevel::V5).await;
     let topics = ["permitted/0/x", "permitted/1/x"].map(str::to_owned);
     let protocol = kind.protocol();
     let mut publisher = Publisher::start(broker.port, protocol, topics.to_vec(), Vec::new()).await;

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_testkit::{ClientOptions, Protocol, Publish, RawClient};
+use bridge_testkit::{ClientOptions, ProtocolLevel, RawClient, RawPublish};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, Interval, interval};
 
@@ -36,7 +36,7 @@ impl Publisher {
     /// Connects to a broker that permits all of these topics.
     pub(crate) async fn start(
         port: u16,
-        protocol: Protocol,
+        protocol: ProtocolLevel,
         permitted: Vec<String>,
         denied: Vec<String>,
     ) -> Self {
@@ -75,7 +75,7 @@ impl Publisher {
             &self.permitted
         };
         let number = self.sent.len();
-        let message = Publish::new(&topics[turn % topics.len()], number.to_string());
+        let message = RawPublish::new(&topics[turn % topics.len()], number.to_string());
         self.sent.push(Sent {
             number,
             at: Instant::now(),
@@ -99,7 +99,7 @@ pub(crate) struct Subscriber {
 
 impl Subscriber {
     /// Subscribes to all permitted topics.
-    pub(crate) async fn start(port: u16, protocol: Protocol) -> Self {
+    pub(crate) async fn start(port: u16, protocol: ProtocolLevel) -> Self {
         let options = ClientOptions::new("subscriber").protocol(protocol);
         let mut client = options.connect(port).await.unwrap();
         let codes = client.subscribe(&[("permitted/#", 1)]).await;

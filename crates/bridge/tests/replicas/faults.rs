@@ -5,13 +5,19 @@ use std::os::unix::process::ExitStatusExt as _;
 use std::time::Duration;
 
 use bridge_core::{Clock as _, SystemClock};
-use bridge_testkit::{Chance, Collector, RawClient, numbered, trickle, wait_for, wait_until};
+use bridge_testkit::{
+    MessageCollector, RawClient, SeededRng, numbered, trickle, wait_for, wait_until,
+};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
 use crate::group::{Group, LEASE, PATIENCE, Reading, asked};
 
-async fn a_fault(group: &mut Group, collector: &Collector, chance: &mut Chance) -> &'static str {
+async fn a_fault(
+    group: &mut Group,
+    collector: &MessageCollector,
+    chance: &mut SeededRng,
+) -> &'static str {
     let who = usize::try_from(chance.below(group.replicas.len() as u64)).unwrap();
     let a_while = Duration::from_millis(chance.below(8_000));
     let bridge = &mut group.replicas[who].bridge;
@@ -73,7 +79,7 @@ async fn rounds_of_faults(count: usize, reading: Reading) {
     }
     let rounds = asked("BRIDGE_REPLICA_ROUNDS").unwrap_or(3);
     let seed = asked("BRIDGE_REPLICA_SEED");
-    let mut chance = Chance::new(seed.unwrap_or_else(|| SystemClock::new().wall().as_millis()));
+    let mut chance = SeededRng::new(seed.unwrap_or_else(|| SystemClock::new().wall().as_millis()));
     println!("{chance:?}");
     let (stop, stopped) = oneshot::channel();
     let trickle = tokio::spawn(trickle(group.source.port(), stopped));

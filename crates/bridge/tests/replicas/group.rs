@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Collector, Installation, Ledger, Mosquitto, PortLease, Postgres,
-    Publish, RawClient, http, numbered, wait_for, wait_until,
+    BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease, Postgres,
+    RawClient, RawPublish, TestConfig, http, numbered, wait_for, wait_until,
 };
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
@@ -134,7 +134,7 @@ impl Group {
     pub(crate) async fn add(&mut self) -> usize {
         let number = self.replicas.len();
         let admin = PortLease::take();
-        let config = BridgeConfig::between(self.source.url(), self.destination.url())
+        let config = TestConfig::between(self.source.url(), self.destination.url())
             .top(format!(
                 "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: {}s, \
                  renew_interval: 1s, step_down_grace: 1s }} }}",
@@ -174,13 +174,17 @@ impl Group {
         number
     }
 
-    pub(crate) async fn collector(&self) -> Collector {
-        Collector::start(self.destination.port(), "t/#").await
+    pub(crate) async fn collector(&self) -> MessageCollector {
+        MessageCollector::start(self.destination.port(), "t/#").await
     }
 
     /// Restarts the destination. Mosquitto 2.0.11 loses messages that it accepts after its restart and
     /// before its subscriber has returned. So the `running` replicas are halted until then.
-    pub(crate) async fn restart_destination(&mut self, collector: &Collector, running: &[usize]) {
+    pub(crate) async fn restart_destination(
+        &mut self,
+        collector: &MessageCollector,
+        running: &[usize],
+    ) {
         let bridges: Vec<_> = running.iter().map(|n| &self.replicas[*n].bridge).collect();
         for bridge in &bridges {
             bridge.pause();
@@ -196,7 +200,7 @@ impl Group {
         }
     }
 
-    pub(crate) async fn publish(&self, messages: impl IntoIterator<Item = Publish>) {
+    pub(crate) async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
         let mut client = RawClient::connect(self.source.port(), "publisher")
             .await
             .unwrap();
@@ -252,8 +256,8 @@ impl Group {
         .await
     }
 
-    pub(crate) async fn ledger(&self, number: usize) -> Ledger {
-        Ledger::of(&self.replicas[number].bridge.metrics().await, "all", "out")
+    pub(crate) async fn ledger(&self, number: usize) -> BindingLedger {
+        BindingLedger::of(&self.replicas[number].bridge.metrics().await, "all", "out")
     }
 
     /// The logs of all replicas, for a test that fails.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{Publish, RawClient, wait_for};
+use bridge_testkit::{RawClient, RawPublish, wait_for};
 
 use crate::group::{ALLOWED, Group, PATIENCE, Reading};
 
@@ -15,7 +15,7 @@ async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
     subscriber.subscribe(&[("t/#", 1)]).await.unwrap();
     let denied = format!("{ALLOWED}topic deny t/secret\n");
     group.destination.reload(&denied).await;
-    let secret = (0..MESSAGES).map(|number| Publish::new("t/secret", number.to_string()));
+    let secret = (0..MESSAGES).map(|number| RawPublish::new("t/secret", number.to_string()));
     group.publish(secret).await;
     for number in [0, 1] {
         wait_for("it sees them all", PATIENCE, async || {
@@ -43,9 +43,9 @@ async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
 async fn i08_an_older_retained_message_of_a_lost_replica_does_not_replace_a_newer_one() {
     let mut group = Group::start(2, Reading::Shared).await;
     let several = |payload: &'static str| {
-        [(); 10].map(|()| Publish {
+        [(); 10].map(|()| RawPublish {
             retain: true,
-            ..Publish::new("t/state", payload)
+            ..RawPublish::new("t/state", payload)
         })
     };
     group.destination.stop().await;

@@ -5,12 +5,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Cause, DeadLetterInfo, DeferInfo, Destination, Message, MessageId, Name, Placement, Reason,
-    ReasonCode, Store as _, StoredMessage, Timestamp, Topic, View,
+    DeadLetterInfo, DeferInfo, Message, MessageId, Name, Placement, PutTarget, Reason, ReasonCode,
+    RedriveOrigin, Store as _, StoredMessage, Timestamp, Topic, View,
 };
-use bridge_queue::{Journal, JournalOptions, Snapshot};
+use bridge_queue::{Journal, JournalOptions, JournalSnapshot};
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Collector, Installation, Ledger, Postgres, wait_for, wait_until,
+    BindingLedger, BridgeProcess, Installation, MessageCollector, Postgres, TestConfig, wait_for,
+    wait_until,
 };
 use tokio::time::sleep;
 
@@ -20,14 +21,14 @@ use crate::group::{BRIDGE, Group, PATIENCE, Reading};
 struct Single {
     installation: Installation,
     /// Messages wait in the journal.
-    alone: BridgeConfig,
+    alone: TestConfig,
     /// Messages wait in the database of the group.
-    shared: BridgeConfig,
+    shared: TestConfig,
 }
 
 impl Single {
     fn beside(group: &Group, reading: Reading) -> Self {
-        let config = BridgeConfig::between(group.source.url(), group.destination.url());
+        let config = TestConfig::between(group.source.url(), group.destination.url());
         let config = config.topics(&["t/#"]);
         let mode = match reading {
             Reading::Shared => "persistent",
@@ -56,7 +57,7 @@ impl Single {
         group.destination.stop().await;
         group.publish_numbers(0..count).await;
         wait_for("the messages are queued", PATIENCE, async || {
-            let ledger = Ledger::of(&bridge.metrics().await, "all", "out");
+            let ledger = BindingLedger::of(&bridge.metrics().await, "all", "out");
             (ledger.queued == count).then_some(())
         })
         .await;
@@ -92,7 +93,7 @@ impl Single {
     }
 
     /// Runs the bridge with its journal until all messages have arrived.
-    async fn deliver(&self, group: &mut Group, collector: &Collector, count: u64) {
+    async fn deliver(&self, group: &mut Group, collector: &MessageCollector, count: u64) {
         group.restart_destination(collector, &[]).await;
         self.installation.reconfigure(&self.alone);
         let _bridge = self.installation.bridge(BRIDGE).start().await;
@@ -102,7 +103,7 @@ impl Single {
 
 /// Everything that the journal in this data folder has, without the numbers of the entries.
 fn content(folder: &Path) -> Vec<String> {
-    let mut snapshot = Snapshot::of(folder).unwrap();
+    let mut snapshot = JournalSnapshot::of(folder).unwrap();
     let mut all = Vec::new();
     for binding in snapshot.bindings() {
         for view in [View::Queue, View::Deferred, View::DeadLetters] {
@@ -116,7 +117,7 @@ fn content(folder: &Path) -> Vec<String> {
     all
 }
 
-fn assert_once_and_in_order(collector: &Collector) {
+fn assert_once_and_in_order(collector: &MessageCollector) {
     let tally = collector.tally();
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));
 }
@@ -222,7 +223,7 @@ async fn nothing_changes_on_the_way_to_the_database_and_back() {
         message.properties.user_properties = vec![("a".to_owned(), "\u{e4}".to_owned())];
         let stored = StoredMessage {
             id: MessageId::new(received, [7; 10]),
-            cause: Some(Cause {
+            cause: Some(RedriveOrigin {
                 id: MessageId::new(received, [8; 10]),
                 redrives: 2,
             }),
@@ -231,7 +232,7 @@ async fn nothing_changes_on_the_way_to_the_database_and_back() {
             message,
         };
         let to = [("all/out", here), ("gone/out", there)];
-        let to = to.map(|(binding, placement)| Destination {
+        let to = to.map(|(binding, placement)| PutTarget {
             binding: binding.parse().unwrap(),
             placement,
         });

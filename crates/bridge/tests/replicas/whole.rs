@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{Publish, RawClient, wait_for};
+use bridge_testkit::{RawClient, RawPublish, wait_for};
 use serde_json::Value;
 use tokio::time::Instant;
 
@@ -55,7 +55,7 @@ async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
     let denied = format!("{ALLOWED}topic deny t/secret\n");
     group.destination.reload(&denied).await;
     group
-        .publish((0..MESSAGES).map(|number| Publish::new("t/secret", number.to_string())))
+        .publish((0..MESSAGES).map(|number| RawPublish::new("t/secret", number.to_string())))
         .await;
     let letters = wait_for("the standby sees them all", PATIENCE, async || {
         let list = group.ask(standby, "GET", "dead-letters", "").await;

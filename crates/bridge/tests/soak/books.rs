@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{BindingKey, ReadLimit, Store as _, View};
 use bridge_queue::{Journal, JournalOptions};
-use bridge_testkit::{Metrics, Tally, number_of};
+use bridge_testkit::{ArrivalCounts, ScrapedMetrics, number_of};
 
 use crate::feeding::expires;
 
@@ -35,7 +35,7 @@ impl Books {
     }
 
     /// Adds the counters of a process, before it ends.
-    pub(crate) fn close_process(&mut self, metrics: &Metrics) {
+    pub(crate) fn close_process(&mut self, metrics: &ScrapedMetrics) {
         let count = |name, labels: &[(&str, &str)]| metrics.whole(name, labels).unwrap_or(0);
         let unanswered = count("bridge_publish_unanswered_total", &[("binding", "out")]);
         let redelivered = count("bridge_source_redelivered_total", &[]);
@@ -76,7 +76,7 @@ pub(crate) struct Outcome {
     pub(crate) books: Books,
     pub(crate) elapsed: Duration,
     pub(crate) fed: u64,
-    pub(crate) tally: Tally,
+    pub(crate) tally: ArrivalCounts,
     /// The numbers of the queued messages, the deferred messages and the dead letters of `out`.
     pub(crate) waiting: [Vec<u64>; 3],
     /// How many these are according to `mqtt-bridge queue status`.
@@ -201,7 +201,7 @@ mod tests {
 
     /// The outcome for six messages. 0 to 2 have arrived, and 5 has an expiry.
     fn outcome(dead: &[u64]) -> Outcome {
-        let mut tally = Tally::default();
+        let mut tally = ArrivalCounts::default();
         for number in 0..3 {
             tally.record(&numbered("soak", number, 64));
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_testkit::{Chance, Property, Publish, RawClient, numbered};
+use bridge_testkit::{RawClient, RawProperty, RawPublish, SeededRng, numbered};
 use tokio::sync::{Mutex, MutexGuard, watch};
 use tokio::task::JoinHandle;
 
@@ -26,10 +26,10 @@ pub(crate) const fn expires(number: u64) -> bool {
     number % 16 == 5
 }
 
-fn message(number: u64) -> Publish {
+fn message(number: u64) -> RawPublish {
     let message = numbered("soak", number, 64);
     if expires(number) {
-        message.with(Property::MessageExpiry(EXPIRY_SECONDS))
+        message.with(RawProperty::MessageExpiry(EXPIRY_SECONDS))
     } else {
         message
     }
@@ -40,7 +40,7 @@ impl Feeding {
         let client = RawClient::connect(port, "soak-feeder").await.unwrap();
         let next = Arc::new(Mutex::new((client, 0)));
         let (tell, fed) = watch::channel(0);
-        let task = tokio::spawn(feed(next.clone(), tell, Chance::new(seed)));
+        let task = tokio::spawn(feed(next.clone(), tell, SeededRng::new(seed)));
         Self { next, fed, task }
     }
 
@@ -83,7 +83,7 @@ async fn publish(next: &mut (RawClient, u64), count: u64) {
     *first += count;
 }
 
-async fn feed(next: Arc<Mutex<(RawClient, u64)>>, tell: watch::Sender<u64>, mut chance: Chance) {
+async fn feed(next: Arc<Mutex<(RawClient, u64)>>, tell: watch::Sender<u64>, mut chance: SeededRng) {
     loop {
         let mut guard = next.lock().await;
         publish(&mut guard, 1 + chance.below(BATCH)).await;

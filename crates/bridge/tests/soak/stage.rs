@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_testkit::{
-    BridgeProcess, Chance, Collector, Cut, Installation, Ledger, Metrics, Mosquitto, Proxy,
-    wait_for,
+    BindingLedger, BridgeProcess, CutMode, Installation, MessageCollector, Mosquitto, Proxy,
+    ScrapedMetrics, SeededRng, wait_for,
 };
 use tokio::time::sleep;
 
@@ -25,9 +25,9 @@ pub(crate) struct Stage {
     line: Proxy,
     installation: Installation,
     bridge: BridgeProcess,
-    collector: Collector,
+    collector: MessageCollector,
     feeding: Feeding,
-    chance: Chance,
+    chance: SeededRng,
     books: Books,
     began: Instant,
     /// When the current process was started.
@@ -99,7 +99,7 @@ impl Stage {
             .await;
         let line = Proxy::start(destination.port()).await;
         let installation = Installation::with(|monitor| config(&source, &line, monitor));
-        let collector = Collector::start(destination.port(), "soak/#").await;
+        let collector = MessageCollector::start(destination.port(), "soak/#").await;
         let bridge = installation.bridge(BRIDGE).start().await;
         Self {
             feeding: Feeding::start(source.port(), seed).await,
@@ -109,7 +109,7 @@ impl Stage {
             installation,
             bridge,
             collector,
-            chance: Chance::new(seed),
+            chance: SeededRng::new(seed),
             books: Books::default(),
             launched: SystemClock::new().wall(),
             began: Instant::now(),
@@ -163,7 +163,7 @@ impl Stage {
 
     fn cut(&mut self) {
         self.event("line cut");
-        let how = [Cut::Reset, Cut::Finish];
+        let how = [CutMode::Reset, CutMode::Finish];
         let which = usize::from(self.chance.below(2) == 1);
         self.line.cut(*how.get(which).unwrap());
     }
@@ -208,7 +208,7 @@ impl Stage {
         self.bridge.relaunch();
         let metrics = self.bridge.first_metrics().await;
         for (binding, left) in BINDINGS.into_iter().zip(left) {
-            let found = Ledger::of(&metrics, "all", binding).carried_over;
+            let found = BindingLedger::of(&metrics, "all", binding).carried_over;
             let left: u64 = left.iter().sum();
             assert_eq!(found, left, "{binding} found something else than it left");
         }
@@ -220,10 +220,10 @@ impl Stage {
         self.balanced("any", |_| true).await;
     }
 
-    async fn balanced(&self, what: &str, condition: impl Fn(&Ledger) -> bool + Copy) {
+    async fn balanced(&self, what: &str, condition: impl Fn(&BindingLedger) -> bool + Copy) {
         for binding in BINDINGS {
             let of = ("all", binding);
-            Ledger::until(&self.bridge, of, what, PATIENCE, condition).await;
+            BindingLedger::until(&self.bridge, of, what, PATIENCE, condition).await;
         }
     }
 
@@ -238,7 +238,7 @@ impl Stage {
     }
 
     /// Checks that the trail of the last process has as many records as its metrics say.
-    fn trail_agrees(&self, metrics: &Metrics) {
+    fn trail_agrees(&self, metrics: &ScrapedMetrics) {
         let mut export = Command::new(BRIDGE);
         export
             .args(["trail", "export", "--data-dir"])
@@ -293,7 +293,8 @@ impl Stage {
             (!tally.missing(fed).ends_with(&[fed - 1])).then_some(())
         })
         .await;
-        self.balanced("nothing waits", Ledger::is_drained).await;
+        self.balanced("nothing waits", BindingLedger::is_drained)
+            .await;
         self.collector.barrier().await;
         let metrics = self.bridge.metrics().await;
         self.books.close_process(&metrics);

@@ -3,23 +3,24 @@
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use bridge_testkit::systems::{Arrival, HttpApp, Nginx};
-use bridge_testkit::transport_conformance::{PATIENCE, Site};
+use bridge_testkit::systems::{HttpApp, Nginx, ServerMessage};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
 use bridge_testkit::{
-    Authority, HttpProxy, PortLease, Property, Publish, TlsFront, http, wait_until,
+    CertificateAuthority, PortLease, RawProperty, RawPublish, TlsFront, TunnelProxy, http,
+    wait_until,
 };
 
 use crate::{PROGRAM, command, receiving};
 
 bridge_testkit::transport_conformance!(Nginx, PROGRAM);
 
-async fn to_app(session: &str, binding: &str) -> (HttpApp, Site) {
+async fn to_app(session: &str, binding: &str) -> (HttpApp, ConformanceSetup) {
     let app = HttpApp::start().await;
     let session = format!(
         "url: 'http://127.0.0.1:{}/v1?code=hidden', {session}",
         app.port()
     );
-    let site = Site::sending(PROGRAM, &session, binding).await;
+    let site = ConformanceSetup::sending(PROGRAM, &session, binding).await;
     site.is_in(&["live"]).await;
     (app, site)
 }
@@ -41,8 +42,8 @@ async fn templates_make_the_request_and_a_publisher_cannot_change_its_login() {
     ];
     site.publish([pairs
         .iter()
-        .fold(Publish::new("a b", "7"), |message, (name, value)| {
-            message.with(Property::user(name, value))
+        .fold(RawPublish::new("a b", "7"), |message, (name, value)| {
+            message.with(RawProperty::user(name, value))
         })])
     .await;
     site.until(|ledger| ledger.delivered == 1).await;
@@ -91,7 +92,7 @@ async fn i19_retry_after_is_honoured_and_no_overload_or_outage_spends_an_attempt
         noted.lock().unwrap().push(Instant::now());
         answers.next().unwrap_or("200 OK").to_owned()
     });
-    site.publish([Publish::new("t", "1")]).await;
+    site.publish([RawPublish::new("t", "1")]).await;
     let binding = site.is_in(&["overloaded"]).await;
     assert!(
         binding["why"]
@@ -123,7 +124,7 @@ async fn i19_a_message_that_breaks_the_server_is_given_up_and_can_be_redriven() 
         }
         .to_owned()
     });
-    site.publish(["error", "crash", "fine"].map(|payload| Publish::new("t", payload)))
+    site.publish(["error", "crash", "fine"].map(|payload| RawPublish::new("t", payload)))
         .await;
     site.until(|ledger| ledger.delivered == 1 && ledger.dead_letters == 2)
         .await;
@@ -156,7 +157,7 @@ async fn i06_a_server_that_returns_just_after_a_broken_request_spends_no_attempt
     let (app, site) = to_app("", "max_attempts: 1").await;
     let mut answers = [""].into_iter();
     app.answer(move |_, _| answers.next().unwrap_or("200 OK").to_owned());
-    site.publish([Publish::new("t", "1")]).await;
+    site.publish([RawPublish::new("t", "1")]).await;
     let ledger = site
         .until(|ledger| ledger.delivered + ledger.dead_letters == 1)
         .await;
@@ -187,7 +188,7 @@ async fn an_oauth_token_is_reused_until_the_server_revokes_it() {
             }
             .to_owned()
         });
-        site.publish(["1", "2"].map(|payload| Publish::new("t", payload)))
+        site.publish(["1", "2"].map(|payload| RawPublish::new("t", payload)))
             .await;
         site.until(|ledger| ledger.delivered == delivered).await;
     }
@@ -246,18 +247,18 @@ async fn i07_a_source_answers_202_only_when_the_message_has_settled() {
         );
     }
     assert_eq!(site.until(|ledger| ledger.delivered > 0).await.received, 1);
-    let message = subscriber.recv(PATIENCE).await.unwrap();
+    let message = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(message.topic, "a/x y");
     assert_eq!(
-        Arrival::from(message).headers,
+        ServerMessage::from(message).headers,
         [("idempotency-key".into(), "k".into())].into()
     );
 }
 
 #[tokio::test]
 async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
-    let (authority, port) = (Authority::new(), PortLease::take());
-    let session = |own: &bridge_testkit::Identity| {
+    let (authority, port) = (CertificateAuthority::new(), PortLease::take());
+    let session = |own: &bridge_testkit::CertifiedKeyFiles| {
         let [ca, certificate, key] = [&authority.certificate(), &own.certificate, &own.key]
             .map(|path| path.display().to_string());
         format!(
@@ -268,8 +269,9 @@ async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
     let far = receiving(&session(&authority.server()), "['#']", "outbox").await;
     far.subscribed().await;
     let expired = session(&authority.expired_client("old"));
-    let near = Site::sending(PROGRAM, &expired, "path: '{topic}', max_attempts: 1").await;
-    near.publish([Publish::new("t", "1")]).await;
+    let near =
+        ConformanceSetup::sending(PROGRAM, &expired, "path: '{topic}', max_attempts: 1").await;
+    near.publish([RawPublish::new("t", "1")]).await;
     near.until(|ledger| ledger.queued == 1).await;
     let (path, next) = (
         near.installation.config_path(),
@@ -292,10 +294,10 @@ async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
 async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
     let (app, site) = to_app("token: very-secret", "").await;
     app.answer(|head, _| format!("400 No\n\nwhat is {:?}", head.header("authorization")));
-    let many = (0..24_572).fold(Publish::new("t", "1"), |message, number| {
-        message.with(Property::user(&format!("h{number}"), "1"))
+    let many = (0..24_572).fold(RawPublish::new("t", "1"), |message, number| {
+        message.with(RawProperty::user(&format!("h{number}"), "1"))
     });
-    site.publish([many, Publish::new("t", "2")]).await;
+    site.publish([many, RawPublish::new("t", "2")]).await;
     site.until(|ledger| ledger.dead_letters == 2).await;
     let letters = site.api("GET", "dead-letters").await.to_string();
     assert!(
@@ -309,10 +311,10 @@ async fn i35_requests_and_tokens_go_through_the_proxy_and_its_refusal_is_no_verd
     let (app, issuer, authority) = (
         HttpApp::start().await,
         HttpApp::start().await,
-        Authority::new(),
+        CertificateAuthority::new(),
     );
     issuer.answer(|_, _| "200 OK\n\n{\"access_token\":\"t\"}".to_owned());
-    let proxy = HttpProxy::start().await;
+    let proxy = TunnelProxy::start().await;
     let mut fronts = Vec::new();
     for (name, port) in [
         ("app.example", app.port()),
@@ -330,9 +332,9 @@ async fn i35_requests_and_tokens_go_through_the_proxy_and_its_refusal_is_no_verd
         authority.certificate().display(),
         proxy.port()
     );
-    let site = Site::sending(PROGRAM, &session, "max_attempts: 1").await;
-    site.publish([Publish::new("t", "1")]).await;
-    wait_until("the log has the refusal", PATIENCE, || {
+    let site = ConformanceSetup::sending(PROGRAM, &session, "max_attempts: 1").await;
+    site.publish([RawPublish::new("t", "1")]).await;
+    wait_until("the log has the refusal", TIMEOUT, || {
         site.bridge
             .output()
             .contains("the proxy refuses the user name or the password")
@@ -389,7 +391,7 @@ fn a_proxy_is_refused_at_a_source_and_where_it_would_expose_credentials() {
 
 #[tokio::test]
 async fn an_expired_certificate_of_a_source_is_explained_and_a_renewed_one_is_used() {
-    let (authority, port) = (Authority::new(), PortLease::take());
+    let (authority, port) = (CertificateAuthority::new(), PortLease::take());
     let (own, url) = (
         authority.expired_server(),
         format!("url: 'https://localhost:{}'", port.port()),
@@ -405,9 +407,10 @@ async fn an_expired_certificate_of_a_source_is_explained_and_a_renewed_one_is_us
         "{url}, tls: {{ ca_file: {} }}",
         authority.certificate().display()
     );
-    let near = Site::sending(PROGRAM, &session, "path: '{topic}', max_attempts: 1").await;
-    near.publish([Publish::new("t", "1")]).await;
-    wait_until("the log has the reason", PATIENCE, || {
+    let near =
+        ConformanceSetup::sending(PROGRAM, &session, "path: '{topic}', max_attempts: 1").await;
+    near.publish([RawPublish::new("t", "1")]).await;
+    wait_until("the log has the reason", TIMEOUT, || {
         near.bridge
             .output()
             .contains("the server's certificate has expired")

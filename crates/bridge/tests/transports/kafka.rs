@@ -1,8 +1,8 @@
 //! Kafka: the conformance suite, and what only Kafka has.
 
 use bridge_testkit::systems::Tansu;
-use bridge_testkit::transport_conformance::Site;
-use bridge_testkit::{Property, Publish};
+use bridge_testkit::transport_conformance::ConformanceSetup;
+use bridge_testkit::{RawProperty, RawPublish};
 
 use crate::{PROGRAM, command};
 
@@ -13,7 +13,7 @@ async fn templates_choose_key_and_partition_and_impossible_records_cost_only_the
     let kafka = Tansu::in_memory().await;
     kafka.create("t", 3).await;
     let binding = "topic: '{topic}', key: 'of-{topic}', partition: '{header[line]}'";
-    let site = Site::sending(
+    let site = ConformanceSetup::sending(
         PROGRAM,
         &format!("url: 'kafka://{}'", kafka.address()),
         binding,
@@ -27,7 +27,7 @@ async fn templates_choose_key_and_partition_and_impossible_records_cost_only_the
         ("t", "2", 1),
     ];
     site.publish(messages.map(|(topic, line, size)| {
-        Publish::new(topic, vec![b'1'; size]).with(Property::user("line", line))
+        RawPublish::new(topic, vec![b'1'; size]).with(RawProperty::user("line", line))
     }))
     .await;
     site.until(|ledger| ledger.delivered == 1 && ledger.dead_letters == 4)

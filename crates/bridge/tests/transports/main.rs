@@ -15,12 +15,12 @@ mod kafka;
 mod progress;
 mod redis;
 
-use bridge_testkit::transport_conformance::Site;
+use bridge_testkit::transport_conformance::ConformanceSetup;
 
 const PROGRAM: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 
 /// Runs a command with the configuration of `site`. Returns whether it succeeded, and its output.
-async fn command(site: &Site, arguments: &str) -> (bool, String) {
+async fn command(site: &ConformanceSetup, arguments: &str) -> (bool, String) {
     let mut command = tokio::process::Command::new(PROGRAM);
     command
         .args(arguments.split(' '))
@@ -33,9 +33,9 @@ async fn command(site: &Site, arguments: &str) -> (bool, String) {
 }
 
 /// A bridge that reads `topics` from the session `other`, and publishes them to its broker.
-async fn receiving(session: &str, topics: &str, delivery: &str) -> Site {
+async fn receiving(session: &str, topics: &str, delivery: &str) -> ConformanceSetup {
     let route = format!(
         "from: {{ session: other, topics: {topics} }}, delivery: {delivery}, bindings: {{ out: {{ session: mqtt }} }}"
     );
-    Site::start(PROGRAM, session, &route).await
+    ConformanceSetup::start(PROGRAM, session, &route).await
 }

@@ -1,8 +1,8 @@
 //! Narrow lines and silent servers: a timeout measures progress, and an outage spends no attempt.
 
-use bridge_testkit::systems::{HttpApp, RedisServer, System as _};
-use bridge_testkit::transport_conformance::{PATIENCE, Site};
-use bridge_testkit::{Cut, PortLease, Proxy, Publish, http, wait_until};
+use bridge_testkit::systems::{HttpApp, RedisServer, SystemUnderTest as _};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{CutMode, PortLease, Proxy, RawPublish, http, wait_until};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::{PROGRAM, receiving};
@@ -12,9 +12,10 @@ const LARGE: usize = 400_000;
 const NARROW: Option<u32> = Some(800_000);
 const TIMEOUTS: &str = "answer_timeout: 2s, connect_timeout: 3s";
 
-async fn sending(url: &str, binding: &str) -> Site {
+async fn sending(url: &str, binding: &str) -> ConformanceSetup {
     let session = format!("url: '{url}', {TIMEOUTS}");
-    let site = Site::sending(PROGRAM, &session, &format!("{binding}, max_attempts: 1")).await;
+    let site =
+        ConformanceSetup::sending(PROGRAM, &session, &format!("{binding}, max_attempts: 1")).await;
     site.is_in(&["live"]).await;
     site
 }
@@ -23,12 +24,12 @@ async fn sending(url: &str, binding: &str) -> Site {
 async fn sends(url: &str, proxy: &Proxy, binding: &str) {
     let site = sending(url, binding).await;
     proxy.bandwidth(NARROW);
-    site.publish([Publish::new("large", "1".repeat(LARGE))])
+    site.publish([RawPublish::new("large", "1".repeat(LARGE))])
         .await;
     site.until(|ledger| ledger.delivered == 1).await;
     assert!(!site.bridge.output().contains("session_connection_lost"));
-    proxy.cut(Cut::HalfOpen);
-    site.publish([Publish::new("large", "2")]).await;
+    proxy.cut(CutMode::HalfOpen);
+    site.publish([RawPublish::new("large", "2")]).await;
     site.until(|ledger| ledger.delivered == 2).await;
 }
 
@@ -83,7 +84,7 @@ async fn case_74_an_http_source_waits_for_a_body_unless_it_only_trickles() {
     for (bandwidth, bytes, status) in [(NARROW, LARGE, 202), (Some(16_000), 12_000, 408)] {
         proxy.bandwidth(bandwidth);
         let body = "1".repeat(bytes);
-        let answer = http::request_within(PATIENCE, proxy.port(), "POST", "/t", &[], &body).await;
+        let answer = http::request_within(TIMEOUT, proxy.port(), "POST", "/t", &[], &body).await;
         assert_eq!(answer.unwrap().status, status);
     }
 }
@@ -94,9 +95,9 @@ async fn i19_an_http_server_that_goes_on_just_after_the_timeout_spends_no_attemp
     let proxy = Proxy::start(app.port()).await;
     let site = sending(&format!("http://127.0.0.1:{}", proxy.port()), "path: t").await;
     proxy.stall();
-    site.publish([Publish::new("t", "1")]).await;
+    site.publish([RawPublish::new("t", "1")]).await;
     // One connection checked the address, and the second carries the message.
-    wait_until("HEAD is sent", PATIENCE, || proxy.connections() >= 3).await;
+    wait_until("HEAD is sent", TIMEOUT, || proxy.connections() >= 3).await;
     proxy.resume();
     let ledger = site
         .until(|ledger| ledger.delivered + ledger.dead_letters == 1)
@@ -132,7 +133,7 @@ async fn i19_an_http_server_that_only_sends_102_spends_an_attempt_at_the_second_
         }
     });
     let site = sending(&url, "path: t").await;
-    site.publish([Publish::new("t", "1")]).await;
+    site.publish([RawPublish::new("t", "1")]).await;
     site.until(|ledger| ledger.dead_letters == 1).await;
-    wait_until("it was sent twice", PATIENCE, || server.is_finished()).await;
+    wait_until("it was sent twice", TIMEOUT, || server.is_finished()).await;
 }

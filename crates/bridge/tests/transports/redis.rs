@@ -1,8 +1,10 @@
 //! Redis Streams: the conformance suite, and what only Redis has.
 
-use bridge_testkit::systems::{RedisServer, System as _};
-use bridge_testkit::transport_conformance::{PATIENCE, Site};
-use bridge_testkit::{Authority, HttpProxy, Publish, TlsFront, wait_for, wait_until};
+use bridge_testkit::systems::{RedisServer, SystemUnderTest as _};
+use bridge_testkit::transport_conformance::{ConformanceSetup, TIMEOUT};
+use bridge_testkit::{
+    CertificateAuthority, RawPublish, TlsFront, TunnelProxy, wait_for, wait_until,
+};
 
 use crate::{PROGRAM, command, receiving};
 
@@ -10,7 +12,7 @@ bridge_testkit::transport_conformance!(RedisServer, PROGRAM);
 
 #[tokio::test]
 async fn i10_a_forbidden_stream_is_deferred_while_the_rest_of_its_batch_arrives_over_tls() {
-    let (redis, authority) = (RedisServer::start().await, Authority::new());
+    let (redis, authority) = (RedisServer::start().await, CertificateAuthority::new());
     let front = TlsFront::start(authority.server(), redis.port()).await;
     redis
         .call("ACL SETUSER me on >pw ~numbers +xadd +multi +exec +select")
@@ -20,14 +22,14 @@ async fn i10_a_forbidden_stream_is_deferred_while_the_rest_of_its_batch_arrives_
         front.port(),
         authority.certificate().display()
     );
-    let site = Site::sending(
+    let site = ConformanceSetup::sending(
         PROGRAM,
         &session,
         "max_length: 1000, deferred: { retry_interval: 1s }",
     )
     .await;
     site.pause(true).await;
-    site.publish(["numbers", "secret", "numbers"].map(|topic| Publish::new(topic, "1")))
+    site.publish(["numbers", "secret", "numbers"].map(|topic| RawPublish::new(topic, "1")))
         .await;
     site.until(|ledger| ledger.queued == 3).await;
     site.pause(false).await;
@@ -53,14 +55,14 @@ async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream
     // Reading has to work on a full server, because it makes room.
     redis.set_full(true).await;
     assert_eq!(
-        subscriber.recv(PATIENCE).await.unwrap().payload,
+        subscriber.recv(TIMEOUT).await.unwrap().payload,
         r#"{"heat":"21"}"#
     );
-    wait_for("nothing is pending", PATIENCE, async || {
+    wait_for("nothing is pending", TIMEOUT, async || {
         (redis.call("XPENDING s g").await[0] == 0).then_some(())
     })
     .await;
-    wait_until("the log reports the loss (I29)", PATIENCE, || {
+    wait_until("the log reports the loss (I29)", TIMEOUT, || {
         site.bridge.output().contains("entries_deleted")
     })
     .await;
@@ -110,7 +112,7 @@ async fn i29_start_latest_skips_only_what_was_there_before_the_first_start() {
     site.subscribed().await;
     let mut subscriber = site.subscriber().await;
     redis.call("MULTI\nDEL s\nXADD s * payload new\nEXEC").await;
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().payload, "new");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().payload, "new");
     assert_eq!(site.until(|ledger| ledger.delivered > 0).await.received, 1);
     assert!(site.bridge.output().contains("group_lost"));
 }
@@ -119,13 +121,13 @@ async fn i29_start_latest_skips_only_what_was_there_before_the_first_start() {
 async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() {
     let redis = RedisServer::start().await;
     redis.call("CONFIG SET proto-max-bulk-len 1mb").await;
-    let site = Site::sending(
+    let site = ConformanceSetup::sending(
         PROGRAM,
         &format!("url: '{}'", redis.destination().0),
         "max_attempts: 2",
     )
     .await;
-    site.publish([1, 2 << 20, 1].map(|size| Publish::new("numbers", vec![b'1'; size])))
+    site.publish([1, 2 << 20, 1].map(|size| RawPublish::new("numbers", vec![b'1'; size])))
         .await;
     site.until(|ledger| ledger.delivered == 2 && ledger.dead_letters == 1)
         .await;
@@ -133,13 +135,13 @@ async fn i02_a_message_on_which_redis_closes_the_connection_costs_one_message() 
 
 #[tokio::test]
 async fn redis_is_reached_through_a_proxy_and_with_a_client_certificate() {
-    let (redis, authority) = (RedisServer::start().await, Authority::new());
+    let (redis, authority) = (RedisServer::start().await, CertificateAuthority::new());
     let front = TlsFront::builder(authority.server_named(&["redis.example"]));
     let front = front
         .clients_of(authority.certificate())
         .start(redis.port())
         .await;
-    let (proxy, own) = (HttpProxy::start().await, authority.client("plant-7"));
+    let (proxy, own) = (TunnelProxy::start().await, authority.client("plant-7"));
     proxy.lead("redis.example:6379", front.port());
     let session = format!(
         "url: 'rediss://redis.example', proxy: {{ url: 'http://127.0.0.1:{}' }}, \
@@ -149,8 +151,8 @@ async fn redis_is_reached_through_a_proxy_and_with_a_client_certificate() {
         own.certificate.display(),
         own.key.display()
     );
-    let site = Site::sending(PROGRAM, &session, RedisServer::BINDING).await;
-    site.publish([Publish::new("numbers", "1")]).await;
+    let site = ConformanceSetup::sending(PROGRAM, &session, RedisServer::BINDING).await;
+    site.publish([RawPublish::new("numbers", "1")]).await;
     site.until(|ledger| ledger.delivered == 1).await;
     assert_eq!(redis.call("XLEN numbers").await, 1);
     assert_eq!(front.handshakes()[0].client, Some(own.der()));

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use bridge_core::Name;
-use bridge_lease::{InvalidOwner, LeaseSettings, Owner};
+use bridge_lease::{InvalidOwner, LeaseOwner, LeaseSettings};
 use bridge_postgres::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};
 
 use super::{credentials, name, tls};
@@ -94,7 +94,7 @@ fn instance_id(reader: &mut Reader<'_>, map: &Map<'_>) -> Result<Option<String>,
         let wrong = map.has(&fields::INSTANCE_ID);
         return if wrong { Err(Reported) } else { Ok(None) };
     };
-    match Owner::new(text.value.value.as_str()) {
+    match LeaseOwner::new(text.value.value.as_str()) {
         Ok(_) => Ok(Some(text.value.value)),
         Err(problem) => {
             let problem = match problem {
@@ -117,7 +117,7 @@ fn host(reader: &mut Reader<'_>, map: &Map<'_>) -> Option<String> {
             return None;
         }
     };
-    match Owner::new(name.as_str()) {
+    match LeaseOwner::new(name.as_str()) {
         Ok(_) => Some(name),
         Err(why) => {
             reader.report(&map.at, Problem::InstanceUnknown(why.to_string()));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_core::{Name, QoS, Topic};
 use bridge_runtime::RouteSpec;
-use bridge_transport::{PORTABLE_CLIENT_ID, Protocol, SessionKind, Unsaid};
+use bridge_transport::{PORTABLE_CLIENT_ID, Protocol, SessionKind, UnsupportedFeature};
 
 use super::{place, session};
 use crate::fields;
@@ -71,7 +71,7 @@ pub(super) fn protocols(
         let read = routes.iter().any(|route| route.source == config.name);
         let mut bindings = routes.iter().flat_map(|route| &route.bindings);
         let written = bindings.any(|binding| binding.sink == config.name);
-        let matters = |unsaid: &&Unsaid| {
+        let matters = |unsaid: &&UnsupportedFeature| {
             let of_use = match unsaid.name {
                 "refusals" => highest(&config.name, routes) > Some(QoS::AtMostOnce),
                 "retain_as_published" => !config.bridge_bit,
@@ -82,9 +82,9 @@ pub(super) fn protocols(
             };
             of_use && ((unsaid.reading && read) || (unsaid.writing && written))
         };
-        let unsaid: Vec<Unsaid> = config
+        let unsaid: Vec<UnsupportedFeature> = config
             .protocol
-            .unsaid()
+            .unsupported_features()
             .iter()
             .filter(matters)
             .copied()

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::num::NonZeroU16;
 
-use bridge_transport::{PORTABLE_CLIENT_ID, Protocol, Unsaid};
+use bridge_transport::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 
 use super::{Exposed, listed};
 
@@ -36,7 +36,7 @@ pub(crate) enum Doubt {
     Unsaid {
         protocol: Protocol,
         /// The most serious ones first.
-        unsaid: Vec<Unsaid>,
+        unsaid: Vec<UnsupportedFeature>,
     },
     #[error(
         "a client id of {0} bytes: in MQTT 3.1.1 a broker does not have to accept more than {PORTABLE_CLIENT_ID}"
@@ -100,7 +100,8 @@ impl Doubt {
     pub(super) fn notes(&self) -> Vec<String> {
         match self {
             Self::Unsaid { unsaid, .. } => {
-                let note = |unsaid: &Unsaid| format!("{}: {}", unsaid.name, unsaid.meaning);
+                let note =
+                    |unsaid: &UnsupportedFeature| format!("{}: {}", unsaid.name, unsaid.meaning);
                 unsaid.iter().map(note).collect()
             }
             _ => Vec::new(),

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use bridge_testkit::{Authority, Identity};
+use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles};
 use bridge_transport::{
     ClientCertificate, HttpProxy, Place, Protocol, QosUnavailable, RetainUnavailable,
     SessionConfig, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
@@ -53,8 +53,8 @@ fn brokers_are_one_or_a_list() {
 
 #[test]
 fn every_field_of_a_way_reaches_its_place() {
-    let authority = Authority::new();
-    let Identity { certificate, key } = authority.client("bridge");
+    let authority = CertificateAuthority::new();
+    let CertifiedKeyFiles { certificate, key } = authority.client("bridge");
     let ca = authority.certificate();
     let folder = tempfile::tempdir().unwrap();
     let in_file = folder.path().join("header");

@@ -82,7 +82,7 @@ impl LevelPattern {
     }
 
     /// The texts that both levels allow; `None` if there are none.
-    fn meet(&self, other: &Self) -> Option<Self> {
+    fn intersection(&self, other: &Self) -> Option<Self> {
         match (self, other) {
             (Self::Exact(text), level) | (level, Self::Exact(text)) => {
                 level.matches(text).then(|| Self::Exact(text.clone()))
@@ -216,9 +216,9 @@ impl TopicShape {
     }
 
     /// The topics that both sets contain; `None` if there are none.
-    pub fn meet(&self, other: &Self) -> Option<Self> {
+    pub fn intersection(&self, other: &Self) -> Option<Self> {
         let levels = (0..self.levels.len().max(other.levels.len()))
-            .map(|at| self.level(at)?.meet(other.level(at)?))
+            .map(|at| self.level(at)?.intersection(other.level(at)?))
             .collect::<Option<Vec<_>>>()?;
         Some(Self {
             levels,

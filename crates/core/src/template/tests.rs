@@ -196,7 +196,7 @@ fn shapes_meet_only_if_they_can_share_a_topic() {
         ("#", "/", true),
         ("a/+", "a", false),
     ] {
-        assert_eq!(of(a).meet(&of(b)).is_some(), meet, "{a} and {b}");
+        assert_eq!(of(a).intersection(&of(b)).is_some(), meet, "{a} and {b}");
     }
     let like = |template: &str| {
         let template = TopicTemplate::parse(template).unwrap();
@@ -204,18 +204,24 @@ fn shapes_meet_only_if_they_can_share_a_topic() {
             .shape(&of("s/+"), &name("plant"), &name("telemetry"))
             .unwrap()
     };
-    assert!(like("out-{topic[1]}").meet(&of("sensors")).is_none());
-    assert!(like("out-{topic[1]}").meet(&of("out-1")).is_some());
     assert!(
         like("out-{topic[1]}")
-            .meet(&like("in-{topic[1]}"))
+            .intersection(&of("sensors"))
+            .is_none()
+    );
+    assert!(like("out-{topic[1]}").intersection(&of("out-1")).is_some());
+    assert!(
+        like("out-{topic[1]}")
+            .intersection(&like("in-{topic[1]}"))
             .is_none()
     );
     // In `ab`, the given beginning and the given end overlap.
-    let both = like("ab{topic[1]}").meet(&like("a{topic[1]}b")).unwrap();
+    let both = like("ab{topic[1]}")
+        .intersection(&like("a{topic[1]}b"))
+        .unwrap();
     assert!(both.contains(&Topic::parse("ab").unwrap()));
     // A later level may begin with `$`, and the template may make it the first level.
-    assert!(like("{topic[1]}").meet(&of("$SYS")).is_some());
+    assert!(like("{topic[1]}").intersection(&of("$SYS")).is_some());
 }
 
 /// Levels that often produce edge cases.
@@ -314,7 +320,7 @@ proptest! {
         let (a, b) = (shape(&a), shape(&b));
         let topic = Topic::parse(&topic).unwrap();
         let both = a.contains(&topic) && b.contains(&topic);
-        let met = a.meet(&b).is_some_and(|met| met.contains(&topic));
+        let met = a.intersection(&b).is_some_and(|met| met.contains(&topic));
         prop_assert_eq!(both, met);
     }
 

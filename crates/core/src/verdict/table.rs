@@ -3,12 +3,12 @@
 //! Some brokers send a reason code in a packet for which the standard does not list it. The table
 //! applies there too. Codes that are not in the table use its last row.
 
-use super::Closing::{Packet, Passing, TakenOver, Unwanted};
+use super::DisconnectClass::{Packet, Passing, TakenOver, Unwanted};
 use super::Verdict::{Accepted, RefusedByPolicy, RefusedForGood, RefusedForNow};
-use super::{Closing, ReasonCodeRule, Verdict};
+use super::{DisconnectClass, ReasonCodeRule, Verdict};
 use crate::ReasonCode;
 
-const fn rule(verdict: Verdict, closing: Closing, source: &'static str) -> ReasonCodeRule {
+const fn rule(verdict: Verdict, closing: DisconnectClass, source: &'static str) -> ReasonCodeRule {
     ReasonCodeRule {
         verdict,
         closing,

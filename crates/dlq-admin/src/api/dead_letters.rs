@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::extract::State;
-use bridge_runtime::{Cursor, EntryId};
+use bridge_runtime::{EntryId, ListCursor};
 
 use crate::app::AppState;
 use crate::audit::AuditRecord;
@@ -52,7 +52,7 @@ pub(crate) async fn list(
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);
-    let cursor: Option<Cursor> = query.take("cursor", |text| {
+    let cursor: Option<ListCursor> = query.take("cursor", |text| {
         let cursor = text.parse();
         cursor.map_err(|_| "it must be the `next` of the previous page".to_owned())
     })?;

@@ -6,7 +6,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use axum::extract::State;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use bridge_runtime::{DeadLetterFilter, EntryResult, Job, JobId, JobKind, JobObserver, JobState};
+use bridge_runtime::{
+    DeadLetterFilter, EntryResult, JobId, JobKind, JobObserver, JobState, JobStatus,
+};
 use tracing::error;
 
 use super::dead_letters::filter::FilterDisplay;
@@ -133,7 +135,7 @@ impl JobAudit {
 }
 
 impl JobObserver for JobAudit {
-    fn came(&self, job: JobId, results: &[EntryResult]) {
+    fn on_results(&self, job: JobId, results: &[EntryResult]) {
         let results = results.iter().map(|EntryResult { id, outcome }| {
             let outcome = outcome.as_str();
             (id, format!("{outcome} by job {job}"))
@@ -141,12 +143,12 @@ impl JobObserver for JobAudit {
         self.act().record_outcomes(results);
     }
 
-    fn ended(&self, job: &Job) {
+    fn ended(&self, job: &JobStatus) {
         self.tell(format_args!("job {} {}", job.id, summary(job)));
     }
 }
 
-fn summary(job: &Job) -> String {
+fn summary(job: &JobStatus) -> String {
     if let JobState::Failed(why) = &job.state {
         error!(
             event = "job_failed",
@@ -168,8 +170,8 @@ fn unknown() -> Problem {
     Problem::not_found("there is no such job; a restart of the bridge clears the list of jobs")
 }
 
-impl From<Job> for JobView {
-    fn from(job: Job) -> Self {
+impl From<JobStatus> for JobView {
+    fn from(job: JobStatus) -> Self {
         let failed = job.failed.into_iter();
         let held_up = job.held_up.into_iter().map(|(key, held)| HeldUpView {
             route: key.route.to_string(),

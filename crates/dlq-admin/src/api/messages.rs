@@ -12,7 +12,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use bridge_core::MessageId;
 use bridge_runtime::{
-    EntryId, FindCursor, MessageFilter, MessageState, Outcome, RedriveVerdict, TrailQuery,
+    EntryId, EntryOutcome, FindCursor, MessageFilter, MessageState, RedriveVerdict, TrailQuery,
 };
 
 use super::dead_letters::filter::{read, topics};
@@ -229,21 +229,21 @@ pub(crate) async fn give_up(
     });
     let refused = |kind, why: &dyn Display| Err(Problem::new(kind, why.to_string()));
     match outcome.await? {
-        Outcome::GivenUp => {
+        EntryOutcome::GivenUp => {
             let view = GiveUpResponse {
                 dead_letter: id.to_string(),
             };
             Ok((StatusCode::OK, Json(view)).into_response())
         }
-        Outcome::BeingSent => refused(
+        EntryOutcome::BeingSent => refused(
             ProblemKind::BeingSent,
             &"the message is being sent right now; search again to see what became of it",
         ),
-        Outcome::DeadLettersFull => refused(
+        EntryOutcome::DeadLettersFull => refused(
             ProblemKind::QueueFull,
             &"there is no room for more dead letters at this binding",
         ),
-        Outcome::Unanswered => refused(
+        EntryOutcome::Unanswered => refused(
             ProblemKind::StoreUnavailable,
             &"the store did not answer in time; search again to see what became of the message",
         ),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use bridge_core::{BindingKey, Peer, Replicas, StoreError, Timestamp};
+use bridge_core::{BindingKey, PeerReplica, Replicas, StoreError, Timestamp};
 use bridge_runtime::ControlError;
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::info;
@@ -61,7 +61,7 @@ async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(),
         replicas.pause(binding, *paused).await?;
     }
     let shown = serde_json::to_string(&state::views(app, &status)).unwrap_or_default();
-    let met = replicas.meet(&shown).await?;
+    let met = replicas.exchange_state(&shown).await?;
     let mut newer = app.others.news();
     newer.retain(|binding, paused| news.get(binding) != Some(paused));
     for binding in &status.bindings {
@@ -87,7 +87,7 @@ fn follow(app: &AppState, binding: &BindingKey, paused: bool) {
     }
 }
 
-fn view(peer: Peer, now: Timestamp) -> ReplicaView {
+fn view(peer: PeerReplica, now: Timestamp) -> ReplicaView {
     let age = u64::try_from(peer.age.as_millis()).unwrap_or(u64::MAX);
     ReplicaView {
         name: peer.name,

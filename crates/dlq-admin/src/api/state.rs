@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use axum::extract::State;
-use bridge_core::{Link, Name, Outage, QoS, Quantity, ReasonCode, SourceState};
-use bridge_runtime::{BindingSpec, BindingStatus, DeliveryMode, Status};
+use bridge_core::{LinkState, Name, Outage, QoS, Quantity, ReasonCode, SourceState};
+use bridge_runtime::{BindingSpec, BindingStatus, DeliveryMode, RuntimeStatus};
 
 use crate::app::AppState;
 use crate::auth::Principal;
@@ -48,7 +48,7 @@ pub(crate) async fn bridge(
     let sum = |pick: fn(&BindingStatus) -> u64| bindings.clone().map(pick).sum();
     let down = |name: &Name| {
         status.sources.get(name) == Some(&SourceState::Down)
-            || status.sinks.get(name) == Some(&Link::Down)
+            || status.sinks.get(name) == Some(&LinkState::Down)
     };
     let lease = app.bridge.lease();
     let configuration = app.bridge.configuration();
@@ -118,9 +118,9 @@ pub(crate) async fn sessions(
         });
         let sink = status.sinks.get(&session.name);
         let sink = sink.map(|link| match link {
-            Link::Down => "down",
-            Link::Overloaded => "overloaded",
-            Link::Up { .. } => "connected",
+            LinkState::Down => "down",
+            LinkState::Overloaded => "overloaded",
+            LinkState::Up { .. } => "connected",
         });
         SessionView {
             name: session.name.to_string(),
@@ -204,7 +204,7 @@ pub(crate) async fn bindings(
 }
 
 /// Every binding of the configuration.
-pub(crate) fn views(app: &AppState, status: &Status) -> Vec<BindingView> {
+pub(crate) fn views(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
     let described = app.bridge.described();
     let specs = described.routes.iter().flat_map(|route| {
         let bindings = route.bindings.iter();
@@ -218,7 +218,7 @@ pub(crate) fn views(app: &AppState, status: &Status) -> Vec<BindingView> {
     views.collect()
 }
 
-fn status(app: &AppState) -> Result<Status, Problem> {
+fn status(app: &AppState) -> Result<RuntimeStatus, Problem> {
     app.bridge.status().ok_or_else(Problem::stopping)
 }
 
@@ -247,7 +247,7 @@ fn view(app: &AppState, spec: &BindingSpec, binding: &BindingStatus) -> BindingV
         dead_letters: (&binding.usage.dead_letters).into(),
         oldest_seconds: oldest.as_secs(),
         in_progress: binding.open,
-        held_dead_letters: binding.unburied,
+        held_dead_letters: binding.held_dead_letters,
         rates: rate.map(Into::into),
         totals: totals.map(Into::into),
     }

@@ -9,7 +9,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_runtime::{Passed, TapFilter, Tapped};
+use bridge_runtime::{TapFilter, TapReceiver, TapRecord};
 use bytes::Bytes;
 use futures_util::stream;
 use tokio::time::{Instant, sleep_until, timeout};
@@ -34,7 +34,7 @@ const MAX_DURATION: Duration = Duration::from_secs(5 * 60);
 
 /// An open tap. When it is dropped, the audit log says so.
 struct Tap {
-    passed: Tapped,
+    passed: TapReceiver,
     payload: bool,
     stops: Option<Stops>,
     ends: Instant,
@@ -153,7 +153,7 @@ impl Drop for Tap {
 }
 
 impl TapEvent {
-    fn of(passed: &Passed, with_payload: bool) -> Self {
+    fn of(passed: &TapRecord, with_payload: bool) -> Self {
         let (stored, message) = (&passed.stored, &passed.stored.message);
         let payload = Some(&message.payload).filter(|_| with_payload);
         let text = payload.and_then(|payload| std::str::from_utf8(payload).ok());

@@ -16,12 +16,12 @@ use bridge_dlq_admin::{
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
-    OnExpired, OnFull, OnRemoved, Overview, Parts, QueueBounds, RetainPolicy, RouteSpec, Runtime,
-    Status,
+    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts,
+    RuntimeStatus, StatusReader,
 };
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::{MemoryStore, SteadySink, wait_for};
-use bridge_transport_memory::{MemoryBroker, Options};
+use bridge_transport_memory::{MemoryBroker, MemoryBrokerOptions};
 use prometheus::Registry;
 use prometheus::proto::MetricFamily;
 use serde_json::Value;
@@ -93,7 +93,7 @@ pub(crate) fn audited(text: &str) -> Vec<String> {
 
 /// The bridge behind the API.
 struct Behind {
-    overview: Overview,
+    overview: StatusReader,
     registry: Registry,
     described: Arc<BridgeInfo>,
     stopping: AtomicBool,
@@ -103,7 +103,7 @@ struct Behind {
 }
 
 impl ManagedBridge for Behind {
-    fn status(&self) -> Option<Status> {
+    fn status(&self) -> Option<RuntimeStatus> {
         assert!(!self.defect.load(Ordering::SeqCst), "a defect on purpose");
         (!self.stopping.load(Ordering::SeqCst)).then(|| self.overview.status())
     }
@@ -204,7 +204,7 @@ impl Fixture {
     pub(crate) async fn with(setup: Setup) -> Self {
         listen_to_the_log();
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-        let broker = MemoryBroker::new(Options::default(), clock.clone());
+        let broker = MemoryBroker::new(MemoryBrokerOptions::default(), clock.clone());
         let asked = Subscription {
             filter: "#".parse().unwrap(),
             qos: QoS::AtLeastOnce,
@@ -232,7 +232,7 @@ impl Fixture {
             let sink: Arc<dyn Sink> = sink.clone();
             (name(binding), sink)
         });
-        let runtime = Runtime::start(Parts {
+        let runtime = Runtime::start(RuntimeParts {
             routes: vec![route.clone()],
             sources: BTreeMap::from([(name("plant"), source)]),
             sinks: dynamic.collect(),

@@ -1,7 +1,7 @@
 //! The state of the bridge in the API.
 
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
-use bridge_testkit::{Authority, wait_for};
+use bridge_testkit::{CertificateAuthority, wait_for};
 use serde_json::json;
 
 use crate::fixture::{Fixture, PATIENCE, Setup, TOKEN};
@@ -113,7 +113,7 @@ async fn an_instance_tells_its_role_and_who_holds_the_lease() {
 
 #[tokio::test]
 async fn the_api_speaks_tls_with_a_certificate_that_may_be_renewed() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let (first, second) = (authority.server(), authority.server());
     let files = bridge_dlq_admin::TlsFiles {
         certificate: first.certificate.clone(),
@@ -139,7 +139,7 @@ async fn the_api_speaks_tls_with_a_certificate_that_may_be_renewed() {
 }
 
 /// The certificate of the server, and the answer.
-async fn over_tls(authority: &Authority, port: u16) -> (Vec<u8>, String) {
+async fn over_tls(authority: &CertificateAuthority, port: u16) -> (Vec<u8>, String) {
     use std::sync::Arc;
 
     use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -18,7 +18,7 @@ use std::time::Duration;
 use bridge_core::Name;
 use uuid::Uuid;
 
-use crate::{Owner, Token};
+use crate::{FencingToken, LeaseOwner};
 
 const FORMAT: &str = "bridge-lease 1";
 /// More than the longest possible record, in bytes.
@@ -28,8 +28,8 @@ pub(super) const MAX_RECORD_BYTES: usize = 1_024;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct LeaseRecord {
     pub(super) name: Name,
-    pub(super) owner: Owner,
-    pub(super) token: Token,
+    pub(super) owner: LeaseOwner,
+    pub(super) token: FencingToken,
     /// Increases with each renewal, so that other processes notice the renewal.
     pub(super) renewals: u64,
     pub(super) ttl: Duration,
@@ -95,7 +95,7 @@ impl LeaseRecord {
         let name = Name::parse(field("lease")?).map_err(|_| RecordParseError::Field("lease"))?;
         let instance = field("owner")?.to_owned();
         let boot = Uuid::try_parse(field("boot")?).map_err(|_| RecordParseError::Field("boot"))?;
-        let owner = Owner::of(instance, boot).map_err(|_| RecordParseError::Field("owner"))?;
+        let owner = LeaseOwner::of(instance, boot).map_err(|_| RecordParseError::Field("owner"))?;
         let mut number = |name| {
             field(name)?
                 .parse::<u64>()
@@ -128,7 +128,7 @@ mod tests {
     fn record() -> LeaseRecord {
         LeaseRecord {
             name: Name::parse("plant-7").unwrap(),
-            owner: Owner::new("bridge-0 of plant é").unwrap(),
+            owner: LeaseOwner::new("bridge-0 of plant é").unwrap(),
             token: 17,
             renewals: u64::MAX,
             ttl: Duration::from_secs(15),
@@ -148,7 +148,7 @@ mod tests {
     fn the_longest_record_is_within_the_bound() {
         let record = LeaseRecord {
             name: Name::parse(&"n".repeat(64)).unwrap(),
-            owner: Owner::new("o".repeat(Owner::LONGEST)).unwrap(),
+            owner: LeaseOwner::new("o".repeat(LeaseOwner::LONGEST)).unwrap(),
             token: u64::MAX,
             ..record()
         };

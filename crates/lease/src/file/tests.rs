@@ -3,16 +3,16 @@
 use bridge_core::{Name, SystemClock};
 
 use super::*;
-use crate::Owner;
+use crate::LeaseOwner;
 
 fn shared(path: &Path) -> FileLease {
     FileLease::new(path, Arc::new(SystemClock::new()))
 }
 
-fn claim() -> Claim {
-    Claim {
+fn claim() -> LeaseClaim {
+    LeaseClaim {
         name: Name::parse("plant-7").unwrap(),
-        owner: Owner::new("a").unwrap(),
+        owner: LeaseOwner::new("a").unwrap(),
         ttl: Duration::from_secs(10),
     }
 }
@@ -42,7 +42,7 @@ fn an_error_that_a_person_can_fix_says_how() {
             error: kind.into(),
         });
         assert!(
-            matches!(failure, StoreFailure::Unusable { .. }),
+            matches!(failure, LeaseStoreError::Unusable { .. }),
             "{failure}"
         );
         assert!(failure.to_string().contains(remedy), "{failure}");
@@ -53,7 +53,7 @@ fn an_error_that_a_person_can_fix_says_how() {
         error: io::Error::from_raw_os_error(116),
     });
     assert!(
-        matches!(failure, StoreFailure::Unreachable { .. }),
+        matches!(failure, LeaseStoreError::Unreachable { .. }),
         "a stale NFS handle: {failure}"
     );
 }
@@ -70,7 +70,7 @@ async fn a_record_that_cannot_be_replaced_stays_whole_and_leaves_nothing_behind(
     std::fs::create_dir(&lock).unwrap();
     let before = std::fs::read(lease.path()).unwrap();
     let renewed = lease.renew(&claim, token).await;
-    assert!(matches!(renewed, Err(TenureError::Store(_))), "{renewed:?}");
+    assert!(matches!(renewed, Err(RenewError::Store(_))), "{renewed:?}");
     assert_eq!(std::fs::read(lease.path()).unwrap(), before);
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 2);
     std::fs::remove_dir(&lock).unwrap();

@@ -6,9 +6,9 @@ use bridge_core::Name;
 use tracing::{error, info, warn};
 
 use super::Role;
-use crate::Owner;
+use crate::LeaseOwner;
 use crate::state::LeaseResponse;
-use crate::store::{AcquireError, StoreFailure, TenureError};
+use crate::store::{AcquireError, LeaseStoreError, RenewError};
 
 /// Remembers what has been logged.
 #[derive(Debug)]
@@ -30,7 +30,7 @@ enum LoggedRole {
 }
 
 impl KeeperLog {
-    pub(super) fn new(lease: &Name, owner: &Owner, silent: bool) -> Self {
+    pub(super) fn new(lease: &Name, owner: &LeaseOwner, silent: bool) -> Self {
         Self {
             lease: lease.to_string(),
             owner: owner.to_string(),
@@ -98,19 +98,19 @@ impl KeeperLog {
         }
         let failure = match outcome {
             LeaseResponse::Acquired(Err(AcquireError::Store(failure)))
-            | LeaseResponse::Renewed(Err(TenureError::Store(failure))) => Some(failure),
+            | LeaseResponse::Renewed(Err(RenewError::Store(failure))) => Some(failure),
             LeaseResponse::Acquired(_) | LeaseResponse::Renewed(_) => None,
         };
         let Self { lease, owner, .. } = &*self;
         match failure {
             Some(failure) if !self.failing => match failure {
-                StoreFailure::Unusable { .. } => {
+                LeaseStoreError::Unusable { .. } => {
                     error!(
                         event = "lease_store_failed", lease, owner, %failure,
                         "the store of the lease does not work; retrying"
                     );
                 }
-                StoreFailure::Unreachable { .. } | StoreFailure::TimedOut { .. } => {
+                LeaseStoreError::Unreachable { .. } | LeaseStoreError::TimedOut { .. } => {
                     warn!(
                         event = "lease_store_failed", lease, owner, %failure,
                         "the store of the lease does not work; retrying"
@@ -129,7 +129,7 @@ impl KeeperLog {
     }
 
     /// Logs the result of giving the lease back.
-    pub(super) fn released(&self, released: &Result<(), TenureError>, ttl: Duration) {
+    pub(super) fn released(&self, released: &Result<(), RenewError>, ttl: Duration) {
         let Self { lease, owner, .. } = self;
         match released {
             _ if self.silent => {}
@@ -137,13 +137,13 @@ impl KeeperLog {
                 event = "lease_released",
                 lease, owner, "gave the lease back: another replica can become active"
             ),
-            Err(TenureError::Lost) => {
+            Err(RenewError::Lost) => {
                 info!(
                     event = "lease_released",
                     lease, owner, "the lease was already lost: nothing to give back"
                 );
             }
-            Err(TenureError::Store(failure)) => {
+            Err(RenewError::Store(failure)) => {
                 warn!(
                     event = "lease_not_released", lease, owner, %failure,
                     "the lease was not given back: another replica can become active after {ttl:?}"

@@ -9,15 +9,15 @@ use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 
 use super::{millis, statements};
-use crate::store::{Claim, StoreFailure};
+use crate::store::{LeaseClaim, LeaseStoreError};
 
 /// Connects, and creates the table if it is missing. If this call creates the table, it also
 /// inserts the lease `first`, which is free.
 pub(super) async fn open(
     connector: &Connector,
     ttl: Duration,
-    first: Option<&Claim>,
-) -> Result<Connection, StoreFailure> {
+    first: Option<&LeaseClaim>,
+) -> Result<Connection, LeaseStoreError> {
     // The server ends statements that the bridge has given up, so that they do not wait for ever.
     // But the limit must not be shorter than the time for which the bridge waits for the answer. If
     // a statement is cancelled while it waits for a synchronous standby, the server reports
@@ -35,7 +35,7 @@ pub(super) async fn open(
 
 struct LeaseSessionSetup<'a> {
     settings: String,
-    first: Option<&'a Claim>,
+    first: Option<&'a LeaseClaim>,
 }
 
 impl Prepare for LeaseSessionSetup<'_> {
@@ -53,7 +53,10 @@ impl Prepare for LeaseSessionSetup<'_> {
 /// If several replicas do this at the same time, one of them creates the table, and the others find
 /// it complete. If a step fails or is given up, the connection closes, which also ends the
 /// transaction and releases the lock.
-async fn create_table(client: &Client, first: Option<&Claim>) -> Result<(), tokio_postgres::Error> {
+async fn create_table(
+    client: &Client,
+    first: Option<&LeaseClaim>,
+) -> Result<(), tokio_postgres::Error> {
     if has_table(client).await? {
         return Ok(());
     }
@@ -76,7 +79,10 @@ async fn has_table(client: &Client) -> Result<bool, tokio_postgres::Error> {
     rows.first().map_or(Ok(false), |row| row.try_get(0))
 }
 
-async fn insert_free_lease(client: &Client, claim: &Claim) -> Result<(), tokio_postgres::Error> {
+async fn insert_free_lease(
+    client: &Client,
+    claim: &LeaseClaim,
+) -> Result<(), tokio_postgres::Error> {
     let (name, boot) = (claim.name.as_str(), claim.owner.boot().to_string());
     let (instance, ttl_ms) = (claim.owner.instance(), millis(claim.ttl));
     client
@@ -94,15 +100,15 @@ async fn insert_free_lease(client: &Client, claim: &Claim) -> Result<(), tokio_p
 }
 
 /// Translates an error of the database into a failure with a remedy.
-pub(super) fn failure(store: &str, error: &tokio_postgres::Error) -> StoreFailure {
+pub(super) fn failure(store: &str, error: &tokio_postgres::Error) -> LeaseStoreError {
     failure_at(store.to_owned(), explained(error))
 }
 
-fn failure_at(store: String, failure: Failure) -> StoreFailure {
+fn failure_at(store: String, failure: Failure) -> LeaseStoreError {
     match failure {
-        Failure::Unreachable { why } => StoreFailure::Unreachable { store, why },
-        Failure::Unusable { why, remedy } => StoreFailure::Unusable { store, why, remedy },
-        Failure::TimedOut { after } => StoreFailure::TimedOut { store, after },
+        Failure::Unreachable { why } => LeaseStoreError::Unreachable { store, why },
+        Failure::Unusable { why, remedy } => LeaseStoreError::Unusable { store, why, remedy },
+        Failure::TimedOut { after } => LeaseStoreError::TimedOut { store, after },
     }
 }
 

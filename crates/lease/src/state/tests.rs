@@ -6,8 +6,8 @@ use bridge_core::Name;
 use proptest::prelude::*;
 
 use super::*;
-use crate::Owner;
-use crate::store::StoreFailure;
+use crate::LeaseOwner;
+use crate::store::LeaseStoreError;
 use world::{LeaseWorld, StoreFaults};
 
 const SETTINGS: [u64; 3] = [1_000, 300, 200];
@@ -21,14 +21,14 @@ fn settings() -> LeaseSettings {
     LeaseSettings::new(ttl, renew, grace).unwrap()
 }
 
-fn unreachable() -> StoreFailure {
-    StoreFailure::Unreachable {
+fn unreachable() -> LeaseStoreError {
+    LeaseStoreError::Unreachable {
         store: "a store".to_owned(),
         why: "it is away".to_owned(),
     }
 }
 
-fn acquired(token: Token) -> LeaseResponse {
+fn acquired(token: FencingToken) -> LeaseResponse {
     LeaseResponse::Acquired(Ok(token))
 }
 
@@ -43,7 +43,7 @@ fn active() -> LeaseState {
     lease_state
 }
 
-fn granted(token: Token, until: u64, fence: u64) -> Permission {
+fn granted(token: FencingToken, until: u64, fence: u64) -> Permission {
     Permission::Granted {
         token,
         until: ms(until),
@@ -107,7 +107,7 @@ fn i18_a_renewal_that_is_answered_after_the_stepping_down_began_grants_nothing()
 fn i18_a_lease_that_is_lost_is_withheld_at_once() {
     let mut lease_state = active();
     assert!(lease_state.next(ms(300)).is_some());
-    lease_state.answered(LeaseResponse::Renewed(Err(TenureError::Lost)), ms(310), 1.0);
+    lease_state.answered(LeaseResponse::Renewed(Err(RenewError::Lost)), ms(310), 1.0);
     assert_eq!(lease_state.permission(), Permission::Withheld);
     assert_eq!(
         lease_state.next(ms(310)).unwrap().request,
@@ -133,8 +133,8 @@ fn a_standby_knows_the_holder_and_looks_again_soon_and_when_the_lease_may_be_fre
     for (remaining, again) in [(500, 150), (60, 60), (0, 20)] {
         let mut lease_state = LeaseState::new(settings(), ms(0));
         assert!(lease_state.next(ms(0)).is_some());
-        let holder = Holder {
-            owner: Owner::new("other").unwrap(),
+        let holder = CurrentHolder {
+            owner: LeaseOwner::new("other").unwrap(),
             token: 3,
             remaining: ms(remaining),
         };
@@ -165,7 +165,7 @@ fn one_request_at_a_time() {
         None,
         "a renewal is still in flight"
     );
-    let late = StoreFailure::TimedOut {
+    let late = LeaseStoreError::TimedOut {
         store: "a store".to_owned(),
         after: ms(250),
     };

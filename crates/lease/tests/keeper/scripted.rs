@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bridge_core::{BoxFuture, Name, SystemClock};
 use bridge_lease::{
-    AcquireError, Claim, Keeper, LeaseSettings, LeaseStore, Owner, Role, StoreFailure, TenureError,
-    Token,
+    AcquireError, FencingToken, LeaseClaim, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStore,
+    LeaseStoreError, RenewError, Role,
 };
 use bridge_testkit::wait_until;
 use tokio::sync::Notify;
@@ -27,7 +27,7 @@ pub(crate) enum StoreBehaviour {
 
 #[derive(Debug)]
 pub(crate) struct ScriptedLeaseStore {
-    state: Mutex<(StoreBehaviour, Token)>,
+    state: Mutex<(StoreBehaviour, FencingToken)>,
     hanging: Notify,
 }
 
@@ -48,7 +48,7 @@ impl ScriptedLeaseStore {
         self.hanging.notified().await;
     }
 
-    async fn mood(&self) -> Result<StoreBehaviour, StoreFailure> {
+    async fn mood(&self) -> Result<StoreBehaviour, LeaseStoreError> {
         let mood = self.state.lock().unwrap().0;
         if mood == StoreBehaviour::Hangs {
             self.hanging.notify_one();
@@ -56,7 +56,7 @@ impl ScriptedLeaseStore {
         }
         assert!(mood != StoreBehaviour::Panics, "as it was told");
         if mood == StoreBehaviour::Fails {
-            return Err(StoreFailure::Unreachable {
+            return Err(LeaseStoreError::Unreachable {
                 store: self.to_string(),
                 why: "it is away".to_owned(),
             });
@@ -72,7 +72,10 @@ impl fmt::Display for ScriptedLeaseStore {
 }
 
 impl LeaseStore for ScriptedLeaseStore {
-    fn acquire<'a>(&'a self, _: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
+    fn acquire<'a>(
+        &'a self,
+        _: &'a LeaseClaim,
+    ) -> BoxFuture<'a, Result<FencingToken, AcquireError>> {
         Box::pin(async {
             self.mood().await?;
             let mut state = self.state.lock().unwrap();
@@ -81,16 +84,24 @@ impl LeaseStore for ScriptedLeaseStore {
         })
     }
 
-    fn renew<'a>(&'a self, _: &'a Claim, _: Token) -> BoxFuture<'a, Result<(), TenureError>> {
+    fn renew<'a>(
+        &'a self,
+        _: &'a LeaseClaim,
+        _: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(async {
             match self.mood().await? {
-                StoreBehaviour::Lost => Err(TenureError::Lost),
+                StoreBehaviour::Lost => Err(RenewError::Lost),
                 _ => Ok(()),
             }
         })
     }
 
-    fn release<'a>(&'a self, _: &'a Claim, _: Token) -> BoxFuture<'a, Result<(), TenureError>> {
+    fn release<'a>(
+        &'a self,
+        _: &'a LeaseClaim,
+        _: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(async {
             self.mood().await?;
             Ok(())
@@ -99,7 +110,7 @@ impl LeaseStore for ScriptedLeaseStore {
 }
 
 /// A keeper with a `lease_ttl` that is longer than any pause of a busy machine.
-pub(crate) fn keep(store: &Arc<ScriptedLeaseStore>) -> Arc<Keeper> {
+pub(crate) fn keep(store: &Arc<ScriptedLeaseStore>) -> Arc<LeaseKeeper> {
     keep_for(store, [5_000, 100, 200].map(Duration::from_millis))
 }
 
@@ -107,17 +118,17 @@ pub(crate) fn keep(store: &Arc<ScriptedLeaseStore>) -> Arc<Keeper> {
 pub(crate) fn keep_for(
     store: &Arc<ScriptedLeaseStore>,
     [ttl, renew, grace]: [Duration; 3],
-) -> Arc<Keeper> {
-    Keeper::start(
+) -> Arc<LeaseKeeper> {
+    LeaseKeeper::start(
         Arc::clone(store) as _,
         Name::parse("plant-7").unwrap(),
-        Owner::new("bridge-0").unwrap(),
+        LeaseOwner::new("bridge-0").unwrap(),
         LeaseSettings::new(ttl, renew, grace).unwrap(),
         Arc::new(SystemClock::new()),
     )
 }
 
-pub(crate) fn token(keeper: &Keeper) -> Option<Token> {
+pub(crate) fn token(keeper: &LeaseKeeper) -> Option<FencingToken> {
     match keeper.role() {
         Role::Active { token } => Some(token),
         Role::Standby { .. } => None,

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{Clock, Name, SystemClock};
-use bridge_lease::{AcquireError, Claim, Holder, LeaseStore, Owner, TenureError, Token};
+use bridge_lease::{
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseOwner, LeaseStore, RenewError,
+};
 use bridge_testkit::wait_for;
 
 /// Long enough for a slow disk and a slow database, and short enough for a test that waits until
@@ -25,16 +27,16 @@ pub(crate) trait LeaseBackend {
 /// One replica with its own view of one lease.
 pub(crate) struct LeaseCandidate {
     pub(crate) store: Arc<dyn LeaseStore>,
-    pub(crate) claim: Claim,
+    pub(crate) claim: LeaseClaim,
 }
 
 impl LeaseCandidate {
     pub(crate) fn new(place: &dyn LeaseBackend, lease: &str) -> Self {
         Self {
             store: place.open(Arc::new(SystemClock::new())),
-            claim: Claim {
+            claim: LeaseClaim {
                 name: Name::parse(lease).unwrap(),
-                owner: Owner::new("copied").unwrap(),
+                owner: LeaseOwner::new("copied").unwrap(),
                 ttl: TTL,
             },
         }
@@ -47,20 +49,20 @@ impl LeaseCandidate {
         party
     }
 
-    pub(crate) async fn acquire(&self) -> Result<Token, AcquireError> {
+    pub(crate) async fn acquire(&self) -> Result<FencingToken, AcquireError> {
         self.store.acquire(&self.claim).await
     }
 
-    async fn renew(&self, token: Token) -> Result<(), TenureError> {
+    async fn renew(&self, token: FencingToken) -> Result<(), RenewError> {
         self.store.renew(&self.claim, token).await
     }
 
-    async fn release(&self, token: Token) -> Result<(), TenureError> {
+    async fn release(&self, token: FencingToken) -> Result<(), RenewError> {
         self.store.release(&self.claim, token).await
     }
 
     /// Requests the lease until it is free.
-    pub(crate) async fn acquire_in_time(&self) -> Token {
+    pub(crate) async fn acquire_in_time(&self) -> FencingToken {
         wait_for("the lease is free", TIMEOUT, async || {
             match self.acquire().await {
                 Ok(token) => Some(token),
@@ -71,7 +73,7 @@ impl LeaseCandidate {
         .await
     }
 
-    pub(crate) async fn refused(&self) -> Holder {
+    pub(crate) async fn refused(&self) -> CurrentHolder {
         match self.acquire().await {
             Err(AcquireError::Held(holder)) => holder,
             other => panic!("the lease should be held, but: {other:?}"),
@@ -152,16 +154,12 @@ pub(crate) async fn i18_a_term_that_is_over_can_do_nothing_to_the_next(
     // Until this renewal, no other replica requests the lease.
     b.claim.ttl = LONG;
     b.renew(second).await.unwrap();
-    assert_eq!(a.renew(first).await, Err(TenureError::Lost));
-    assert_eq!(a.release(first).await, Err(TenureError::Lost));
-    assert_eq!(
-        b.renew(first).await,
-        Err(TenureError::Lost),
-        "not its token"
-    );
+    assert_eq!(a.renew(first).await, Err(RenewError::Lost));
+    assert_eq!(a.release(first).await, Err(RenewError::Lost));
+    assert_eq!(b.renew(first).await, Err(RenewError::Lost), "not its token");
     assert_eq!(
         a.renew(second).await,
-        Err(TenureError::Lost),
+        Err(RenewError::Lost),
         "not its owner"
     );
     assert_eq!(a.refused().await.token, second);
@@ -179,9 +177,9 @@ pub(crate) async fn an_owner_that_asks_again_gets_it_at_once_with_a_new_token(
     let first = a.acquire().await.unwrap();
     let second = a.acquire().await.unwrap();
     assert!(second > first);
-    assert_eq!(a.renew(first).await, Err(TenureError::Lost));
+    assert_eq!(a.renew(first).await, Err(RenewError::Lost));
     // This is like a release that was given up and arrives late.
-    assert_eq!(a.release(first).await, Err(TenureError::Lost));
+    assert_eq!(a.release(first).await, Err(RenewError::Lost));
     assert_eq!(b.refused().await.token, second);
     a.renew(second).await.unwrap();
 }
@@ -190,8 +188,8 @@ pub(crate) async fn a_released_term_cannot_be_renewed(p: &dyn LeaseBackend, leas
     let a = LeaseCandidate::for_long(p, lease);
     let token = a.acquire().await.unwrap();
     a.release(token).await.unwrap();
-    assert_eq!(a.renew(token).await, Err(TenureError::Lost));
-    assert_eq!(a.release(token).await, Err(TenureError::Lost));
+    assert_eq!(a.renew(token).await, Err(RenewError::Lost));
+    assert_eq!(a.release(token).await, Err(RenewError::Lost));
 }
 
 pub(crate) async fn of_many_that_ask_at_once_one_gets_it(p: &dyn LeaseBackend, lease: &str) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, ManualClock, Timestamp};
-use bridge_lease::{AcquireError, FileLease, LeaseStore, StoreFailure, TenureError};
+use bridge_lease::{AcquireError, FileLease, LeaseStore, LeaseStoreError, RenewError};
 use tempfile::TempDir;
 
 use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, requirements};
@@ -53,7 +53,7 @@ fn clock() -> Arc<ManualClock> {
 
 fn unusable(error: &AcquireError) -> String {
     match error {
-        AcquireError::Store(StoreFailure::Unusable { .. }) => error.to_string(),
+        AcquireError::Store(LeaseStoreError::Unusable { .. }) => error.to_string(),
         other => panic!("not unusable: {other:?}"),
     }
 }
@@ -92,14 +92,14 @@ async fn i18_a_damaged_file_is_given_to_nobody_and_says_what_to_do() {
             "{said}"
         );
         let renewed = a.store.renew(&a.claim, first).await;
-        assert!(matches!(renewed, Err(TenureError::Store(_))), "{renewed:?}");
+        assert!(matches!(renewed, Err(RenewError::Store(_))), "{renewed:?}");
     }
     // Do what the error says and remove the file. The store then waits, because a holder may still
     // rely on the lease.
     fs::remove_file(folder.record()).unwrap();
     let error = b.acquire().await.unwrap_err().to_string();
     assert!(error.contains("was removed"), "{error}");
-    assert_eq!(a.store.renew(&a.claim, first).await, Err(TenureError::Lost));
+    assert_eq!(a.store.renew(&a.claim, first).await, Err(RenewError::Lost));
     b_clock.advance(TTL);
     assert!(b.acquire().await.unwrap() > first, "tokens keep increasing");
 }

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{Clock, SystemClock};
-use bridge_lease::{AcquireError, LeaseStore, PostgresLease, StoreFailure};
+use bridge_lease::{AcquireError, LeaseStore, LeaseStoreError, PostgresLease};
 use bridge_net::keys::ClientCertificate;
 use bridge_postgres::{DatabasePassword, PostgresSettings};
-use bridge_testkit::{Authority, Identity, Postgres, wait_for};
+use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles, Postgres, wait_for};
 
 use super::contract::{self, LeaseBackend, LeaseCandidate, TTL, requirements};
 
@@ -66,7 +66,7 @@ async fn it_passes_the_contract_tests() {
     requirements!(conforms);
 }
 
-fn store_failure(error: AcquireError) -> StoreFailure {
+fn store_failure(error: AcquireError) -> LeaseStoreError {
     match error {
         AcquireError::Store(failure) => failure,
         AcquireError::Held(holder) => panic!("{holder}"),
@@ -107,7 +107,7 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
     let settings = PostgresSettings::parse(&server.socket_url("least")).unwrap();
     let least = with(settings);
     let failure = store_failure(least.acquire().await.unwrap_err());
-    let StoreFailure::Unusable { remedy, .. } = &failure else {
+    let LeaseStoreError::Unusable { remedy, .. } = &failure else {
         panic!("{failure:?}");
     };
     // The SQL statement in the remedy works.
@@ -115,7 +115,7 @@ async fn a_user_that_may_create_nothing_needs_the_table_and_three_rights() {
     server.sql(table).await;
     let failure = store_failure(least.acquire().await.unwrap_err());
     assert!(
-        matches!(failure, StoreFailure::Unusable { .. }),
+        matches!(failure, LeaseStoreError::Unusable { .. }),
         "{failure}"
     );
     server
@@ -387,7 +387,7 @@ async fn the_password_is_read_for_each_connection_and_a_wrong_one_is_said_but_no
     let a = with(settings.with_password(DatabasePassword::File(file.clone())));
     let failure = store_failure(a.acquire().await.unwrap_err());
     assert!(
-        matches!(failure, StoreFailure::Unusable { .. }),
+        matches!(failure, LeaseStoreError::Unusable { .. }),
         "{failure}"
     );
     let shown = format!("{failure} {failure:?} {:?} {}", a.store, a.store);
@@ -406,10 +406,10 @@ async fn the_password_is_read_for_each_connection_and_a_wrong_one_is_said_but_no
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn with_tls_the_server_has_to_be_the_one_that_the_url_names() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let server = Postgres::start_with_tls(&authority.server()).await;
     let url = format!("{}?sslmode=require", server.url());
-    let settings = |url: &str, authority: &Authority| {
+    let settings = |url: &str, authority: &CertificateAuthority| {
         PostgresSettings::parse(url)
             .unwrap()
             .with_password(DatabasePassword::Text(Postgres::PASSWORD.to_owned()))
@@ -420,7 +420,7 @@ async fn with_tls_the_server_has_to_be_the_one_that_the_url_names() {
     let encrypted = "SELECT count(*) FROM pg_stat_ssl WHERE ssl";
     assert_ne!(server.sql(encrypted).await, "", "the server knows of TLS");
 
-    let other = Authority::new();
+    let other = CertificateAuthority::new();
     let failure = store_failure(with(settings(&url, &other)).acquire().await.unwrap_err());
     assert!(failure.to_string().contains("certificate"), "{failure}");
 
@@ -450,7 +450,7 @@ async fn a_server_without_tls_never_gets_the_password_of_a_url_that_asks_for_it(
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_client_certificate_is_shown_and_the_login_is_bound_to_the_tls_channel() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let mut server = Postgres::start_with_tls(&authority.server()).await;
     server
         .require_client_certificates(&authority.certificate())
@@ -467,7 +467,7 @@ async fn a_client_certificate_is_shown_and_the_login_is_bound_to_the_tls_channel
         "{failure}"
     );
 
-    let Identity { certificate, key } = authority.client(Postgres::USER);
+    let CertifiedKeyFiles { certificate, key } = authority.client(Postgres::USER);
     let settings = settings.with_client_certificate(ClientCertificate { certificate, key });
     with(settings).acquire().await.unwrap();
 }

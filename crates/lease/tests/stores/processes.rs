@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, Name, Permission, Permit as _, SystemClock};
-use bridge_lease::{AcquireError, FileLease, Keeper, LeaseSettings, LeaseStore, Owner};
+use bridge_lease::{AcquireError, FileLease, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStore};
 use bridge_testkit::wait_for;
 use rustix::process::{Pid, Signal, kill_process};
 use rustix::time::{ClockId, clock_gettime};
@@ -56,10 +56,10 @@ async fn run_as_a_child_process() {
         return;
     }
     let store = FileLease::new(folder.join("lease"), Arc::clone(&clock));
-    let keeper = Keeper::start(
+    let keeper = LeaseKeeper::start(
         Arc::new(store),
         Name::parse("plant-7").unwrap(),
-        Owner::new("copied").unwrap(),
+        LeaseOwner::new("copied").unwrap(),
         settings(),
         Arc::clone(&clock),
     );

@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Clock, Name, Permission, Permit as _, SystemClock};
 use bridge_lease::{
-    AcquireError, Claim, Keeper, LeaseSettings, LeaseStore, Owner, Role, TenureError, Token,
+    AcquireError, FencingToken, LeaseClaim, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStore,
+    RenewError, Role,
 };
 use bridge_testkit::{Postgres, wait_for, wait_until};
 
@@ -50,7 +51,10 @@ impl PartitionedStore {
 }
 
 impl LeaseStore for PartitionedStore {
-    fn acquire<'a>(&'a self, claim: &'a Claim) -> BoxFuture<'a, Result<Token, AcquireError>> {
+    fn acquire<'a>(
+        &'a self,
+        claim: &'a LeaseClaim,
+    ) -> BoxFuture<'a, Result<FencingToken, AcquireError>> {
         Box::pin(async move {
             self.pass().await;
             self.store.acquire(claim).await
@@ -59,9 +63,9 @@ impl LeaseStore for PartitionedStore {
 
     fn renew<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(async move {
             self.pass().await;
             let renewed = self.store.renew(claim, token).await;
@@ -72,9 +76,9 @@ impl LeaseStore for PartitionedStore {
 
     fn release<'a>(
         &'a self,
-        claim: &'a Claim,
-        token: Token,
-    ) -> BoxFuture<'a, Result<(), TenureError>> {
+        claim: &'a LeaseClaim,
+        token: FencingToken,
+    ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(async move {
             self.pass().await;
             self.store.release(claim, token).await
@@ -85,7 +89,7 @@ impl LeaseStore for PartitionedStore {
 /// Several replicas with the same clock, and a witness that checks all of them all the time.
 struct Rivals {
     clock: Arc<dyn Clock>,
-    keepers: Vec<Arc<Keeper>>,
+    keepers: Vec<Arc<LeaseKeeper>>,
     cuts: Vec<Arc<AtomicBool>>,
     witness: tokio::task::JoinHandle<u64>,
     done: Arc<AtomicBool>,
@@ -102,9 +106,9 @@ impl Rivals {
                     store: place.open(Arc::clone(&clock)),
                     cut: Arc::clone(cut),
                 };
-                let owner = Owner::new("copied").unwrap();
+                let owner = LeaseOwner::new("copied").unwrap();
                 let name = Name::parse("plant-7").unwrap();
-                Keeper::start(Arc::new(line), name, owner, settings, Arc::clone(&clock))
+                LeaseKeeper::start(Arc::new(line), name, owner, settings, Arc::clone(&clock))
             })
             .collect();
         let done = Arc::<AtomicBool>::default();
@@ -144,8 +148,12 @@ impl Rivals {
     }
 }
 
-async fn witness(clock: Arc<dyn Clock>, keepers: Vec<Arc<Keeper>>, done: Arc<AtomicBool>) -> u64 {
-    let permitted = || -> Vec<Token> {
+async fn witness(
+    clock: Arc<dyn Clock>,
+    keepers: Vec<Arc<LeaseKeeper>>,
+    done: Arc<AtomicBool>,
+) -> u64 {
+    let permitted = || -> Vec<FencingToken> {
         let now = clock.monotonic();
         keepers
             .iter()

@@ -4,7 +4,7 @@
 use std::io::IoSlice;
 
 use bridge_core::{PayloadFormat, Topic, TopicFilter};
-use bridge_testkit::codec::{self, Frame, Property};
+use bridge_testkit::codec::{self, RawFrame, RawProperty};
 use bytes::BytesMut;
 
 use super::*;
@@ -47,16 +47,16 @@ impl ClientHarness {
     /// A connected client with a window of four.
     fn new(protocol: Protocol) -> Self {
         let mut talk = Self::before(protocol);
-        talk.connect(&Connect::new("c"), &codec::ConnAck::default());
+        talk.connect(&Connect::new("c"), &codec::RawConnAck::default());
         talk
     }
 
-    fn connect(&mut self, connect: &Connect, connack: &codec::ConnAck) -> Welcome {
+    fn connect(&mut self, connect: &Connect, connack: &codec::RawConnAck) -> ConnectionParams {
         self.decoder = Decoder::new(self.protocol, None, 1 << 20);
         self.written = 0;
         self.client.connect(connect, true, self.now);
-        assert!(matches!(self.said()[..], [codec::Packet::Connect(_)]));
-        match self.hears(&codec::Packet::ConnAck(connack.clone())) {
+        assert!(matches!(self.said()[..], [codec::RawPacket::Connect(_)]));
+        match self.hears(&codec::RawPacket::ConnAck(connack.clone())) {
             ClientEvent::Connected(params) => *params,
             other => panic!("{other:?}"),
         }
@@ -69,12 +69,12 @@ impl ClientHarness {
             clean_start: false,
             ..Connect::new("c")
         };
-        self.connect(&again, &codec::ConnAck::with_session(true));
+        self.connect(&again, &codec::RawConnAck::with_session(true));
         unanswered
     }
 
     /// Passes a packet of the broker to the client.
-    fn hears(&mut self, packet: &codec::Packet) -> ClientEvent<u32> {
+    fn hears(&mut self, packet: &codec::RawPacket) -> ClientEvent<u32> {
         let bytes = packet.encode_as(testkit_protocol(self.protocol));
         let mut events = self.hears_bytes(&bytes);
         assert_eq!(events.len(), 1);
@@ -89,12 +89,14 @@ impl ClientHarness {
             .collect()
     }
 
-    fn hears_ack(&mut self, kind: codec::AckKind, packet_id: u16, code: u8) -> ClientEvent<u32> {
-        self.hears(&codec::Packet::Ack(codec::Ack::new(kind, packet_id, code)))
+    fn hears_ack(&mut self, kind: codec::RawAckKind, packet_id: u16, code: u8) -> ClientEvent<u32> {
+        self.hears(&codec::RawPacket::Ack(codec::RawAck::new(
+            kind, packet_id, code,
+        )))
     }
 
     /// The packets that the client has sent since the last call. The call also writes them.
-    fn said(&mut self) -> Vec<codec::Packet> {
+    fn said(&mut self) -> Vec<codec::RawPacket> {
         let mut output = OutputBuffer::default();
         self.client.output(&mut output);
         let mut bytes = BytesMut::new();
@@ -105,9 +107,10 @@ impl ClientHarness {
             output.advance(slices[0].len());
         }
         self.written += bytes.len() as u64;
-        let frames = std::iter::from_fn(|| Frame::take(&mut bytes).unwrap());
-        let packets = frames
-            .map(|frame| codec::Packet::decode_as(frame, testkit_protocol(self.protocol)).unwrap());
+        let frames = std::iter::from_fn(|| RawFrame::take(&mut bytes).unwrap());
+        let packets = frames.map(|frame| {
+            codec::RawPacket::decode_as(frame, testkit_protocol(self.protocol)).unwrap()
+        });
         packets.collect()
     }
 
@@ -126,7 +129,7 @@ impl ClientHarness {
         &mut self,
         qos: QoS,
         numbers: impl IntoIterator<Item = u32>,
-    ) -> Vec<codec::Publish> {
+    ) -> Vec<codec::RawPublish> {
         for number in numbers {
             assert!(
                 matches!(self.publish(qos, number), PublishResult::Sent),
@@ -135,7 +138,7 @@ impl ClientHarness {
         }
         let said = self.said().into_iter();
         said.map(|packet| match packet {
-            codec::Packet::Publish(publish) => publish,
+            codec::RawPacket::Publish(publish) => publish,
             other => panic!("{other:?}"),
         })
         .collect()
@@ -161,6 +164,6 @@ fn is_unasked(event: &ClientEvent<u32>) -> bool {
     matches!(event, ClientEvent::Unsolicited(_))
 }
 
-fn ack(kind: codec::AckKind, packet_id: u16) -> codec::Packet {
-    codec::Packet::Ack(codec::Ack::new(kind, packet_id, 0))
+fn ack(kind: codec::RawAckKind, packet_id: u16) -> codec::RawPacket {
+    codec::RawPacket::Ack(codec::RawAck::new(kind, packet_id, 0))
 }

@@ -1,7 +1,7 @@
 //! Decodes the packets of brokers that follow the standard, as the testkit writes them, and of
 //! brokers that do not.
 
-use bridge_testkit::codec::{self, Property};
+use bridge_testkit::codec::{self, RawProperty};
 
 use super::*;
 use crate::arbitrary::testkit_protocol;
@@ -17,13 +17,13 @@ const KEEP: u32 = 64 * 1024;
 /// A decoder that has read a CONNACK.
 fn welcomed(protocol: Protocol) -> Decoder {
     let mut decoder = Decoder::new(protocol, None, KEEP);
-    let connack = codec::Packet::ConnAck(codec::ConnAck::default());
+    let connack = codec::RawPacket::ConnAck(codec::RawConnAck::default());
     let connack = read(&mut decoder, &bytes(protocol, &[connack]), 1);
     assert!(matches!(connack[..], [Ok(Packet::ConnAck(_))]));
     decoder
 }
 
-fn bytes(protocol: Protocol, packets: &[codec::Packet]) -> Vec<u8> {
+fn bytes(protocol: Protocol, packets: &[codec::RawPacket]) -> Vec<u8> {
     let packets = packets.iter();
     packets
         .flat_map(|packet| packet.encode_as(testkit_protocol(protocol)))
@@ -96,10 +96,10 @@ fn connack(protocol: Protocol, bytes: &[u8]) -> ConnAck {
     }
 }
 
-fn connack_with(property: Property) -> ConnAck {
-    let connack_packet = codec::Packet::ConnAck(codec::ConnAck {
+fn connack_with(property: RawProperty) -> ConnAck {
+    let connack_packet = codec::RawPacket::ConnAck(codec::RawConnAck {
         properties: vec![property],
-        ..codec::ConnAck::default()
+        ..codec::RawConnAck::default()
     });
     connack(Protocol::V5, &connack_packet.encode())
 }
@@ -144,16 +144,19 @@ fn on_3_1_1_everything_but_0_is_a_refusal() {
 
 #[test]
 fn impossible_limits_are_ignored() {
-    assert_eq!(connack_with(Property::ReceiveMaximum(0)).receive_maximum, 1);
-    assert_eq!(connack_with(Property::MaximumPacketSize(0)), yes());
-    assert_eq!(connack_with(Property::MaximumQos(7)), yes());
+    assert_eq!(
+        connack_with(RawProperty::ReceiveMaximum(0)).receive_maximum,
+        1
+    );
+    assert_eq!(connack_with(RawProperty::MaximumPacketSize(0)), yes());
+    assert_eq!(connack_with(RawProperty::MaximumQos(7)), yes());
 }
 
 #[test]
 fn a_topic_alias_refers_to_its_latest_topic() {
     let by_alias = |topic: &str| {
-        let publish = codec::Publish::new(topic, "x").with(Property::TopicAlias(3));
-        codec::Packet::Publish(publish)
+        let publish = codec::RawPublish::new(topic, "x").with(RawProperty::TopicAlias(3));
+        codec::RawPacket::Publish(publish)
     };
     let named = ["a", "", "b", "", "a/#", ""].map(by_alias);
     let topics: Vec<_> = packets(Protocol::V5, &bytes(Protocol::V5, &named))
@@ -183,7 +186,9 @@ fn a_topic_alias_refers_to_its_latest_topic() {
 #[test]
 fn an_unknown_alias_ends_the_connection_and_one_above_the_maximum_is_not_kept() {
     let packet = |topic, alias| {
-        codec::Packet::Publish(codec::Publish::new(topic, "x").with(Property::TopicAlias(alias)))
+        codec::RawPacket::Publish(
+            codec::RawPublish::new(topic, "x").with(RawProperty::TopicAlias(alias)),
+        )
     };
     for (first, alias) in [(None, 3), (Some("t"), MAX_TOPIC_ALIASES + 1)] {
         let mut sent: Vec<_> = first

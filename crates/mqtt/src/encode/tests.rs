@@ -1,7 +1,7 @@
 //! The tests decode the written packets with the testkit, which has its own codec.
 
 use bridge_core::Topic;
-use bridge_testkit::codec::{self, Frame, Packet, Property};
+use bridge_testkit::codec::{self, RawFrame, RawPacket, RawProperty};
 use bytes::Bytes;
 use proptest::collection::vec;
 use proptest::option;
@@ -26,11 +26,11 @@ fn bytes(put: impl FnOnce(&mut OutputBuffer)) -> BytesMut {
 }
 
 /// The only packet in the output, as the testkit decodes it.
-fn read(protocol: Protocol, put: impl FnOnce(&mut OutputBuffer)) -> Packet {
+fn read(protocol: Protocol, put: impl FnOnce(&mut OutputBuffer)) -> RawPacket {
     let mut bytes = bytes(put);
-    let frame = Frame::take(&mut bytes).unwrap().expect("a whole packet");
+    let frame = RawFrame::take(&mut bytes).unwrap().expect("a whole packet");
     assert!(bytes.is_empty(), "more than one packet");
-    Packet::decode_as(frame, testkit_protocol(protocol)).unwrap()
+    RawPacket::decode_as(frame, testkit_protocol(protocol)).unwrap()
 }
 
 prop_compose! {
@@ -69,31 +69,35 @@ prop_compose! {
 }
 
 /// The packet that the broker should decode.
-fn understood(protocol: Protocol, connect: &Connect) -> codec::Connect {
+fn understood(protocol: Protocol, connect: &Connect) -> codec::RawConnect {
     let on_5 = protocol == Protocol::V5;
     let mut properties = Vec::new();
     if on_5 {
         let expiry = Some(connect.session_expiry).filter(|seconds| *seconds > 0);
-        properties.extend(expiry.map(Property::SessionExpiry));
-        properties.push(Property::ReceiveMaximum(connect.receive_maximum));
-        properties.extend(connect.maximum_packet_size.map(Property::MaximumPacketSize));
+        properties.extend(expiry.map(RawProperty::SessionExpiry));
+        properties.push(RawProperty::ReceiveMaximum(connect.receive_maximum));
+        properties.extend(
+            connect
+                .maximum_packet_size
+                .map(RawProperty::MaximumPacketSize),
+        );
         let aliases = Some(connect.topic_alias_maximum).filter(|aliases| *aliases > 0);
-        properties.extend(aliases.map(Property::TopicAliasMaximum));
+        properties.extend(aliases.map(RawProperty::TopicAliasMaximum));
     }
     let empty = || (!on_5 && connect.password.is_some()).then(String::new);
-    codec::Connect {
+    codec::RawConnect {
         protocol: testkit_protocol(protocol),
         client_id: connect.client_id.clone(),
         clean_start: connect.clean_start,
         keep_alive: connect.keep_alive,
         properties,
-        will: connect.will.as_ref().map(|will| codec::Will {
+        will: connect.will.as_ref().map(|will| codec::RawWill {
             topic: will.message.topic.as_str().to_owned(),
             payload: will.message.payload.clone(),
             qos: will.message.qos as u8,
             retain: will.message.retain,
             properties: match will.delay {
-                1.. if on_5 => vec![Property::WillDelay(will.delay)],
+                1.. if on_5 => vec![RawProperty::WillDelay(will.delay)],
                 _ => Vec::new(),
             },
         }),
@@ -115,7 +119,7 @@ proptest! {
         prop_assert_eq!(bytes(put).len(), publish_size(protocol, &message));
         let mut expected = crate::arbitrary::publish(&supported_part(protocol, &message), packet_id);
         expected.dup = dup;
-        prop_assert_eq!(read(protocol, put), Packet::Publish(expected));
+        prop_assert_eq!(read(protocol, put), RawPacket::Publish(expected));
     }
 
     #[test]
@@ -124,7 +128,7 @@ proptest! {
         said in any_connect(),
     ) {
         let read = read(protocol, |output| connect(output, protocol, &said));
-        prop_assert_eq!(read, Packet::Connect(understood(protocol, &said)));
+        prop_assert_eq!(read, RawPacket::Connect(understood(protocol, &said)));
     }
 
     #[test]
@@ -149,7 +153,7 @@ proptest! {
                 Protocol::V311 => wanted.qos as u8,
             }
         });
-        let expected = Packet::Subscribe(codec::Subscribe {
+        let expected = RawPacket::Subscribe(codec::RawSubscribe {
             id: packet_id,
             properties: Vec::new(),
             filters: names().zip(options).collect(),
@@ -159,7 +163,7 @@ proptest! {
         });
         prop_assert_eq!(read_back, expected);
 
-        let expected = Packet::Unsubscribe(codec::Unsubscribe {
+        let expected = RawPacket::Unsubscribe(codec::RawUnsubscribe {
             id: packet_id,
             properties: Vec::new(),
             filters: names().collect(),
@@ -180,25 +184,25 @@ proptest! {
         let said = if protocol == Protocol::V5 { code } else { 0 };
         let code = ReasonCode::new(code);
         for (kind, theirs) in [
-            (AckKind::PubAck, codec::AckKind::PubAck),
-            (AckKind::PubRec, codec::AckKind::PubRec),
-            (AckKind::PubRel, codec::AckKind::PubRel),
-            (AckKind::PubComp, codec::AckKind::PubComp),
+            (AckKind::PubAck, codec::RawAckKind::PubAck),
+            (AckKind::PubRec, codec::RawAckKind::PubRec),
+            (AckKind::PubRel, codec::RawAckKind::PubRel),
+            (AckKind::PubComp, codec::RawAckKind::PubComp),
         ] {
             let read = read(protocol, |output| {
                 acknowledge(output, protocol, kind, packet_id, code);
             });
-            prop_assert_eq!(read, Packet::Ack(codec::Ack::new(theirs, packet_id, said)));
+            prop_assert_eq!(read, RawPacket::Ack(codec::RawAck::new(theirs, packet_id, said)));
         }
         let read = read(protocol, |output| disconnect(output, protocol, code));
-        let expected = codec::Disconnect { code: said, properties: Vec::new() };
-        prop_assert_eq!(read, Packet::Disconnect(expected));
+        let expected = codec::RawDisconnect { code: said, properties: Vec::new() };
+        prop_assert_eq!(read, RawPacket::Disconnect(expected));
     }
 }
 
 #[test]
 fn a_ping_is_two_bytes() {
-    assert_eq!(read(Protocol::V5, ping), Packet::PingReq);
+    assert_eq!(read(Protocol::V5, ping), RawPacket::PingReq);
 }
 
 #[test]
@@ -210,13 +214,13 @@ fn limits_that_the_standard_forbids_are_not_sent() {
     let read = read(Protocol::V5, |output| {
         connect(output, Protocol::V5, &strange);
     });
-    let Packet::Connect(read) = read else {
+    let RawPacket::Connect(read) = read else {
         panic!("{read:?}");
     };
     let expected = [
-        Property::ReceiveMaximum(1),
-        Property::MaximumPacketSize(1),
-        Property::TopicAliasMaximum(MAX_TOPIC_ALIASES),
+        RawProperty::ReceiveMaximum(1),
+        RawProperty::MaximumPacketSize(1),
+        RawProperty::TopicAliasMaximum(MAX_TOPIC_ALIASES),
     ];
     assert_eq!(read.properties, expected);
 }
@@ -258,7 +262,7 @@ fn i05_a_text_that_is_too_long_or_none_fits_into_no_packet() {
         });
         assert_eq!(
             read,
-            Packet::Publish(crate::arbitrary::publish(&message, 1))
+            RawPacket::Publish(crate::arbitrary::publish(&message, 1))
         );
         assert!(!fits(&with(change, &too_long)), "{number}");
         assert!(!fits(&with(change, "a\0b")), "{number}");

@@ -42,7 +42,7 @@ impl InboundHarness {
         arrival
     }
 
-    fn fresh(&mut self, packet_id: u16) -> Ticket {
+    fn fresh(&mut self, packet_id: u16) -> AckTicket {
         ticket(self.arrive(QoS::AtLeastOnce, packet_id, false, u64::from(packet_id)))
     }
 
@@ -50,7 +50,7 @@ impl InboundHarness {
         self.arrive(QoS::AtLeastOnce, packet_id, true, u64::from(packet_id))
     }
 
-    fn settle(&mut self, ticket: Ticket, decision: AckDecision) -> AckScope {
+    fn settle(&mut self, ticket: AckTicket, decision: AckDecision) -> AckScope {
         let concern = self.inbound.settle(ticket, decision);
         self.send();
         concern
@@ -63,7 +63,7 @@ impl InboundHarness {
     }
 }
 
-fn ticket(arrival: ArrivalKind) -> Ticket {
+fn ticket(arrival: ArrivalKind) -> AckTicket {
     match arrival {
         ArrivalKind::New(ticket) => ticket,
         other => panic!("the message is not handed out: {other:?}"),

@@ -14,7 +14,7 @@ pub(super) fn of(certificate: &[u8]) -> Option<Timestamp> {
 
 #[cfg(test)]
 mod tests {
-    use bridge_testkit::Authority;
+    use bridge_testkit::CertificateAuthority;
     use proptest::prelude::*;
 
     use super::*;
@@ -22,7 +22,7 @@ mod tests {
     #[test]
     fn both_forms_of_time_are_read() {
         // From 2050 on, the year has four digits (RFC 5280 §4.1.2.5).
-        let authority = Authority::new();
+        let authority = CertificateAuthority::new();
         for (year, month, day) in [(1976, 1, 1), (2049, 12, 31), (2050, 1, 1)] {
             let certificate = authority.client_until("c", year, month, day).der();
             let expected = format!("{year}-{month:02}-{day:02}T00:00:00.000Z");
@@ -32,7 +32,9 @@ mod tests {
 
     #[test]
     fn an_invalid_time_is_none() {
-        let mut certificate = Authority::new().client_until("c", 2049, 12, 31).der();
+        let mut certificate = CertificateAuthority::new()
+            .client_until("c", 2049, 12, 31)
+            .der();
         let mut times = certificate.windows(13);
         let at = times.position(|time| time == b"491231000000Z").unwrap();
         for wrong in ["491331235959Z", "49123123595+Z", "4912312359590"] {

@@ -10,7 +10,8 @@ use uuid::Uuid;
 use super::message::{self, COLUMNS, RefusalColumns};
 use super::{SqlParameter, signed, size_of, table};
 use crate::database::{
-    Batch, Done, Gone, MovedEntry, NewMessage, Owner, Redriven, RetainedAt, block_of,
+    MovedEntry, NewMessage, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter, RetainedAt,
+    SettledRange, TransactionBatch, block_of,
 };
 
 pub(super) async fn put(client: &Client, new: &[NewMessage]) -> Result<(), Error> {
@@ -72,7 +73,7 @@ pub(super) const REFUSAL_COLUMNS: &str =
 
 pub(super) async fn moved(
     client: &Client,
-    owner: &Owner,
+    owner: &QueueOwner,
     moved: &[MovedEntry],
 ) -> Result<(), Error> {
     let mut by_block: BTreeMap<Option<u64>, Vec<&MovedEntry>> = BTreeMap::new();
@@ -140,9 +141,9 @@ pub(super) async fn moved(
 
 pub(super) async fn redriven(
     client: &Client,
-    owner: &Owner,
-    redriven: &[Redriven],
-) -> Result<Vec<Option<Gone>>, Error> {
+    owner: &QueueOwner,
+    redriven: &[RedrivenDeadLetter],
+) -> Result<Vec<Option<RemovedDeadLetter>>, Error> {
     let Some(first) = redriven.first() else {
         return Ok(Vec::new());
     };
@@ -188,9 +189,9 @@ pub(super) async fn redriven(
 /// Deletes dead letters, and the settled ones of the other kept messages.
 pub(super) async fn deleted(
     client: &Client,
-    owner: &Owner,
-    batch: &Batch,
-) -> Result<Vec<Option<Gone>>, Error> {
+    owner: &QueueOwner,
+    batch: &TransactionBatch,
+) -> Result<Vec<Option<RemovedDeadLetter>>, Error> {
     let (dead, settled) = (&batch.deleted, &batch.done_kept);
     if dead.is_empty() && settled.is_empty() {
         return Ok(Vec::new());
@@ -223,13 +224,16 @@ pub(super) async fn deleted(
 }
 
 /// Reads which of `count` dead letters are gone. The first column counts from 1.
-fn removed_dead_letters(rows: &[Row], count: usize) -> Result<Vec<Option<Gone>>, Error> {
+fn removed_dead_letters(
+    rows: &[Row],
+    count: usize,
+) -> Result<Vec<Option<RemovedDeadLetter>>, Error> {
     let mut all = vec![None; count];
     for row in rows {
         let at: i64 = row.try_get(0)?;
         let place = usize::try_from(at - 1).ok().and_then(|at| all.get_mut(at));
         if let Some(place) = place {
-            *place = Some(Gone {
+            *place = Some(RemovedDeadLetter {
                 size: size_of(row.try_get(1)?),
                 more: size_of(row.try_get(2)?),
                 received: message::timestamp(row.try_get(3)?),
@@ -240,7 +244,7 @@ fn removed_dead_letters(rows: &[Row], count: usize) -> Result<Vec<Option<Gone>>,
     Ok(all)
 }
 
-pub(super) async fn done(client: &Client, done: &[Done]) -> Result<(), Error> {
+pub(super) async fn done(client: &Client, done: &[SettledRange]) -> Result<(), Error> {
     if done.is_empty() {
         return Ok(());
     }
@@ -268,7 +272,7 @@ pub(super) async fn done(client: &Client, done: &[Done]) -> Result<(), Error> {
 
 pub(super) async fn retained(
     client: &Client,
-    owner: &Owner,
+    owner: &QueueOwner,
     retained: &[RetainedAt],
 ) -> Result<(), Error> {
     if retained.is_empty() {

@@ -3,9 +3,9 @@
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bridge_core::{
-    BindingKey, Cause, DeadLetterInfo, DeferInfo, Message, MessageId, Name, PayloadFormat,
-    Placement, Properties, QoS, Reason, ReasonCode, Seated, Seq, StoreError, StoredMessage,
-    Timestamp, Topic,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Name, PayloadFormat, Placement,
+    Properties, QoS, Reason, ReasonCode, RedriveOrigin, Seq, StoreError, StoredEntry,
+    StoredMessage, Timestamp, Topic,
 };
 use data_encoding::BASE64;
 use serde::{Deserialize, Serialize};
@@ -172,7 +172,7 @@ pub(super) fn decode_entry(
     row: &Row,
     kept: bool,
     place: &str,
-) -> Result<Seated, tokio_postgres::Error> {
+) -> Result<StoredEntry, tokio_postgres::Error> {
     let number: i64 = row.try_get("number")?;
     let seq = Seq::new(u64::try_from(number).unwrap_or_default());
     let damaged = || StoreError::Damaged {
@@ -184,7 +184,7 @@ pub(super) fn decode_entry(
         Err(RowDecodeError::Value) => Err(damaged()),
         Err(RowDecodeError::Column(error)) => return Err(error),
     };
-    let mut stored_entry = Seated {
+    let mut stored_entry = StoredEntry {
         seq,
         message,
         deferred: None,
@@ -214,7 +214,7 @@ fn decode_message(row: &Row) -> Result<StoredMessage, RowDecodeError> {
     let payload: &[u8] = row.try_get("payload")?;
     Ok(StoredMessage {
         id: id(row.try_get("id")?),
-        cause: cause.map(|cause| Cause {
+        cause: cause.map(|cause| RedriveOrigin {
             id: id(cause),
             redrives: redrives.map_or(1, i32::unsigned_abs),
         }),

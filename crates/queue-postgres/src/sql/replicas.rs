@@ -3,22 +3,22 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, MessageId, Met, Moved, Peer, Seq, StoreError};
+use bridge_core::{BindingKey, ClusterState, MessageId, MoveResult, PeerReplica, Seq, StoreError};
 use bridge_postgres::Connection;
 use futures_util::future::try_join3;
 use tokio_postgres::types::Type;
 
-use super::{Sql, SqlParameter, message, one, signed, unsigned};
-use crate::database::{Owner, Refused};
+use super::{PostgresDatabase, SqlParameter, message, one, signed, unsigned};
+use crate::database::{QueueOwner, TransactionError};
 
-impl Sql {
+impl PostgresDatabase {
     /// Shows the JSON text `shown` to the other replicas of the bridge, and reads what they show. It
     /// is deleted with the owner.
     pub(super) async fn exchange_status(
         &self,
-        owner: &Owner,
+        owner: &QueueOwner,
         shown: &str,
-    ) -> Result<Met, StoreError> {
+    ) -> Result<ClusterState, StoreError> {
         self.query(async |connection: Arc<Connection>| {
             let (show, names): ([SqlParameter<'_>; 2], [SqlParameter<'_>; 2]) = (
                 [(&owner.name, Type::TEXT), (&shown, Type::TEXT)],
@@ -42,10 +42,10 @@ impl Sql {
                 names.get(..1).unwrap_or_default(),
             );
             let (_, others, paused) = try_join3(written, others, paused).await?;
-            let mut met = Met::default();
+            let mut met = ClusterState::default();
             for row in others {
                 let age: f64 = row.try_get(1)?;
-                met.others.push(Peer {
+                met.others.push(PeerReplica {
                     name: row.try_get(0)?,
                     age: Duration::try_from_secs_f64(age).unwrap_or_default(),
                     shown: row.try_get(2)?,
@@ -86,11 +86,11 @@ impl Sql {
     /// `to`, which this makes, and which nobody has a lease of: the other replica adopts it.
     pub(super) async fn redrive_to(
         &self,
-        to: &Owner,
+        to: &QueueOwner,
         binding: &BindingKey,
         letter: Seq,
         id: MessageId,
-    ) -> Result<Moved, StoreError> {
+    ) -> Result<MoveResult, StoreError> {
         // The semaphore is never closed.
         let _turn = self.redriving.acquire().await;
         let redriven = self.transaction(async |connection: Arc<Connection>| {
@@ -133,10 +133,10 @@ impl Sql {
             Ok(one(&rows, 0)?.map(unsigned))
         });
         match redriven.await {
-            Ok(number) => Ok(Moved::Done {
+            Ok(number) => Ok(MoveResult::Done {
                 seq: Seq::new(number),
             }),
-            Err(Refused::NotOwner) => Ok(Moved::NotThere),
+            Err(TransactionError::NotOwner) => Ok(MoveResult::NotFound),
             Err(refused) => Err(refused.into_error()),
         }
     }

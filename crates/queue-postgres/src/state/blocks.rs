@@ -11,7 +11,10 @@ use super::{
     BlockState, DROP_RETRY_DELAY, LARGE_BLOCK_BYTES, MAX_STRAGGLERS, PendingBatch, QueueState,
     RETRY_DELAY, STRAGGLER_AGE, signed,
 };
-use crate::database::{Content, Done, Kept, Listed, MovedEntry, Total, block_of, numbers_of};
+use crate::database::{
+    BlockIndex, BlockIndexEntry, DeadLetterTotals, KeptEntry, MovedEntry, SettledRange, block_of,
+    numbers_of,
+};
 
 impl QueueState {
     // === blocks ===
@@ -123,7 +126,7 @@ impl QueueState {
     }
 
     /// Adds entries of a block.
-    pub(crate) fn load(&mut self, entries: &[(&BindingKey, &Listed)]) {
+    pub(crate) fn load(&mut self, entries: &[(&BindingKey, &BlockIndexEntry)]) {
         for (binding, message) in entries {
             let slot = self.slots.entry((*binding).clone()).or_default();
             let row = EntryMetadata {
@@ -137,7 +140,7 @@ impl QueueState {
     }
 
     /// Adds kept messages.
-    pub(crate) fn load_kept(&mut self, kept: Vec<Kept>) {
+    pub(crate) fn load_kept(&mut self, kept: Vec<KeptEntry>) {
         for entry in kept {
             let slot = self.slots.entry(entry.binding).or_default();
             let row = EntryMetadata {
@@ -173,7 +176,7 @@ impl QueueState {
     /// its number.
     pub(crate) fn set_dead_letter_totals(
         &mut self,
-        totals: Vec<(BindingKey, Total)>,
+        totals: Vec<(BindingKey, DeadLetterTotals)>,
         before: &HashMap<BindingKey, u64>,
     ) {
         if self.moves_in_flight {
@@ -197,9 +200,9 @@ impl QueueState {
 }
 
 /// The entries of a block that still wait, in their order.
-pub(crate) fn waiting_in(content: &Content) -> Vec<(&BindingKey, &Listed)> {
+pub(crate) fn waiting_in(content: &BlockIndex) -> Vec<(&BindingKey, &BlockIndexEntry)> {
     let mut done: HashMap<&BindingKey, Vec<(u64, u64)>> = HashMap::new();
-    for Done {
+    for SettledRange {
         binding,
         first,
         last,

@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, VecDeque};
 
-use bridge_core::{BindingKey, Placement, Quantity, SeqMap, Timestamp, Topic, Usage};
+use bridge_core::{BindingKey, Placement, Quantity, SeqMap, StoreUsage, Timestamp, Topic};
 
-use crate::database::{Done, Total, block_of};
+use crate::database::{DeadLetterTotals, SettledRange, block_of};
 
 /// An entry of the queue or a deferred message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +47,7 @@ pub(super) struct BindingState {
     pub(super) queue: ViewEntries,
     pub(super) deferred: ViewEntries,
     /// The dead letters of this owner, and how many there are in all replicas.
-    pub(super) dead: Total,
+    pub(super) dead: DeadLetterTotals,
     /// How often this replica has changed the number of dead letters.
     pub(super) dead_changes: u64,
     /// Puts that are not durable yet, by view.
@@ -83,7 +83,7 @@ impl BindingState {
     }
 
     pub(super) fn dead_letters(&mut self, size: u64, come: bool) {
-        let Total { own, all } = &mut self.dead;
+        let DeadLetterTotals { own, all } = &mut self.dead;
         if come {
             (own.entries, own.bytes, *all) = (own.entries + 1, own.bytes + size, *all + 1);
         } else {
@@ -94,9 +94,9 @@ impl BindingState {
         self.dead_changes += 1;
     }
 
-    pub(super) fn usage(&self) -> Usage {
+    pub(super) fn usage(&self) -> StoreUsage {
         let head = self.queue.rows.first().map(|(_, row)| row.received);
-        let mut usage = Usage {
+        let mut usage = StoreUsage {
             queue: self.queue.quantity(),
             deferred: self.deferred.quantity(),
             dead_letters: self.dead.own,
@@ -116,9 +116,9 @@ impl BindingState {
 
     /// Puts numbers into as few ranges as possible. A range may contain numbers of other bindings,
     /// but no entry that is left here.
-    pub(super) fn ranges(&self, binding: &BindingKey, mut numbers: Vec<u64>) -> Vec<Done> {
+    pub(super) fn ranges(&self, binding: &BindingKey, mut numbers: Vec<u64>) -> Vec<SettledRange> {
         numbers.sort_unstable();
-        let mut ranges: Vec<Done> = Vec::new();
+        let mut ranges: Vec<SettledRange> = Vec::new();
         for number in numbers {
             if let Some(last) = ranges.last_mut()
                 && block_of(last.last) == block_of(number)
@@ -127,7 +127,7 @@ impl BindingState {
                 last.last = number;
                 continue;
             }
-            ranges.push(Done {
+            ranges.push(SettledRange {
                 binding: binding.clone(),
                 first: number,
                 last: number,

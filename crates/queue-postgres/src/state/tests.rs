@@ -1,7 +1,7 @@
 use bridge_core::{Message, MessageId};
 
 use super::*;
-use crate::database::{Content, Listed};
+use crate::database::{BlockIndex, BlockIndexEntry};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -35,7 +35,7 @@ fn i14_a_full_disk_gets_the_space_of_a_small_table_back() {
         received: Timestamp::default(),
         message: Message::new("t".parse().unwrap(), vec![0; 9]),
     });
-    let to = vec![Destination {
+    let to = vec![PutTarget {
         binding: binding.clone(),
         placement: Placement::Queue,
     }];
@@ -45,7 +45,7 @@ fn i14_a_full_disk_gets_the_space_of_a_small_table_back() {
     let WriterStep::Commit(draft) = state.next(SECOND, false) else {
         panic!("the put is written");
     };
-    state.complete_batch(draft, &Committed::default());
+    state.complete_batch(draft, &CommitResult::default());
     let first = Seq::new(numbers_of(1).start);
     assert!(state.settle(&binding, &[first]));
     assert!(matches!(
@@ -65,18 +65,18 @@ fn i14_a_full_disk_gets_the_space_of_a_small_table_back() {
 #[test]
 fn i07_what_has_left_a_block_does_not_wait_in_it() {
     let binding: BindingKey = "route/a".parse().unwrap();
-    let done = |first, last| Done {
+    let done = |first, last| SettledRange {
         binding: binding.clone(),
         first,
         last,
     };
-    let listed = |number| Listed {
+    let listed = |number| BlockIndexEntry {
         number,
         received: Timestamp::default(),
         size: 1,
         bindings: 0,
     };
-    let content = Content {
+    let content = BlockIndex {
         bindings: vec![vec![binding.clone()]],
         messages: (0..10).map(listed).collect(),
         done: vec![done(2, 2), done(1, 5), done(8, 8)],
@@ -107,7 +107,7 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
     state.activate_block(1, SECOND);
     state.put(
         message,
-        vec![Destination {
+        vec![PutTarget {
             binding: binding.clone(),
             placement,
         }],
@@ -117,8 +117,8 @@ fn i13_a_dead_letter_is_counted_once_if_the_database_counts_it_before_its_commit
         panic!("the put is written");
     };
     let own = state.usage(&binding).dead_letters;
-    let total = crate::database::Total { own, all: 1 };
+    let total = crate::database::DeadLetterTotals { own, all: 1 };
     state.set_dead_letter_totals(vec![(binding.clone(), total)], &state.dead_changes());
-    state.complete_batch(draft, &Committed::default());
+    state.complete_batch(draft, &CommitResult::default());
     assert_eq!(state.usage(&binding).dead_letters.entries, 1);
 }

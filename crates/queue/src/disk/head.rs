@@ -8,7 +8,7 @@
 use std::io;
 
 use crate::disk::{FileSystem, FolderLayout, OpenMode};
-use bridge_core::codec::{Malformed, Reader};
+use bridge_core::codec::{ByteReader, DecodeError};
 
 pub(crate) const MAGIC: [u8; 8] = *b"BRDGHEAD";
 pub(crate) const VERSION: u16 = 1;
@@ -44,16 +44,16 @@ impl HeadFile {
         out
     }
 
-    fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
+    fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let (covered, crc) = bytes
             .split_last_chunk::<4>()
-            .ok_or(Malformed("they end too early"))?;
+            .ok_or(DecodeError("they end too early"))?;
         if crc32c::crc32c(covered).to_le_bytes() != *crc {
-            return Err(Malformed("the checksum is wrong"));
+            return Err(DecodeError("the checksum is wrong"));
         }
-        let mut reader = Reader::new(covered);
+        let mut reader = ByteReader::new(covered);
         if reader.array()? != MAGIC || reader.u16()? != VERSION {
-            return Err(Malformed("the head has an unknown type or version"));
+            return Err(DecodeError("the head has an unknown type or version"));
         }
         let head = Self {
             segment: reader.u64()?,
@@ -63,7 +63,7 @@ impl HeadFile {
         if reader.is_empty() {
             Ok(head)
         } else {
-            Err(Malformed("the head has extra bytes at its end"))
+            Err(DecodeError("the head has extra bytes at its end"))
         }
     }
 

@@ -25,7 +25,7 @@ const UNNAMED: &str = "an unknown process";
 
 /// The process that works in a data folder.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Holder {
+pub enum LockHolder {
     /// No process works in the folder.
     Nobody,
     /// The process with this description, which it wrote into the lock file.
@@ -118,7 +118,7 @@ impl Locks {
 pub(crate) fn check_usable(path: &Path, folder: &Path) -> Result<(), OpenError> {
     let file = std::fs::symlink_metadata(path).map_err(|source| match source.kind() {
         // If the folder itself is missing, the error below says so.
-        std::io::ErrorKind::NotFound if folder.is_dir() => OpenError::NotThere {
+        std::io::ErrorKind::NotFound if folder.is_dir() => OpenError::NoJournal {
             place: folder.to_owned(),
         },
         _ => OpenError::Io {
@@ -131,7 +131,7 @@ pub(crate) fn check_usable(path: &Path, folder: &Path) -> Result<(), OpenError> 
     if file.uid() == own {
         return Ok(());
     }
-    Err(OpenError::OfAnother {
+    Err(OpenError::WrongOwner {
         place: path.to_owned(),
         owner: file.uid(),
         own,
@@ -165,22 +165,22 @@ fn name_at(disk: &dyn FileSystem, path: &Path) -> String {
 
 /// Returns which process holds the folder of the lock file at `path`. This takes a shared lock for
 /// an instant, which also works in a read-only folder.
-pub(crate) fn holder(path: &Path) -> Holder {
+pub(crate) fn holder(path: &Path) -> LockHolder {
     let look = |file: &File| flock(file, FlockOperation::NonBlockingLockShared);
     let file = match open_plain(OpenOptions::new().read(true), path) {
         Ok(file) => Some(file),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
-        Err(error) => return Holder::Unknown(error.to_string()),
+        Err(error) => return LockHolder::Unknown(error.to_string()),
     };
     // If folders cannot be locked, check only the lock file.
     let folder = path.parent().and_then(|folder| File::open(folder).ok());
     let of_folder = folder.as_ref().map_or(Ok(()), look);
     match [file.as_ref().map_or(Ok(()), look), of_folder] {
         [Err(rustix::io::Errno::WOULDBLOCK), _] | [_, Err(rustix::io::Errno::WOULDBLOCK)] => {
-            Holder::Process(name_at(&RealFileSystem::default(), path))
+            LockHolder::Process(name_at(&RealFileSystem::default(), path))
         }
-        [Err(errno), _] => Holder::Unknown(errno.to_string()),
-        [Ok(()), _] => Holder::Nobody,
+        [Err(errno), _] => LockHolder::Unknown(errno.to_string()),
+        [Ok(()), _] => LockHolder::Nobody,
     }
 }
 
@@ -213,7 +213,7 @@ mod tests {
         assert!(matches!(nowhere, Err(OpenError::Io { .. })), "{nowhere:?}");
         let empty = usable(folder.path());
         assert!(
-            matches!(empty, Err(OpenError::NotThere { .. })),
+            matches!(empty, Err(OpenError::NoJournal { .. })),
             "{empty:?}"
         );
         drop(take(&path).unwrap());
@@ -226,7 +226,7 @@ mod tests {
             super::check_usable(Path::new("/etc/passwd"), Path::new("/etc"))
         };
         assert!(
-            matches!(others, Err(OpenError::OfAnother { .. })),
+            matches!(others, Err(OpenError::WrongOwner { .. })),
             "{others:?}"
         );
     }
@@ -235,17 +235,17 @@ mod tests {
     fn looking_who_holds_a_folder_takes_nothing() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("lock");
-        assert_eq!(holder(&path), Holder::Nobody);
+        assert_eq!(holder(&path), LockHolder::Nobody);
         assert!(!path.exists());
         let first = take(&path).unwrap();
-        let Holder::Process(name) = holder(&path) else {
+        let LockHolder::Process(name) = holder(&path) else {
             panic!("it is held");
         };
         assert!(name.contains(&std::process::id().to_string()), "{name}");
         drop(first);
         assert_eq!(
             holder(&path),
-            Holder::Nobody,
+            LockHolder::Nobody,
             "a name that is left says nothing"
         );
     }
@@ -259,7 +259,7 @@ mod tests {
         std::thread::scope(|scope| {
             scope.spawn(|| {
                 while looking.load(std::sync::atomic::Ordering::Relaxed) {
-                    assert!(!matches!(holder(&path), Holder::Unknown(_)));
+                    assert!(!matches!(holder(&path), LockHolder::Unknown(_)));
                 }
             });
             for _ in 0..200 {
@@ -275,7 +275,7 @@ mod tests {
         let path = folder.path().join("lock");
         let _first = take(&path).unwrap();
         std::fs::remove_file(&path).unwrap();
-        assert!(matches!(holder(&path), Holder::Process(_)));
+        assert!(matches!(holder(&path), LockHolder::Process(_)));
         let second = take(&path);
         assert!(
             matches!(second, Err(OpenError::Locked { .. })),

@@ -13,7 +13,7 @@
 //! length, so a damaged length is noticed before it is used.
 
 use crate::format::segment::Salt;
-use bridge_core::codec::Reader;
+use bridge_core::codec::ByteReader;
 
 /// The bytes of a frame that `len` does not count.
 pub(crate) const PREFIX: usize = 8;
@@ -137,14 +137,14 @@ fn checksum(salt: &Salt, len: [u8; 4], covered: &[u8]) -> u32 {
 /// The length of the frame at the start of `bytes`, including the prefix, as its length field
 /// claims; `None` if the value is too small for a frame.
 pub(crate) fn claimed_len(bytes: &[u8]) -> Option<usize> {
-    let len = usize::try_from(Reader::new(bytes).u32().ok()?).ok()?;
+    let len = usize::try_from(ByteReader::new(bytes).u32().ok()?).ok()?;
     (len >= MIN_LEN).then(|| len.checked_add(PREFIX)).flatten()
 }
 
 /// The frame at the start of `bytes`, if it is complete and its checksum is right.
 pub(crate) fn parse<'a>(bytes: &'a [u8], salt: &Salt) -> Option<JournalFrame<'a>> {
     let total = claimed_len(bytes)?;
-    let mut reader = Reader::new(bytes.get(..total)?);
+    let mut reader = ByteReader::new(bytes.get(..total)?);
     let len: [u8; 4] = reader.array().ok()?;
     let crc = reader.u32().ok()?;
     if checksum(salt, len, reader.rest()) != crc {
@@ -164,7 +164,7 @@ pub(crate) fn parse<'a>(bytes: &'a [u8], salt: &Salt) -> Option<JournalFrame<'a>
 /// Reads the bytes as a frame, even if the checksum is wrong or the frame is incomplete.
 pub(crate) fn parse_unchecked(bytes: &[u8]) -> Option<JournalFrame<'_>> {
     let len = claimed_len(bytes).unwrap_or(bytes.len()).min(bytes.len());
-    let mut reader = Reader::new(bytes.get(PREFIX..len)?);
+    let mut reader = ByteReader::new(bytes.get(PREFIX..len)?);
     let seq = reader.u64().ok()?;
     let kind = reader.u8().ok()?;
     Some(JournalFrame {
@@ -199,7 +199,7 @@ pub(crate) fn next_candidate(
             continue;
         }
         if let Some(total) = claimed_len(here).filter(|total| *total <= rest - at) {
-            let mut reader = Reader::new(here);
+            let mut reader = ByteReader::new(here);
             let plausible = reader.bytes(PREFIX).is_ok()
                 && reader.u64().is_ok_and(|seq| seqs.contains(&seq))
                 && reader

@@ -10,7 +10,7 @@ use bridge_core::{
 };
 
 use crate::format::frame::{JournalFrame, RecordKind};
-use bridge_core::codec::{Malformed, Reader, put_long, put_short, put_varint};
+use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
 /// This bit in the number of the reason says that the destination has retained a newer message of
 /// the topic.
@@ -68,8 +68,8 @@ pub(crate) enum JournalRecord<'a> {
 
 impl<'a> JournalRecord<'a> {
     /// Decodes the record in a frame.
-    pub(crate) fn decode(frame: &JournalFrame<'a>) -> Result<Self, Malformed> {
-        let mut reader = Reader::new(frame.body);
+    pub(crate) fn decode(frame: &JournalFrame<'a>) -> Result<Self, DecodeError> {
+        let mut reader = ByteReader::new(frame.body);
         let record = match frame.kind {
             RecordKind::Gap => return Ok(Self::Gap),
             RecordKind::Put => Self::decode_put(frame.seq, &mut reader)?,
@@ -110,11 +110,11 @@ impl<'a> JournalRecord<'a> {
         if reader.is_empty() {
             Ok(record)
         } else {
-            Err(Malformed("the record has extra bytes at its end"))
+            Err(DecodeError("the record has extra bytes at its end"))
         }
     }
 
-    fn decode_put(seq: u64, reader: &mut Reader<'a>) -> Result<Self, Malformed> {
+    fn decode_put(seq: u64, reader: &mut ByteReader<'a>) -> Result<Self, DecodeError> {
         let count = reader.u16()?;
         let mut entry_locations = Vec::new();
         for _ in 0..count {
@@ -123,7 +123,7 @@ impl<'a> JournalRecord<'a> {
                 0 => Placement::Queue,
                 1 => Placement::Deferred(decode_defer(reader)?),
                 2 => Placement::DeadLetter(decode_dead_letter(reader)?),
-                _ => return Err(Malformed("the view is unknown")),
+                _ => return Err(DecodeError("the view is unknown")),
             };
             entry_locations.push((binding, placement));
         }
@@ -208,7 +208,7 @@ pub(crate) fn encode_seqs(out: &mut Vec<u8>, seqs: &[u64]) {
     }
 }
 
-pub(crate) fn decode_seqs(reader: &mut Reader<'_>) -> Result<Vec<u64>, Malformed> {
+pub(crate) fn decode_seqs(reader: &mut ByteReader<'_>) -> Result<Vec<u64>, DecodeError> {
     let count = reader.u32()?;
     let mut seqs = Vec::new();
     for _ in 0..count {
@@ -217,23 +217,23 @@ pub(crate) fn decode_seqs(reader: &mut Reader<'_>) -> Result<Vec<u64>, Malformed
     Ok(seqs)
 }
 
-fn take_rest<'a>(reader: &mut Reader<'a>) -> Result<&'a [u8], Malformed> {
+fn take_rest<'a>(reader: &mut ByteReader<'a>) -> Result<&'a [u8], DecodeError> {
     let rest = reader.rest();
     reader.bytes(rest.len())
 }
 
-fn binding<'a>(reader: &mut Reader<'a>) -> Result<&'a str, Malformed> {
+fn binding<'a>(reader: &mut ByteReader<'a>) -> Result<&'a str, DecodeError> {
     let text =
-        std::str::from_utf8(reader.short()?).map_err(|_| Malformed("a name is not UTF-8"))?;
+        std::str::from_utf8(reader.short()?).map_err(|_| DecodeError("a name is not UTF-8"))?;
     Ok(text)
 }
 
-fn decode_ranges(reader: &mut Reader<'_>) -> Result<Vec<SeqRange>, Malformed> {
+fn decode_ranges(reader: &mut ByteReader<'_>) -> Result<Vec<SeqRange>, DecodeError> {
     let count = reader.varint()?;
     let mut ranges = Vec::new();
     let mut from = 0_u64;
     for _ in 0..count {
-        let too_large = Malformed("the end of a range is too large");
+        let too_large = DecodeError("the end of a range is too large");
         let start = from.checked_add(reader.varint()?).ok_or(too_large)?;
         let end = start.checked_add(reader.varint()?).ok_or(too_large)?;
         ranges.push(SeqRange { start, end });
@@ -253,7 +253,7 @@ fn encode_defer(out: &mut Vec<u8>, info: &DeferInfo) {
     );
 }
 
-fn decode_defer(reader: &mut Reader<'_>) -> Result<DeferInfo, Malformed> {
+fn decode_defer(reader: &mut ByteReader<'_>) -> Result<DeferInfo, DecodeError> {
     let [tag, code] = reader.array()?;
     Ok(DeferInfo {
         overtaken: tag & OVERTAKEN != 0,
@@ -279,7 +279,7 @@ fn encode_dead_letter(out: &mut Vec<u8>, info: &DeadLetterInfo) {
     }
 }
 
-fn decode_dead_letter(reader: &mut Reader<'_>) -> Result<DeadLetterInfo, Malformed> {
+fn decode_dead_letter(reader: &mut ByteReader<'_>) -> Result<DeadLetterInfo, DecodeError> {
     let DeferInfo {
         reason,
         first_refusal,
@@ -288,14 +288,14 @@ fn decode_dead_letter(reader: &mut Reader<'_>) -> Result<DeadLetterInfo, Malform
         overtaken,
     } = decode_defer(reader)?;
     if overtaken {
-        return Err(Malformed(
+        return Err(DecodeError(
             "a dead letter has the flag of a deferred message",
         ));
     }
     let reason_string = match reader.u8()? {
         0 => None,
         1 => Some(reader.text()?.to_owned()),
-        _ => return Err(Malformed("the flag of the reason string is invalid")),
+        _ => return Err(DecodeError("the flag of the reason string is invalid")),
     };
     Ok(DeadLetterInfo {
         reason,
@@ -339,7 +339,7 @@ fn encode_refusals(
     out.extend_from_slice(&attempts.to_le_bytes());
 }
 
-fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, Malformed> {
+fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, DecodeError> {
     Ok(match tag {
         0 => Reason::Broker(ReasonCode::new(code)),
         1 => Reason::PacketTooLarge,
@@ -358,7 +358,7 @@ fn decode_reason([tag, code]: [u8; 2]) -> Result<Reason, Malformed> {
         14 => Reason::Refused(Refusal::TooLarge),
         15 => Reason::Refused(Refusal::Rejected),
         16 => Reason::DestinationFailed,
-        _ => return Err(Malformed("the reason is unknown")),
+        _ => return Err(DecodeError("the reason is unknown")),
     })
 }
 

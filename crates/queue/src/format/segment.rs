@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use bridge_core::codec::Reader;
+use bridge_core::codec::ByteReader;
 
 /// The first bytes of every segment.
 pub(crate) const MAGIC: [u8; 8] = *b"BRDGJRNL";
@@ -91,8 +91,8 @@ impl SegmentHeader {
 
     fn decode_fields(
         header: &[u8],
-    ) -> Result<Result<Self, HeaderError>, bridge_core::codec::Malformed> {
-        let mut reader = Reader::new(header);
+    ) -> Result<Result<Self, HeaderError>, bridge_core::codec::DecodeError> {
+        let mut reader = ByteReader::new(header);
         let magic: [u8; 8] = reader.array()?;
         let version = reader.u16()?;
         let first_seq = reader.u64()?;

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeMap;
 
-use bridge_core::{DeadLetterInfo, GivenUp, Reason, SeqMap, Timestamp};
+use bridge_core::{DeadLetterInfo, DeadLetterSelector, Reason, SeqMap, Timestamp};
 
 use crate::index::entry::{FrameLocation, RefusedEntry};
 
@@ -185,13 +185,13 @@ impl DeadLetterIndex {
     }
 
     /// How many dead letters match `which`.
-    pub(crate) fn count(&self, which: &GivenUp) -> u64 {
+    pub(crate) fn count(&self, which: &DeadLetterSelector) -> u64 {
         let packed = self.matching_buckets(which).map(|(label, run)| {
             if matches_whole_bucket(label, which) {
                 return run.len();
             }
             let rows = run.iter_from(0);
-            let taken = rows.filter(|(_, row)| which.takes_instant(label.instant(row.low)));
+            let taken = rows.filter(|(_, row)| which.matches_time(label.instant(row.low)));
             taken.count()
         });
         let overflow = self.overflow.iter_from(0);
@@ -202,7 +202,7 @@ impl DeadLetterIndex {
     /// The dead letters that match `which`, beginning with the number `from`, in ascending order.
     pub(crate) fn iter_from(
         &self,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: u64,
     ) -> impl Iterator<Item = (u64, RefusedEntry)> {
         let packed = self.matching_buckets(&which).map(|(label, run)| {
@@ -217,7 +217,7 @@ impl DeadLetterIndex {
     /// The dead letters that match `which` and have a number below `before`, in descending order.
     pub(crate) fn iter_back(
         &self,
-        which: GivenUp,
+        which: DeadLetterSelector,
         before: u64,
     ) -> impl Iterator<Item = (u64, RefusedEntry)> {
         let packed = self.matching_buckets(&which).map(|(label, run)| {
@@ -232,12 +232,12 @@ impl DeadLetterIndex {
     /// The buckets that may contain a match for `which`.
     fn matching_buckets(
         &self,
-        which: &GivenUp,
+        which: &DeadLetterSelector,
     ) -> impl Iterator<Item = (BucketKey, &SeqMap<DeadLetterIndexEntry>)> {
         let which = *which;
         let buckets = self.buckets.iter().map(|(label, run)| (*label, run));
         buckets.filter(move |(label, _)| {
-            which.takes_reason(label.reason)
+            which.matches_reason(label.reason)
                 && which
                     .since
                     .is_none_or(|since| label.instant(u32::MAX) >= since)
@@ -247,25 +247,25 @@ impl DeadLetterIndex {
 }
 
 /// Whether the whole bucket matches the times of `which`. The reason must match already.
-fn matches_whole_bucket(label: BucketKey, which: &GivenUp) -> bool {
-    which.takes_instant(label.instant(0)) && which.takes_instant(label.instant(u32::MAX))
+fn matches_whole_bucket(label: BucketKey, which: &DeadLetterSelector) -> bool {
+    which.matches_time(label.instant(0)) && which.matches_time(label.instant(u32::MAX))
 }
 
-fn takes(which: &GivenUp, why: DeadLetterCause) -> bool {
-    which.takes_instant(why.at) && which.takes_reason(why.reason)
+fn takes(which: &DeadLetterSelector, why: DeadLetterCause) -> bool {
+    which.matches_time(why.at) && which.matches_reason(why.reason)
 }
 
 fn unpacked(
     label: BucketKey,
-    which: &GivenUp,
+    which: &DeadLetterSelector,
     (seq, row): (u64, DeadLetterIndexEntry),
 ) -> Option<(u64, RefusedEntry)> {
-    let taken = which.takes_instant(label.instant(row.low));
+    let taken = which.matches_time(label.instant(row.low));
     taken.then(|| (seq, row.unpack()))
 }
 
 fn unpacked_overflow(
-    which: &GivenUp,
+    which: &DeadLetterSelector,
     (seq, other): (u64, OverflowEntry),
 ) -> Option<(u64, RefusedEntry)> {
     let (held, why) = other.unpack();

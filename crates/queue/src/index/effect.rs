@@ -6,7 +6,7 @@ use bridge_core::BindingKey;
 use crate::format::record::{JournalRecord, MessageHead, SeqRange};
 use crate::index::entry::{FrameLocation, IndexEntry};
 use crate::index::{EntryView, JournalIndex, SlotId};
-use bridge_core::codec::Malformed;
+use bridge_core::codec::DecodeError;
 
 /// One change to the index. A record causes one or several.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,14 +93,14 @@ pub(crate) fn effects(
     frame_seq: u64,
     location: FrameLocation,
     record: &JournalRecord<'_>,
-) -> Result<Vec<IndexChange>, Malformed> {
+) -> Result<Vec<IndexChange>, DecodeError> {
     let mut slot = |name: &str| {
         if let Some(slot) = index.slot(name) {
             return Ok(slot);
         }
         let key: BindingKey = name
             .parse()
-            .map_err(|_| Malformed("the name of the binding is invalid"))?;
+            .map_err(|_| DecodeError("the name of the binding is invalid"))?;
         Ok(index.intern(&key))
     };
     let segment = location.segment;

@@ -7,17 +7,18 @@ use std::path::Path;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, GivenUp, Placement, ReadFrom, ReadLimit, Seated, Seq, Timestamp, Usage, View,
+    BindingKey, DeadLetterSelector, Placement, ReadFrom, ReadLimit, Seq, StoreUsage, StoredEntry,
+    Timestamp, View,
 };
 
 use crate::OpenError;
-use crate::disk::lock::{Holder, holder};
+use crate::disk::lock::{LockHolder, holder};
 use crate::disk::{FileSystem, FolderLayout, OpenMode, RealFileSystem};
 use crate::format::segment::VERSION;
 use crate::index::entry::{EntryLocation, FrameLocation};
 use crate::index::{SlotId, seq_after};
 use crate::inspect::{
-    BindingInfo, Inspection, QuarantineFile, SegmentInfo, Unreadable, Verification, ViewInfo,
+    BindingInfo, CorruptEntry, Inspection, QuarantineFile, SegmentInfo, Verification, ViewInfo,
 };
 use crate::open::io_error;
 use crate::open::report::RecoveryReport;
@@ -33,15 +34,15 @@ const ATTEMPTS: usize = 20;
 const VIEWS: [View; 3] = [View::Queue, View::Deferred, View::DeadLetters];
 
 /// The content of a journal at one moment.
-pub struct Snapshot {
+pub struct JournalSnapshot {
     layout: FolderLayout,
     found: RecoveryScan,
-    holder: Holder,
+    holder: LockHolder,
     quarantine: Vec<QuarantineFile>,
     fetcher: FrameFetcher,
 }
 
-impl fmt::Debug for Snapshot {
+impl fmt::Debug for JournalSnapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Snapshot")
             .field("folder", &self.layout.root())
@@ -50,7 +51,7 @@ impl fmt::Debug for Snapshot {
     }
 }
 
-impl Snapshot {
+impl JournalSnapshot {
     /// Reads all segments of the journal in the data folder `folder`.
     ///
     /// # Errors
@@ -88,7 +89,7 @@ impl Snapshot {
     pub(crate) fn on(
         disk: Arc<dyn FileSystem>,
         folder: &Path,
-        holder: Holder,
+        holder: LockHolder,
     ) -> Result<Self, OpenError> {
         let layout = FolderLayout::new(folder);
         let mut attempt = 1;
@@ -117,7 +118,7 @@ impl Snapshot {
     }
 
     /// The process that worked in the folder.
-    pub const fn holder(&self) -> &Holder {
+    pub const fn holder(&self) -> &LockHolder {
         &self.holder
     }
 
@@ -191,7 +192,7 @@ impl Snapshot {
 
     /// Reads one entry from the disk. Returns `None` if the binding has no such entry, or if a
     /// running bridge has just moved it.
-    pub fn read(&mut self, binding: &BindingKey, seq: Seq) -> Option<Seated> {
+    pub fn read(&mut self, binding: &BindingKey, seq: Seq) -> Option<StoredEntry> {
         let slot = self.found.index.slot_of(binding)?;
         let (_, entry, info) = self.found.index.find(slot, seq.get())?;
         self.fetch(slot, entry, info)
@@ -203,7 +204,7 @@ impl Snapshot {
         &mut self,
         binding: &BindingKey,
         view: View,
-        mut visit: impl FnMut(Seq, Option<Seated>),
+        mut visit: impl FnMut(Seq, Option<StoredEntry>),
     ) {
         let Some(slot) = self.found.index.slot_of(binding) else {
             return;
@@ -227,7 +228,7 @@ impl Snapshot {
         view: View,
         mut after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Vec<Seated> {
+    ) -> Vec<StoredEntry> {
         let Some(slot) = self.found.index.slot_of(binding) else {
             return Vec::new();
         };
@@ -247,10 +248,10 @@ impl Snapshot {
     pub(super) fn dead_letters(
         &mut self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Vec<Seated> {
+    ) -> Vec<StoredEntry> {
         let index = &self.found.index;
         let Some(slot) = index.slot_of(binding) else {
             return Vec::new();
@@ -263,20 +264,24 @@ impl Snapshot {
         stored_entry
     }
 
-    pub(super) fn count_dead_letters(&self, binding: &BindingKey, which: &GivenUp) -> u64 {
+    pub(super) fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: &DeadLetterSelector,
+    ) -> u64 {
         let index = &self.found.index;
         let slot = index.slot_of(binding);
         slot.map_or(0, |slot| index.count_dead_letters(slot, which))
     }
 
     /// The number and size of the messages of a binding.
-    pub(super) fn usage(&self, binding: &BindingKey) -> Usage {
+    pub(super) fn usage(&self, binding: &BindingKey) -> StoreUsage {
         let index = &self.found.index;
         let Some(slot) = index.slot_of(binding) else {
-            return Usage::default();
+            return StoreUsage::default();
         };
         let [queue, deferred, dead_letters] = index.quantities(slot);
-        Usage {
+        StoreUsage {
             queue,
             deferred,
             dead_letters,
@@ -288,7 +293,7 @@ impl Snapshot {
         &mut self,
         slot: SlotId,
         page: &[(EntryLocation, Option<FrameLocation>)],
-    ) -> Vec<Seated> {
+    ) -> Vec<StoredEntry> {
         let mut stored_entry = Vec::with_capacity(page.len());
         for (number, (entry, info)) in page.iter().enumerate() {
             if let Some(address) = FrameAddress::of(&self.found.index, entry.location) {
@@ -305,7 +310,7 @@ impl Snapshot {
     pub fn verify(&mut self) -> Verification {
         let mut verification = Verification {
             inspection: self.inspection(),
-            sound: 0,
+            readable: 0,
             unreadable: Vec::new(),
             moved: 0,
         };
@@ -313,9 +318,9 @@ impl Snapshot {
             for view in VIEWS {
                 self.visit(&binding, view, |seq, stored_entry| {
                     match stored_entry.map(|stored_entry| stored_entry.message) {
-                        Some(Ok(_)) => verification.sound += 1,
+                        Some(Ok(_)) => verification.readable += 1,
                         None => verification.moved += 1,
-                        Some(Err(error)) => verification.unreadable.push(Unreadable {
+                        Some(Err(error)) => verification.unreadable.push(CorruptEntry {
                             binding: binding.clone(),
                             view,
                             seq,
@@ -390,7 +395,7 @@ impl Snapshot {
         slot: SlotId,
         entry: EntryLocation,
         info: Option<FrameLocation>,
-    ) -> Option<Seated> {
+    ) -> Option<StoredEntry> {
         let index = &self.found.index;
         let message = FrameAddress::of(index, entry.location)?;
         let reason = match info {

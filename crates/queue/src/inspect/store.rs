@@ -4,28 +4,28 @@ use std::future::ready;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{
-    BindingKey, Destination, Durability, GivenUp, Move, Moved, Pending, ReadFrom, ReadLimit,
-    Seated, Seq, Store, StoreError, StoredMessage, Usage, View,
+    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
+    Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry, StoredMessage, View,
 };
 
-use super::snapshot::Snapshot;
+use super::snapshot::JournalSnapshot;
 
 /// A store with the content of a snapshot. It refuses all changes.
 #[derive(Debug)]
-pub struct ReadOnlyStore(Mutex<Snapshot>);
+pub struct ReadOnlyStore(Mutex<JournalSnapshot>);
 
 impl ReadOnlyStore {
     /// The store over `snapshot`.
-    pub const fn new(snapshot: Snapshot) -> Self {
+    pub const fn new(snapshot: JournalSnapshot) -> Self {
         Self(Mutex::new(snapshot))
     }
 
-    fn lock(&self) -> MutexGuard<'_, Snapshot> {
+    fn lock(&self) -> MutexGuard<'_, JournalSnapshot> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn refused<T: Send + 'static>() -> Pending<T> {
+fn refused<T: Send + 'static>() -> StoreFuture<T> {
     Box::pin(ready(Err(StoreError::Closed)))
 }
 
@@ -34,7 +34,7 @@ impl Store for ReadOnlyStore {
         Durability::PowerLoss
     }
 
-    fn put(&self, _: Arc<StoredMessage>, _: Vec<Destination>) -> Pending<Seq> {
+    fn put(&self, _: Arc<StoredMessage>, _: Vec<PutTarget>) -> StoreFuture<Seq> {
         refused()
     }
 
@@ -42,7 +42,7 @@ impl Store for ReadOnlyStore {
 
     fn settle(&self, _: &BindingKey, _: &[Seq]) {}
 
-    fn apply(&self, _: Move) -> Pending<Moved> {
+    fn apply(&self, _: Move) -> StoreFuture<MoveResult> {
         refused()
     }
 
@@ -52,7 +52,7 @@ impl Store for ReadOnlyStore {
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         let page = self.lock().page(binding, view, after, limit);
         Box::pin(ready(Ok(page)))
     }
@@ -60,20 +60,24 @@ impl Store for ReadOnlyStore {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         let page = self.lock().dead_letters(binding, which, from, limit);
         Box::pin(ready(Ok(page)))
     }
 
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
         let count = self.lock().count_dead_letters(binding, &which);
         Box::pin(ready(Ok(count)))
     }
 
-    fn usage(&self, binding: &BindingKey) -> Usage {
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
         self.lock().usage(binding)
     }
 
@@ -81,7 +85,7 @@ impl Store for ReadOnlyStore {
         self.lock().bindings()
     }
 
-    fn flush(&self) -> Pending<()> {
+    fn flush(&self) -> StoreFuture<()> {
         Box::pin(ready(Ok(())))
     }
 }

@@ -382,7 +382,7 @@ fn log_damage(damage: &Damage) {
 
 /// Describes the first few records that the damaged bytes may have contained.
 fn describe_records(damage: &Damage) -> Option<String> {
-    let first = damage.remains.iter().take(4);
+    let first = damage.salvaged.iter().take(4);
     let looks: Vec<String> = first.map(ToString::to_string).collect();
     (!looks.is_empty()).then(|| looks.join(", "))
 }

@@ -58,7 +58,7 @@ pub struct Damage {
     /// Whether more records may be missing: nothing is left that says how many there were.
     pub uncertain: bool,
     /// What the damaged bytes may have been.
-    pub remains: Vec<DamagedRecord>,
+    pub salvaged: Vec<DamagedRecord>,
     /// The file in the quarantine, if the bytes were set aside.
     pub quarantine: Option<PathBuf>,
     /// Whether an earlier start has already reported this damage. The bytes stay in their segment
@@ -76,7 +76,7 @@ impl Damage {
             lost_records: 0,
             first_lost: None,
             uncertain: false,
-            remains: Vec::new(),
+            salvaged: Vec::new(),
             quarantine: None,
             known: false,
         }

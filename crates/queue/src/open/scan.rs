@@ -251,7 +251,7 @@ fn scan_headerless(disk: &dyn FileSystem, scan: &mut RecoveryScan) -> Result<(),
         let mut window = SegmentBuffer::open(disk, &damage.segment).map_err(failed)?;
         let first = damage.first_lost.unwrap_or_default();
         let frames = window.get(FRAMES_AT, MAX_SALVAGE_BYTES).map_err(failed)?;
-        damage.remains = salvage(frames, first..first.saturating_add(frames.len() as u64));
+        damage.salvaged = salvage(frames, first..first.saturating_add(frames.len() as u64));
     }
     Ok(())
 }
@@ -326,7 +326,7 @@ fn read_segment(
             }
         };
         let damage = Damage {
-            remains: salvage(
+            salvaged: salvage(
                 window.get(at, MAX_SALVAGE_BYTES).map_err(failed)?,
                 expected..u64::MAX,
             ),
@@ -350,7 +350,7 @@ fn read_segment(
             (DamageKind::Records, RepairAction::Quarantine)
         };
         let damage = Damage {
-            remains: looks,
+            salvaged: looks,
             ..Damage::found(kind, path, range)
         };
         scan.add_finding(damage.losing(seq, lost, false), remedy);

@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
-use bridge_core::{Placement, Seated, Seq, StoreError, StoredMessage, Timestamp};
+use bridge_core::{Placement, Seq, StoreError, StoredEntry, StoredMessage, Timestamp};
 
 use crate::disk::{DiskFile, FileSystem, FolderLayout, OpenMode};
 use crate::format::frame;
@@ -188,7 +188,7 @@ impl FrameFetcher {
         seq: u64,
         message: FrameAddress,
         reason: Option<FrameAddress>,
-    ) -> Result<Seated, FetchError> {
+    ) -> Result<StoredEntry, FetchError> {
         let message = self.frame(message, message_in)?;
         let reason = reason
             .map(|address| self.frame(address, |frame| reason_in(frame, binding)))
@@ -198,7 +198,7 @@ impl FrameFetcher {
             Some(Placement::Deferred(info)) => (Some(info), None),
             Some(Placement::DeadLetter(info)) => (None, Some(info)),
         };
-        Ok(Seated {
+        Ok(StoredEntry {
             seq: Seq::new(seq),
             message: Ok(Arc::new(message)),
             deferred,
@@ -279,8 +279,8 @@ pub(crate) fn reason_in(frame: &frame::JournalFrame<'_>, binding: &str) -> Optio
 }
 
 /// An entry that cannot be read.
-pub(crate) const fn unreadable(seq: u64, error: StoreError) -> Seated {
-    Seated {
+pub(crate) const fn unreadable(seq: u64, error: StoreError) -> StoredEntry {
+    StoredEntry {
         seq: Seq::new(seq),
         message: Err(error),
         deferred: None,

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Destination, Message, MessageId, Name, Placement, Store as _, StoredMessage,
+    BindingKey, Message, MessageId, Name, Placement, PutTarget, Store as _, StoredMessage,
     Timestamp, Topic, View,
 };
 
@@ -18,14 +18,14 @@ use crate::disk::{FileSystem, FolderLayout};
 use crate::format::frame::{self, RecordKind};
 use crate::format::segment::{Salt, SegmentHeader};
 use crate::testing::sim::SimDisk;
-use crate::{Holder, Journal, JournalOptions, OpenError, Snapshot};
+use crate::{Journal, JournalOptions, JournalSnapshot, LockHolder, OpenError};
 
 /// Creates a folder from `input`, opens it, stores a message, and reads it again.
 pub fn open(input: &[u8]) {
     let disk = folder_of(input);
     let shared: Arc<dyn FileSystem> = Arc::new(disk.clone());
     let root = root();
-    match Snapshot::on(shared.clone(), &root, Holder::Nobody) {
+    match JournalSnapshot::on(shared.clone(), &root, LockHolder::Nobody) {
         Err(OpenError::NewerFormat { .. }) => return,
         snapshot => drop(snapshot.expect("it can be looked into").verify()),
     }
@@ -46,7 +46,7 @@ pub fn open(input: &[u8]) {
     // `close` waits for the answer.
     drop(journal.put(
         probe(),
-        vec![Destination {
+        vec![PutTarget {
             binding: key.clone(),
             placement: Placement::Queue,
         }],
@@ -59,7 +59,7 @@ pub fn open(input: &[u8]) {
     let after = journal.usage(&key).queue.entries;
     assert!(full || after == before + 1, "{before} and then {after}");
     journal.close();
-    let mut snapshot = Snapshot::on(shared, &root, Holder::Nobody).expect("as before");
+    let mut snapshot = JournalSnapshot::on(shared, &root, LockHolder::Nobody).expect("as before");
     let newest = snapshot.entries(&key, View::Queue).pop();
     if !full {
         let newest = snapshot.read(&key, newest.expect("it is there"));
@@ -190,7 +190,7 @@ pub fn seeds() -> Vec<Vec<u8>> {
     let (journal, _) = Journal::open_on(shared, &root(), options).expect("an empty folder");
     for number in 0..40_u8 {
         let key = |binding| BindingKey::new(name("route"), name(binding));
-        let to = ["a", "b"].map(|binding| Destination {
+        let to = ["a", "b"].map(|binding| PutTarget {
             binding: key(binding),
             placement: Placement::Queue,
         });

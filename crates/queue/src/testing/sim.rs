@@ -55,7 +55,7 @@ struct SimDiskState {
     /// The number of operations that changed something, or tried to.
     operations: u64,
     power_off_at: Option<u64>,
-    power_off_on: Option<Fatal>,
+    power_off_on: Option<CrashPoint>,
     capacity: Option<u64>,
     failing_writes: u32,
     /// How many syncs succeed, and how many fail after them.
@@ -80,7 +80,7 @@ struct SimDiskState {
 
 /// The last operation of a process before the power fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Fatal {
+pub enum CrashPoint {
     /// A sync of a file. It fails, and randomly loses a part of the data.
     FailingSync,
     /// The operation before a sync of a folder.
@@ -201,7 +201,7 @@ impl SimDiskState {
     }
 
     /// Whether the power is to fail at this operation. If so, it fails now.
-    fn goes_off_on(&mut self, fatal: Fatal) -> bool {
+    fn goes_off_on(&mut self, fatal: CrashPoint) -> bool {
         let goes = self.power_off_on.take_if(|on| *on == fatal).is_some();
         if goes {
             self.power_off_at = Some(self.operations);
@@ -335,7 +335,7 @@ impl SimDisk {
 
     /// Turns the power off at the next operation of this kind, which a random number would seldom
     /// hit.
-    pub fn power_off_on(&self, fatal: Fatal) {
+    pub fn power_off_on(&self, fatal: CrashPoint) {
         self.sim().power_off_on = Some(fatal);
     }
 
@@ -618,7 +618,7 @@ impl FileSystem for SimDisk {
 
     fn sync_folder(&self, folder: &Path) -> io::Result<()> {
         let mut sim = self.sim();
-        sim.goes_off_on(Fatal::BeforeFolderSync);
+        sim.goes_off_on(CrashPoint::BeforeFolderSync);
         sim.operate()?;
         if sim.failing_folder_syncs > 0 {
             sim.failing_folder_syncs -= 1;

@@ -25,9 +25,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Destination, Message, MessageId, Name, Placement,
-    ReadLimit, Reason, ReasonCode, Seated, Seq, Store, StoreError, StoredMessage, Timestamp, Topic,
-    View,
+    BindingKey, DeadLetterInfo, DeferInfo, Message, MessageId, Name, Placement, PutTarget,
+    ReadLimit, Reason, ReasonCode, Seq, Store, StoreError, StoredEntry, StoredMessage, Timestamp,
+    Topic, View,
 };
 use futures_executor::block_on;
 
@@ -95,8 +95,8 @@ fn message(number: u64) -> Arc<StoredMessage> {
     message_of(number, vec![number as u8; 100])
 }
 
-fn queue(number: usize) -> Destination {
-    Destination {
+fn queue(number: usize) -> PutTarget {
+    PutTarget {
         binding: key(number),
         placement: Placement::Queue,
     }
@@ -130,11 +130,11 @@ fn refused() -> DeferInfo {
     }
 }
 
-fn read(journal: &Journal, binding: usize, view: View) -> Vec<Seated> {
+fn read(journal: &Journal, binding: usize, view: View) -> Vec<StoredEntry> {
     block_on(journal.read(&key(binding), view, None, ALL)).unwrap()
 }
 
-fn number(stored_entry: &Seated) -> u64 {
+fn number(stored_entry: &StoredEntry) -> u64 {
     number_of(stored_entry.message.as_ref().unwrap().id)
 }
 

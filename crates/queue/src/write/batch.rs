@@ -11,7 +11,7 @@ use crate::shared::{JournalShared, JournalState, MoveKind, PutRequest, Settles, 
 use crate::write::active::{AppendResult, SegmentAppender, error_at};
 use crate::write::completion::split;
 use crate::write::draft::{BatchBuffer, WriteOutcome};
-use crate::write::{FailedWrite, JournalWriter, Rest};
+use crate::write::{FailedWrite, JournalWriter, NextWake};
 
 /// How many messages are drafted before the writer checks again whether the disk is free.
 const DRAFT_CHUNK: usize = 16;
@@ -99,16 +99,16 @@ impl JournalWriter {
 
     /// Drafts messages while the disk is busy, and sends them when the disk is free. If compaction
     /// needs the disk, nothing is drafted.
-    pub(super) fn draft_while_busy(&mut self, tidies: bool) -> Rest {
+    pub(super) fn draft_while_busy(&mut self, tidies: bool) -> NextWake {
         while !tidies && self.may_draft_next() && self.draft_chunk() {}
         let ready = self.pipeline.lock().take_ready();
         match ready {
             Some(batch) => {
                 self.send(batch);
-                Rest::No
+                NextWake::Now
             }
-            None if self.background_step() => Rest::No,
-            None => Rest::Until(None),
+            None if self.background_step() => NextWake::Now,
+            None => NextWake::Until(None),
         }
     }
 

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use bridge_core::{Moved, Seq, StoreError, View};
+use bridge_core::{MoveResult, Seq, StoreError, View};
 
 use crate::format::frame::{self, RecordKind};
 use crate::format::record::{
@@ -21,7 +21,7 @@ use crate::shared::{JournalShared, MoveKind, PutRequest, WriteRequest};
 #[derive(Debug)]
 pub(crate) enum WriteOutcome {
     Put(Seq),
-    Moved(Result<Moved, StoreError>),
+    Moved(Result<MoveResult, StoreError>),
     /// No result: a flush only waits, and a settle has no answer.
     Nothing,
 }
@@ -150,7 +150,7 @@ impl BatchBuffer {
         slot: SlotId,
         seq: u64,
         change: &MoveKind,
-    ) -> Result<Moved, StoreError> {
+    ) -> Result<MoveResult, StoreError> {
         let from = self.view_of(shared, slot, seq);
         let may = match change {
             MoveKind::Defer(_) | MoveKind::DeadLetter(_) => {
@@ -159,7 +159,7 @@ impl BatchBuffer {
             MoveKind::Redrive(_) | MoveKind::Delete => from == Some(View::DeadLetters),
         };
         if !may {
-            return Ok(Moved::NotThere);
+            return Ok(MoveResult::NotFound);
         }
         let name = shared.lock().index.name(slot);
         let mut new_seq = seq;
@@ -205,7 +205,7 @@ impl BatchBuffer {
             }
         }
         self.moved.insert((slot, seq), now);
-        Ok(Moved::Done {
+        Ok(MoveResult::Done {
             seq: Seq::new(new_seq),
         })
     }

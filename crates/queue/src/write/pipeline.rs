@@ -50,7 +50,7 @@ impl PipelineShared {
 }
 
 /// The writer's end of the pipeline. The other end is a thread that stops with the pipeline. A
-/// journal without threads has none: there, the caller of `Steps::step` does this work.
+/// journal without threads has none: there, the caller of `JournalDriver::step` does this work.
 #[derive(Debug, Default)]
 pub(crate) struct WritePipeline {
     inner: Arc<PipelineShared>,

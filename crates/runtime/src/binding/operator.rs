@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use bridge_core::{DeadLetterInfo, Destination, MessageId, Placement, Seq, StoredMessage};
+use bridge_core::{DeadLetterInfo, MessageId, Placement, PutTarget, Seq, StoredMessage};
 
 use super::{RunningBinding, put};
 use crate::lane::WatchReceiver;
@@ -78,7 +78,7 @@ impl RunningBinding {
         lane.config().metrics.imported.inc();
         let handle = lane.add(message, token, Some(info.clone()));
         let placement = Placement::DeadLetter(info);
-        let to = Destination {
+        let to = PutTarget {
             binding: self.key.clone(),
             placement,
         };
@@ -111,7 +111,7 @@ pub(crate) fn inject(
         lane.config().metrics.injected.inc();
         let handle = lane.add(message, token, None);
         parts.push((binding.clone(), handle));
-        destinations.push(Destination {
+        destinations.push(PutTarget {
             binding: binding.key.clone(),
             placement: Placement::Queue,
         });

@@ -12,22 +12,22 @@ use tokio::time::Instant;
 use super::moves::{DeadLetterAction, MessageFacts};
 use super::scan::{DeadLetterScan, ReadOrder};
 use super::{
-    Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryResult, JobKind, Outcome,
-    RedriveVerdict,
+    Control, ControlError, ControlShared, DeadLetterFilter, EntryId, EntryOutcome, EntryResult,
+    JobKind, RedriveVerdict,
 };
 use crate::lane::WatchReceiver;
 
 /// How many entries one call may select. A job takes any number.
-pub const MOST_AT_ONCE: usize = 10_000;
+pub const MAX_PER_CALL: usize = 10_000;
 /// How many entries of one call the store handles at a time.
 const BATCH_SIZE: usize = 64;
 
 /// Which dead letters a call selects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Selection {
-    /// These entries, at most [`MOST_AT_ONCE`].
+    /// These entries, at most [`MAX_PER_CALL`].
     Ids(Vec<EntryId>),
-    /// The oldest `limit` entries that match the filter, at most [`MOST_AT_ONCE`].
+    /// The oldest `limit` entries that match the filter, at most [`MAX_PER_CALL`].
     Matching {
         /// The filter.
         filter: DeadLetterFilter,
@@ -57,7 +57,7 @@ impl Control {
     /// A failure of a single entry is part of its result. The whole call fails with:
     ///
     /// - [`ControlError::Stopping`] if the bridge is stopping.
-    /// - [`ControlError::TooMany`] if the call names more than [`MOST_AT_ONCE`] entries.
+    /// - [`ControlError::TooMany`] if the call names more than [`MAX_PER_CALL`] entries.
     /// - [`ControlError::Busy`] if other running calls have selected too many entries.
     /// - [`ControlError::Store`] if the store cannot be read.
     /// - [`ControlError::Failed`] if the task of the call panics.
@@ -107,7 +107,7 @@ impl Control {
                 if kind == JobKind::Redrive && !options.dry_run {
                     shared.count_refused(result);
                 }
-                if let Outcome::Moved {
+                if let EntryOutcome::Moved {
                     verdict,
                     waits,
                     seq,
@@ -178,7 +178,7 @@ impl ControlShared {
         kind: JobKind,
         ids: &[EntryId],
         options: RedriveOptions,
-    ) -> Vec<(BoxFuture<'static, Outcome>, Option<WatchReceiver>)> {
+    ) -> Vec<(BoxFuture<'static, EntryOutcome>, Option<WatchReceiver>)> {
         let facts = async |id| {
             let letter = self.dead_letter(id).await?;
             Ok::<_, StoreError>(letter.map(|letter| MessageFacts::of(&letter.stored)))
@@ -216,9 +216,9 @@ impl ControlShared {
     /// Nothing is counted for a binding that does not exist, because any caller may choose its
     /// name.
     pub(super) fn count_refused(&self, EntryResult { id, outcome }: &EntryResult) {
-        let is_there =
-            self.topology.binding(&id.binding).is_some() || *outcome == Outcome::BindingNotFound;
-        if is_there && !matches!(outcome, Outcome::Moved { .. }) {
+        let is_there = self.topology.binding(&id.binding).is_some()
+            || *outcome == EntryOutcome::BindingNotFound;
+        if is_there && !matches!(outcome, EntryOutcome::Moved { .. }) {
             self.metrics.redriven(&id.binding, outcome.as_str(), 1);
         }
     }

@@ -5,8 +5,8 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, Cause, DeadLetterInfo, InvalidName, MessageId, Name, QoS, Seated, Seq, StoreError,
-    StoredMessage, Timestamp, Topic,
+    BindingKey, DeadLetterInfo, InvalidName, MessageId, Name, QoS, RedriveOrigin, Seq, StoreError,
+    StoredEntry, StoredMessage, Timestamp, Topic,
 };
 
 use crate::{BindingSpec, mapping};
@@ -99,7 +99,7 @@ pub struct DeadLetterSummary {
     /// The id of its message.
     pub message_id: MessageId,
     /// The earlier dead letter, if the message was redriven or imported.
-    pub cause: Option<Cause>,
+    pub cause: Option<RedriveOrigin>,
     /// Why it was given up.
     pub info: DeadLetterInfo,
     /// The replica that has given it up, if replicas share the store.
@@ -124,7 +124,7 @@ pub struct DeadLetterSummary {
 
 impl DeadLetter {
     /// Returns an error if the entry cannot be read.
-    pub(super) fn of(binding: &BindingKey, entry: Seated) -> Result<Self, StoreError> {
+    pub(super) fn of(binding: &BindingKey, entry: StoredEntry) -> Result<Self, StoreError> {
         let stored = entry.message?;
         let id = EntryId {
             binding: binding.clone(),

@@ -8,7 +8,7 @@ use super::{Control, ControlError, DeadLetter, DeadLetterFilter, EntryId};
 /// Returns complete dead letters one after the other, the oldest first. It includes only those that
 /// exist when the export begins.
 #[derive(Debug)]
-pub struct Export {
+pub struct DeadLetterExport {
     control: Control,
     scan: DeadLetterScan,
 }
@@ -17,7 +17,7 @@ pub struct Export {
 /// is included if the known part of it matches the filter.
 pub type Exported = (EntryId, Result<DeadLetter, StoreError>);
 
-impl Export {
+impl DeadLetterExport {
     /// The next dead letter that matches the filter. Only a few are in memory at a time.
     ///
     /// # Errors
@@ -43,12 +43,12 @@ impl Control {
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
     /// the store cannot be read.
-    pub async fn export(&self, filter: DeadLetterFilter) -> Result<Export, ControlError> {
+    pub async fn export(&self, filter: DeadLetterFilter) -> Result<DeadLetterExport, ControlError> {
         let shared = self.running()?;
         let mut scan =
             DeadLetterScan::new(ReadOrder::OldestFirst, shared.bindings(&filter), filter);
         scan.read_ahead(&*shared.store).await?;
         let control = self.clone();
-        Ok(Export { control, scan })
+        Ok(DeadLetterExport { control, scan })
     }
 }

@@ -1,8 +1,8 @@
 //! The filter that all lists, redrives and deletes of dead letters use.
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, GivenUp, MessageId, Name, Reason, StoredMessage, Timestamp,
-    TopicSearch,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Name, Reason, StoredMessage,
+    Timestamp, TopicSearch,
 };
 
 /// Selects dead letters. The empty filter selects all.
@@ -27,14 +27,14 @@ pub struct DeadLetterFilter {
 
 impl DeadLetterFilter {
     /// Whether the filter can match any dead letter of `key`.
-    pub fn takes_binding(&self, key: &BindingKey) -> bool {
+    pub fn matches_binding(&self, key: &BindingKey) -> bool {
         let is = |wanted: &Option<Name>, name| wanted.as_ref().is_none_or(|wanted| wanted == name);
         is(&self.route, &key.route) && is(&self.binding, &key.binding)
     }
 
     /// The part of the filter that a store can check without reading the messages.
-    pub const fn given_up(&self) -> GivenUp {
-        GivenUp {
+    pub const fn given_up(&self) -> DeadLetterSelector {
+        DeadLetterSelector {
             reason: self.reason,
             since: self.since,
             until: self.until,
@@ -42,7 +42,7 @@ impl DeadLetterFilter {
     }
 
     /// Whether the messages have to be read to check the filter.
-    pub const fn looks_at_messages(&self) -> bool {
+    pub const fn reads_messages(&self) -> bool {
         !self.topics.is_empty() || self.message_id.is_some()
     }
 
@@ -53,9 +53,9 @@ impl DeadLetterFilter {
 
     /// Whether the filter matches the dead letter of `stored`. The caller has already checked the
     /// binding.
-    pub fn takes(&self, stored: &StoredMessage, info: &DeadLetterInfo) -> bool {
+    pub fn matches(&self, stored: &StoredMessage, info: &DeadLetterInfo) -> bool {
         self.message_id.is_none_or(|id| id == stored.id)
-            && self.given_up().takes(info)
-            && self.topics.take(&stored.message.topic, None)
+            && self.given_up().matches(info)
+            && self.topics.matches_either(&stored.message.topic, None)
     }
 }

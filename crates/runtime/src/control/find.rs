@@ -11,13 +11,13 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    BindingKey, MessageId, Name, ReadLimit, Seated, StoredMessage, Timestamp, Topic, View,
+    BindingKey, MessageId, Name, ReadLimit, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
-use bridge_trail::{Gap, Query};
+use bridge_trail::{TrailGap, TrailQuery};
 
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
-pub use self::location::{MessageState, Whereabouts};
+pub use self::location::{MessageLocation, MessageState};
 use self::trail::TrailState;
 use super::{Control, ControlError, ControlShared, EntryId};
 use crate::obstacle::Obstacle;
@@ -36,7 +36,7 @@ const VIEWS: [View; 3] = [View::Queue, View::Deferred, View::DeadLetters];
 #[derive(Debug, Clone, Default)]
 pub struct MessageFilter {
     /// Filters by topic, id, binding and time of arrival.
-    pub which: Query,
+    pub which: TrailQuery,
     /// Filters by state.
     pub state: Option<MessageState>,
 }
@@ -61,7 +61,7 @@ pub struct FoundMessage {
     /// The length of the payload in bytes.
     pub size: u64,
     /// Where the message is.
-    pub place: Whereabouts,
+    pub place: MessageLocation,
 }
 
 /// A page of search results: first the waiting messages, in their order, then the messages that
@@ -76,7 +76,7 @@ pub struct FoundPage {
     /// How far back the trail goes; `None` when nothing is recorded.
     pub trail_begins: Option<Timestamp>,
     /// Periods in which nothing was recorded.
-    pub trail_gaps: Vec<Gap>,
+    pub trail_gaps: Vec<TrailGap>,
     /// Whether records are missing because they could not be written.
     pub trail_is_incomplete: bool,
     /// Whether the latest records may be missing, because they are not on the disk yet.
@@ -88,10 +88,13 @@ pub struct FoundPage {
 }
 
 impl MessageFilter {
-    fn takes(&self, stored: &StoredMessage, sent_to: Option<&Topic>) -> bool {
+    fn matches(&self, stored: &StoredMessage, sent_to: Option<&Topic>) -> bool {
         let cause = stored.cause.map(|cause| cause.id);
-        self.which.takes_message(stored.id, cause)
-            && self.which.topics.take(&stored.message.topic, sent_to)
+        self.which.matches_message(stored.id, cause)
+            && self
+                .which
+                .topics
+                .matches_either(&stored.message.topic, sent_to)
     }
 
     fn includes_view(&self, view: View) -> bool {
@@ -111,14 +114,14 @@ impl FoundMessage {
         binding: &BindingKey,
         stored: &StoredMessage,
         sent_to: Option<Topic>,
-        place: Whereabouts,
+        place: MessageLocation,
     ) -> Self {
         Self {
             id: stored.id,
             cause: stored.cause.map(|cause| cause.id),
             binding: binding.clone(),
             session: stored.session.clone(),
-            received: stored.id.given_at(),
+            received: stored.id.created_at(),
             topic: stored.message.topic.clone(),
             sent_to,
             size: stored.message.payload.len() as u64,
@@ -282,7 +285,7 @@ impl ControlShared {
             }
         };
         let mut bindings = self.store.bindings();
-        bindings.retain(|key| filter.which.takes_binding(key));
+        bindings.retain(|key| filter.which.matches_binding(key));
         bindings.sort();
         let began = Instant::now();
         for view in VIEWS.into_iter().filter(|view| filter.includes_view(*view)) {
@@ -341,7 +344,7 @@ impl ControlShared {
         let topology = self.topology.current();
         let bindings = topology.bindings.values().chain(&topology.removed);
         let mut bindings: Vec<_> = bindings.collect();
-        bindings.retain(|binding| filter.which.takes_binding(&binding.key));
+        bindings.retain(|binding| filter.which.matches_binding(&binding.key));
         bindings.sort_by_key(|binding| &binding.key);
         for binding in bindings {
             let key = &binding.key;
@@ -356,9 +359,9 @@ impl ControlShared {
             let obstacle = self.obstacle(key);
             for (stored, in_flight) in messages {
                 let sent_to = self.sent_to(key, &stored);
-                if filter.takes(&stored, sent_to.as_ref()) {
+                if filter.matches(&stored, sent_to.as_ref()) {
                     let obstacle = obstacle.clone();
-                    let place = Whereabouts::InProgress {
+                    let place = MessageLocation::InProgress {
                         in_flight,
                         obstacle,
                     };
@@ -375,13 +378,13 @@ impl ControlShared {
         &self,
         filter: &MessageFilter,
         reached: &StorePosition,
-        stored_entry: Seated,
+        stored_entry: StoredEntry,
         obstacle: Option<&Obstacle>,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let key = &reached.id.binding;
         let stored = stored_entry.message.clone()?;
         let sent_to = self.sent_to(key, &stored);
-        if !filter.takes(&stored, sent_to.as_ref()) {
+        if !filter.matches(&stored, sent_to.as_ref()) {
             return Ok(None);
         }
         let (id, ahead) = (reached.id.clone(), Some(reached.before()));
@@ -392,21 +395,21 @@ impl ControlShared {
     /// Where an entry of the store is. `ahead` is the number of entries before it.
     pub(super) fn location_of(
         &self,
-        stored_entry: Seated,
+        stored_entry: StoredEntry,
         entry: EntryId,
         sent_to: Option<&Topic>,
         ahead: Option<u64>,
         obstacle: Option<Obstacle>,
-    ) -> Whereabouts {
+    ) -> MessageLocation {
         match (stored_entry.deferred, stored_entry.dead_letter) {
-            (_, Some(info)) => Whereabouts::DeadLetter { id: entry, info },
+            (_, Some(info)) => MessageLocation::DeadLetter { id: entry, info },
             (Some(info), None) => {
                 let topology = self.topology.current();
                 let served = topology.sending(&entry.binding);
                 let window = served.map(|binding| binding.config().spec.deferral.window);
                 let next_try = served.zip(sent_to);
                 let next_try = next_try.and_then(|(binding, topic)| binding.lane().next_try(topic));
-                Whereabouts::Deferred {
+                MessageLocation::Deferred {
                     entry,
                     until: window.map(|window| info.first_refusal.after(window)),
                     next_try: next_try.filter(|_| obstacle.is_none()),
@@ -420,7 +423,7 @@ impl ControlShared {
                     .sending(&entry.binding)
                     .map(|binding| binding.lane());
                 let lane = lane.as_deref();
-                Whereabouts::Queued {
+                MessageLocation::Queued {
                     in_flight: lane.is_some_and(|lane| lane.is_in_flight(stored_entry.seq)),
                     joins: lane
                         .zip(sent_to)

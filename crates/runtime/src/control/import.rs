@@ -3,12 +3,12 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Cause, DeadLetterInfo, MessageId, StoredMessage};
+use bridge_core::{BindingKey, DeadLetterInfo, MessageId, RedriveOrigin, StoredMessage};
 use tokio::sync::{OwnedMutexGuard, Semaphore};
 
 use super::inject::tokens;
 use super::recent::RecentMap;
-use super::{Control, ControlError, ControlShared, EntryId, MOST_AT_ONCE, Outcome};
+use super::{Control, ControlError, ControlShared, EntryId, EntryOutcome, MAX_PER_CALL};
 use crate::binding::InjectError;
 use crate::lane::{WatchReceiver, WatchResult};
 
@@ -19,7 +19,7 @@ const MAX_BYTES_IN_FLIGHT: u64 = 1 << 20;
 
 /// An exported dead letter that is to be stored again.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Import {
+pub struct DeadLetterImport {
     /// The binding that gets it.
     pub binding: BindingKey,
     /// The message as it was exported.
@@ -48,19 +48,19 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or
-    /// [`ControlError::ImportUnderWay`] if another import is running.
+    /// [`ControlError::ImportInProgress`] if another import is running.
     pub fn importer(&self) -> Result<Importer, ControlError> {
         let imports = self.running()?.imports.clone().try_lock_owned();
         Ok(Importer {
             control: self.clone(),
-            imports: imports.map_err(|_| ControlError::ImportUnderWay)?,
+            imports: imports.map_err(|_| ControlError::ImportInProgress)?,
         })
     }
 }
 
 impl Importer {
     /// Stores dead letters that this bridge or another one has exported. Keeps the given order, and
-    /// returns the result of each. One call takes at most [`MOST_AT_ONCE`].
+    /// returns the result of each. One call takes at most [`MAX_PER_CALL`].
     ///
     /// An import that has begun is finished, also when the future is dropped. Repeating the same
     /// call then changes nothing, unless the bridge was restarted in between. A stop ends the
@@ -71,17 +71,20 @@ impl Importer {
     /// A failure of a single dead letter is part of its result. The whole call fails with:
     ///
     /// - [`ControlError::Stopping`] if the bridge is stopping.
-    /// - [`ControlError::TooMany`] if the call names more than [`MOST_AT_ONCE`] entries.
+    /// - [`ControlError::TooMany`] if the call names more than [`MAX_PER_CALL`] entries.
     /// - [`ControlError::Busy`] if other running calls have selected too many entries.
     /// - [`ControlError::Failed`] if the task of the call panics.
-    pub async fn import(self, all: Vec<Import>) -> Result<Vec<Outcome>, ControlError> {
+    pub async fn import(
+        self,
+        all: Vec<DeadLetterImport>,
+    ) -> Result<Vec<EntryOutcome>, ControlError> {
         let shared = self.control.running()?;
         let work = shared.clone();
         work.detached(all.len(), async move {
             let mut pipeline = ImportPipeline {
                 shared,
                 imports: self.imports,
-                permits: Arc::new(Semaphore::new(MOST_AT_ONCE)),
+                permits: Arc::new(Semaphore::new(MAX_PER_CALL)),
                 in_flight: VecDeque::new(),
                 outcomes: Vec::with_capacity(all.len()),
             };
@@ -105,21 +108,21 @@ struct ImportPipeline {
     /// One permit for each import that has not settled.
     permits: Arc<Semaphore>,
     in_flight: VecDeque<PendingImport>,
-    outcomes: Vec<Outcome>,
+    outcomes: Vec<EntryOutcome>,
 }
 
 struct PendingImport {
     origin: ImportKey,
     size: u64,
     /// The watcher that tells the result, or the outcome if it is already known.
-    put: Result<WatchReceiver, Outcome>,
+    put: Result<WatchReceiver, EntryOutcome>,
 }
 
 impl ImportPipeline {
     /// Stores one import as soon as there is room for it, unless it was already imported or the
     /// bridge stops.
-    async fn begin(&mut self, import: Import) {
-        let Import {
+    async fn begin(&mut self, import: DeadLetterImport) {
+        let DeadLetterImport {
             binding,
             mut stored,
             info,
@@ -129,14 +132,14 @@ impl ImportPipeline {
         while !self.has_room(&origin, size) {
             self.complete_oldest().await;
         }
-        stored.cause = Some(Cause {
+        stored.cause = Some(RedriveOrigin {
             id: stored.id,
             redrives: stored.redrives(),
         });
         stored.id = self.shared.new_id();
         let stored = Arc::new(stored);
         let mut put = self.put(&origin, &stored, &info).await;
-        while matches!(put, Err(Outcome::StoreFailed(_))) && !self.in_flight.is_empty() {
+        while matches!(put, Err(EntryOutcome::StoreFailed(_))) && !self.in_flight.is_empty() {
             // The store holds the failed puts until it works again, and this import has to wait
             // with them.
             self.complete_oldest().await;
@@ -160,7 +163,7 @@ impl ImportPipeline {
         origin: &ImportKey,
         stored: &Arc<StoredMessage>,
         info: &DeadLetterInfo,
-    ) -> Result<WatchReceiver, Outcome> {
+    ) -> Result<WatchReceiver, EntryOutcome> {
         let shared = &self.shared;
         if let Some(made) = self.imports.get(origin) {
             // A deleted dead letter may be imported again. A redriven one still exists as a
@@ -168,22 +171,22 @@ impl ImportPipeline {
             let is_deleted = matches!(shared.dead_letter(made).await, Ok(None))
                 && !shared.moves().contains(made);
             if !is_deleted {
-                return Err(Outcome::AlreadyImported(made.clone()));
+                return Err(EntryOutcome::AlreadyImported(made.clone()));
             }
         }
         let binding = shared.topology.binding(&origin.0);
-        let binding = binding.ok_or(Outcome::BindingNotFound)?;
+        let binding = binding.ok_or(EntryOutcome::BindingNotFound)?;
         if shared.stopping.is_cancelled() {
-            return Err(Outcome::Stopping);
+            return Err(EntryOutcome::Stopping);
         }
         let share = self.permits.clone().try_acquire_owned();
-        let (mut tokens, _) = tokens(share.map_err(|_| Outcome::StoreFailed(None))?, 1);
-        let token = tokens.pop().ok_or(Outcome::StoreFailed(None))?;
+        let (mut tokens, _) = tokens(share.map_err(|_| EntryOutcome::StoreFailed(None))?, 1);
+        let token = tokens.pop().ok_or(EntryOutcome::StoreFailed(None))?;
         let watched = binding.watch(stored.id);
         match binding.import(stored, token, info.clone()) {
             Ok(()) => Ok(watched),
-            Err(InjectError::Full) => Err(Outcome::DeadLettersFull),
-            Err(InjectError::StoreFails) => Err(Outcome::StoreFailed(None)),
+            Err(InjectError::Full) => Err(EntryOutcome::DeadLettersFull),
+            Err(InjectError::StoreFails) => Err(EntryOutcome::StoreFailed(None)),
         }
     }
 
@@ -203,12 +206,12 @@ impl ImportPipeline {
                         let binding = origin.0.clone();
                         let made = EntryId { binding, seq };
                         self.imports.insert(origin, made.clone());
-                        Outcome::Imported(made)
+                        EntryOutcome::Imported(made)
                     }
-                    Ok(_) => Outcome::StoreFailed(None),
-                    Err(_) => Outcome::Unanswered,
+                    Ok(_) => EntryOutcome::StoreFailed(None),
+                    Err(_) => EntryOutcome::Unanswered,
                 },
-                () = self.shared.given_up.cancelled() => Outcome::Unanswered,
+                () = self.shared.given_up.cancelled() => EntryOutcome::Unanswered,
             },
         };
         self.outcomes.push(outcome);

@@ -63,7 +63,7 @@ impl Control {
     ///
     /// - [`ControlError::NoSuchRoute`] or [`ControlError::NoSuchBinding`] if the configuration does
     ///   not have the target.
-    /// - [`ControlError::NotTaken`] if the route does not match the topic.
+    /// - [`ControlError::TopicNotMatched`] if the route does not match the topic.
     /// - [`ControlError::TopicInvalid`] if no binding can map the topic to a valid one.
     /// - [`ControlError::QueueFull`] or [`ControlError::StoreFails`] if the message cannot be
     ///   queued.
@@ -176,10 +176,10 @@ impl ControlShared {
         let spec = spec.ok_or(ControlError::NoSuchRoute)?;
         let names: Vec<&Name> = match target {
             InjectTarget::Binding(name) => vec![name],
-            InjectTarget::Pipeline if spec.takes(&message.topic) => {
+            InjectTarget::Pipeline if spec.matches(&message.topic) => {
                 spec.bindings.iter().map(|binding| &binding.name).collect()
             }
-            InjectTarget::Pipeline => return Err(ControlError::NotTaken),
+            InjectTarget::Pipeline => return Err(ControlError::TopicNotMatched),
         };
         let bindings = names.into_iter().map(|name| {
             let binding = served

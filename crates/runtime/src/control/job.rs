@@ -27,7 +27,7 @@ use bridge_core::{BindingKey, MessageId, Timestamp};
 use tokio_util::sync::CancellationToken;
 
 use self::worker::JobWorker;
-use super::{Control, ControlError, ControlShared, DeadLetterFilter, EntryResult, Outcome};
+use super::{Control, ControlError, ControlShared, DeadLetterFilter, EntryOutcome, EntryResult};
 
 /// How many jobs may run at a time, and how many are remembered.
 const MAX_RUNNING: usize = 4;
@@ -83,10 +83,10 @@ impl JobState {
 /// Receives reports about jobs. `()` ignores them.
 pub trait JobObserver: fmt::Debug + Send + Sync + 'static {
     /// The results of these entries.
-    fn came(&self, _job: JobId, _results: &[EntryResult]) {}
+    fn on_results(&self, _job: JobId, _results: &[EntryResult]) {}
     /// The job has ended in the state that `job` contains. This is called once for each job that
     /// began.
-    fn ended(&self, _job: &Job) {}
+    fn ended(&self, _job: &JobStatus) {}
 }
 
 impl JobObserver for () {}
@@ -94,16 +94,16 @@ impl JobObserver for () {}
 /// A binding at which a job is held up.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct JobStall {
-    /// The reason: [`Outcome::QueueFull`] if the job may not add more to the queue, or
-    /// [`Outcome::StoreFailed`] if the store fails for a reason that may pass.
-    pub by: Outcome,
+    /// The reason: [`EntryOutcome::QueueFull`] if the job may not add more to the queue, or
+    /// [`EntryOutcome::StoreFailed`] if the store fails for a reason that may pass.
+    pub by: EntryOutcome,
     /// When something last moved there, or when the hold-up began.
     pub since: Timestamp,
 }
 
 /// A job and its progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Job {
+pub struct JobStatus {
     /// The id of the job.
     pub id: JobId,
     /// What it does.
@@ -133,7 +133,7 @@ pub struct Job {
 }
 
 /// The remembered jobs, the newest last, each with the token that cancels it.
-pub(super) type JobTable = VecDeque<(Job, CancellationToken)>;
+pub(super) type JobTable = VecDeque<(JobStatus, CancellationToken)>;
 
 impl ControlShared {
     fn jobs(&self) -> MutexGuard<'_, JobTable> {
@@ -141,7 +141,7 @@ impl ControlShared {
     }
 
     /// Changes a running job. A running job is always remembered.
-    fn change_job(&self, id: JobId, change: impl FnOnce(&mut Job)) {
+    fn change_job(&self, id: JobId, change: impl FnOnce(&mut JobStatus)) {
         let mut jobs = self.jobs();
         let job = jobs.iter_mut().find(|(job, _)| job.id == id);
         if let Some((job, _)) = job {
@@ -157,7 +157,11 @@ impl Control {
     ///
     /// Returns [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`] if
     /// the bridge is stopping.
-    pub fn start_job(&self, kind: JobKind, filter: DeadLetterFilter) -> Result<Job, ControlError> {
+    pub fn start_job(
+        &self,
+        kind: JobKind,
+        filter: DeadLetterFilter,
+    ) -> Result<JobStatus, ControlError> {
         self.start_observed_job(kind, filter, Arc::new(()))
     }
 
@@ -171,10 +175,10 @@ impl Control {
         kind: JobKind,
         filter: DeadLetterFilter,
         observer: Arc<dyn JobObserver>,
-    ) -> Result<Job, ControlError> {
+    ) -> Result<JobStatus, ControlError> {
         let shared = self.running()?;
         let usage = |key| shared.store.usage(&key).dead_letters.entries;
-        let job = Job {
+        let job = JobStatus {
             id: shared.new_id(),
             kind,
             among: shared.bindings(&filter).into_iter().map(usage).sum(),
@@ -190,7 +194,7 @@ impl Control {
         };
         let cancelled = shared.stopping.child_token();
         let mut jobs = shared.jobs();
-        let is_running = |(job, _): &(Job, _)| job.state == JobState::Running;
+        let is_running = |(job, _): &(JobStatus, _)| job.state == JobState::Running;
         if jobs.iter().filter(|job| is_running(job)).count() >= MAX_RUNNING {
             return Err(ControlError::Busy);
         }
@@ -229,7 +233,7 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping.
-    pub fn jobs(&self) -> Result<Vec<Job>, ControlError> {
+    pub fn jobs(&self) -> Result<Vec<JobStatus>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();
         Ok(jobs.iter().rev().map(|(job, _)| job.clone()).collect())
@@ -240,7 +244,7 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping.
-    pub fn job(&self, id: JobId) -> Result<Option<Job>, ControlError> {
+    pub fn job(&self, id: JobId) -> Result<Option<JobStatus>, ControlError> {
         Ok(self.jobs()?.into_iter().find(|job| job.id == id))
     }
 
@@ -250,7 +254,7 @@ impl Control {
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping. An unknown `id` is not an
     /// error: the result is `None`.
-    pub fn cancel_job(&self, id: JobId) -> Result<Option<Job>, ControlError> {
+    pub fn cancel_job(&self, id: JobId) -> Result<Option<JobStatus>, ControlError> {
         let shared = self.running()?;
         let jobs = shared.jobs();
         let found = jobs.iter().find(|(job, _)| job.id == id);

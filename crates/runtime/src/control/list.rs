@@ -20,19 +20,19 @@ const MIN_SCANNED: usize = 256;
 /// while entries are added and removed. No entry is listed twice, and no entry that stays is
 /// omitted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cursor {
+pub struct ListCursor {
     seen: EntryId,
     /// How many entries of the previous pages match the filter.
     counted: u64,
 }
 
-impl fmt::Display for Cursor {
+impl fmt::Display for ListCursor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}~{}", self.seen, self.counted)
     }
 }
 
-impl FromStr for Cursor {
+impl FromStr for ListCursor {
     type Err = InvalidEntryId;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
@@ -49,7 +49,7 @@ impl FromStr for Cursor {
 
 /// How many dead letters match a filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Total {
+pub enum MatchCount {
     /// The exact number.
     Exact(u64),
     /// The number of matches that were found before the time for the page was over. Topics and
@@ -57,7 +57,7 @@ pub enum Total {
     AtLeast(u64),
 }
 
-impl Total {
+impl MatchCount {
     /// The number.
     pub const fn count(self) -> u64 {
         let (Self::Exact(count) | Self::AtLeast(count)) = self;
@@ -73,14 +73,14 @@ impl Total {
 /// One page of a list, the newest entries first. The order is that in which the store received the
 /// messages. Entries of the same message are sorted by the names of their bindings.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Page {
+pub struct ListPage {
     /// The entries that match the filter. A page can be short or empty if its time was over.
     /// Entries in `unreadable` count for the length of the page.
     pub entries: Vec<DeadLetterSummary>,
     /// Where the next page begins; `None` at the end.
-    pub next: Option<Cursor>,
+    pub next: Option<ListCursor>,
     /// How many entries match the filter in all.
-    pub total: Total,
+    pub total: MatchCount,
     /// Entries of this page that cannot be read. The known part of them matches the filter. They
     /// can be deleted.
     pub unreadable: Vec<EntryId>,
@@ -92,17 +92,17 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
-    /// the store cannot be read. Single unreadable entries are listed in [`Page::unreadable`].
+    /// the store cannot be read. Single unreadable entries are listed in [`ListPage::unreadable`].
     pub async fn list(
         &self,
         filter: &DeadLetterFilter,
         limit: usize,
-        cursor: Option<&Cursor>,
-    ) -> Result<Page, ControlError> {
+        cursor: Option<&ListCursor>,
+    ) -> Result<ListPage, ControlError> {
         let shared = self.running()?;
         let (began, limit) = (Instant::now(), limit.max(1));
         let bindings = shared.bindings(filter);
-        let known = if filter.looks_at_messages() {
+        let known = if filter.reads_messages() {
             None
         } else {
             Some(shared.count(&bindings, filter).await?)
@@ -135,7 +135,7 @@ impl Control {
                 continue;
             }
             let seen = found.id.clone();
-            next = Some(Cursor { seen, counted });
+            next = Some(ListCursor { seen, counted });
             match found.letter {
                 Ok(Some(letter)) => {
                     let binding = shared.topology.binding(&letter.id.binding);
@@ -146,13 +146,13 @@ impl Control {
                 Err(_) => unreadable.push(found.id),
             }
         };
-        Ok(Page {
+        Ok(ListPage {
             entries,
             next: next.filter(|_| more || !at_end),
             total: match known {
-                Some(count) => Total::Exact(count),
-                None if at_end => Total::Exact(counted),
-                None => Total::AtLeast(counted),
+                Some(count) => MatchCount::Exact(count),
+                None if at_end => MatchCount::Exact(counted),
+                None => MatchCount::AtLeast(counted),
             },
             unreadable,
         })
@@ -171,24 +171,24 @@ impl Control {
         &self,
         filter: &DeadLetterFilter,
         within: Duration,
-    ) -> Result<Total, ControlError> {
+    ) -> Result<MatchCount, ControlError> {
         let shared = self.running()?;
         let bindings = shared.bindings(filter);
-        if !filter.looks_at_messages() {
-            return Ok(Total::Exact(shared.count(&bindings, filter).await?));
+        if !filter.reads_messages() {
+            return Ok(MatchCount::Exact(shared.count(&bindings, filter).await?));
         }
         let began = Instant::now();
         let mut counted = 0;
         let Ok(_turn) = timeout(within, shared.counting.lock()).await else {
-            return Ok(Total::AtLeast(counted));
+            return Ok(MatchCount::AtLeast(counted));
         };
         let mut scan = DeadLetterScan::new(ReadOrder::OldestFirst, bindings, filter.clone());
         while let Some(found) = scan.next(&*shared.store).await? {
             if began.elapsed() >= within {
-                return Ok(Total::AtLeast(counted));
+                return Ok(MatchCount::AtLeast(counted));
             }
             counted += u64::from(matches!(found.letter, Ok(Some(_))));
         }
-        Ok(Total::Exact(counted))
+        Ok(MatchCount::Exact(counted))
     }
 }

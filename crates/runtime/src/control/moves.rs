@@ -9,11 +9,11 @@ use std::collections::BTreeMap;
 use std::future::ready;
 use std::sync::{Arc, MutexGuard, PoisonError};
 
-use bridge_core::{BoxFuture, MessageId, Move, Moved, Pending, StoredMessage, Timestamp};
+use bridge_core::{BoxFuture, MessageId, Move, MoveResult, StoreFuture, StoredMessage, Timestamp};
 use futures_util::future::{self, FutureExt, join_all};
 
 use super::recent::RecentMap;
-use super::{ControlShared, EntryId, Outcome};
+use super::{ControlShared, EntryId, EntryOutcome};
 use crate::binding::RunningBinding;
 
 /// What to do with a dead letter.
@@ -56,7 +56,7 @@ impl MessageFacts {
 #[derive(Debug, Default)]
 pub(super) struct MoveTracker {
     /// Moves that the store has not answered yet.
-    in_flight: BTreeMap<EntryId, future::Shared<BoxFuture<'static, Outcome>>>,
+    in_flight: BTreeMap<EntryId, future::Shared<BoxFuture<'static, EntryOutcome>>>,
     /// The latest redrives, with the new ids of the messages.
     redriven: RecentMap<EntryId, MessageId>,
 }
@@ -79,13 +79,13 @@ impl ControlShared {
         self: &Arc<Self>,
         letter: &EntryId,
         change: DeadLetterAction,
-    ) -> BoxFuture<'static, Outcome> {
+    ) -> BoxFuture<'static, EntryOutcome> {
         loop {
             let in_flight: Vec<_> = {
                 let mut moves = self.moves();
                 match self.request_move(&mut moves, letter, change) {
                     Ok(outcome) => return outcome,
-                    Err(Outcome::QueueFull) => {}
+                    Err(EntryOutcome::QueueFull) => {}
                     Err(outcome) => return ready(outcome).boxed(),
                 }
                 let here = |other: &EntryId| other.binding == letter.binding;
@@ -93,7 +93,7 @@ impl ControlShared {
                 in_flight.map(|(_, outcome)| outcome.clone()).collect()
             };
             if in_flight.is_empty() {
-                return ready(Outcome::QueueFull).boxed();
+                return ready(EntryOutcome::QueueFull).boxed();
             }
             // A finished redrive counts twice until its task has ended: once in the queue, and once
             // as reserved room. So wait for the running moves, and then try again.
@@ -107,40 +107,40 @@ impl ControlShared {
         moves: &mut MoveTracker,
         letter: &EntryId,
         change: DeadLetterAction,
-    ) -> Result<BoxFuture<'static, Outcome>, Outcome> {
+    ) -> Result<BoxFuture<'static, EntryOutcome>, EntryOutcome> {
         if let Some(message_id) = moves.redriven.get(letter).copied() {
-            return Err(Outcome::AlreadyRedriven { message_id });
+            return Err(EntryOutcome::AlreadyRedriven { message_id });
         }
         if let Some(first) = moves.in_flight.get(letter) {
             let (shared, first, letter) = (self.clone(), first.clone(), letter.clone());
             return Ok(async move {
                 match first.await {
-                    Outcome::Deleted => Outcome::NotFound,
-                    Outcome::Unanswered => Outcome::Unanswered,
+                    EntryOutcome::Deleted => EntryOutcome::NotFound,
+                    EntryOutcome::Unanswered => EntryOutcome::Unanswered,
                     _ => shared.begin_move(&letter, change).await.await,
                 }
             }
             .boxed());
         }
         if self.stopping.is_cancelled() {
-            return Err(Outcome::Stopping);
+            return Err(EntryOutcome::Stopping);
         }
         let served = self.topology.binding(&letter.binding);
         let EntryId { binding, seq } = letter.clone();
         let wanted = match change {
             DeadLetterAction::Redrive { facts, .. } | DeadLetterAction::DryRun { facts } => {
-                let facts = facts.ok_or(Outcome::NotFound)?;
-                let served = served.as_ref().ok_or(Outcome::BindingNotFound)?;
+                let facts = facts.ok_or(EntryOutcome::NotFound)?;
+                let served = served.as_ref().ok_or(EntryOutcome::BindingNotFound)?;
                 // In the queue, `on_expired` could drop the message, and nothing would be left.
                 if served.lane().has_expired(facts.received, facts.expiry) {
-                    return Err(Outcome::Expired);
+                    return Err(EntryOutcome::Expired);
                 }
                 if !served.reserve(facts.size) {
-                    return Err(Outcome::QueueFull);
+                    return Err(EntryOutcome::QueueFull);
                 }
                 let DeadLetterAction::Redrive { message_id: id, .. } = change else {
                     served.redriven(facts.size, None);
-                    return Err(Outcome::WouldMove);
+                    return Err(EntryOutcome::WouldMove);
                 };
                 Move::Redrive { binding, seq, id }
             }
@@ -151,7 +151,7 @@ impl ControlShared {
             .clone()
             .finish_move(letter.clone(), change, served, answer);
         let outcome = self.tasks.spawn(concluded);
-        let outcome = outcome.map(|outcome| outcome.unwrap_or(Outcome::Unanswered));
+        let outcome = outcome.map(|outcome| outcome.unwrap_or(EntryOutcome::Unanswered));
         let outcome = outcome.boxed().shared();
         moves.in_flight.insert(letter.clone(), outcome.clone());
         Ok(outcome.boxed())
@@ -164,18 +164,18 @@ impl ControlShared {
         letter: EntryId,
         change: DeadLetterAction,
         binding: Option<Arc<RunningBinding>>,
-        answer: Pending<Moved>,
-    ) -> Outcome {
+        answer: StoreFuture<MoveResult>,
+    ) -> EntryOutcome {
         let answer = tokio::select! {
             biased;
             answer = answer => answer,
             // The move stays in the list, so that another call for the same entry gets the same
             // outcome.
-            () = self.given_up.cancelled() => return Outcome::Unanswered,
+            () = self.given_up.cancelled() => return EntryOutcome::Unanswered,
         };
         if let (DeadLetterAction::Redrive { facts, .. }, Some(binding)) = (change, &binding) {
             let moved = match answer {
-                Ok(Moved::Done { seq }) => Some(seq),
+                Ok(MoveResult::Done { seq }) => Some(seq),
                 _ => None,
             };
             binding.redriven(facts.unwrap_or_default().size, moved);
@@ -183,8 +183,8 @@ impl ControlShared {
         let mut moves = self.moves();
         moves.in_flight.remove(&letter);
         match (answer, change) {
-            (Ok(Moved::Done { seq }), DeadLetterAction::Redrive { message_id, .. }) => {
-                let outcome = Outcome::Moved {
+            (Ok(MoveResult::Done { seq }), DeadLetterAction::Redrive { message_id, .. }) => {
+                let outcome = EntryOutcome::Moved {
                     message_id,
                     seq,
                     verdict: None,
@@ -194,15 +194,15 @@ impl ControlShared {
                 moves.redriven.insert(letter, message_id);
                 outcome
             }
-            (Ok(Moved::Done { .. }), _) => {
+            (Ok(MoveResult::Done { .. }), _) => {
                 self.metrics.dead_letter_deleted(&letter.binding);
                 if let Some(binding) = binding {
                     // There may be room now for a message that the binding holds.
                     binding.wake.notify_one();
                 }
-                Outcome::Deleted
+                EntryOutcome::Deleted
             }
-            (Ok(Moved::NotThere), _) => Outcome::NotFound,
+            (Ok(MoveResult::NotFound), _) => EntryOutcome::NotFound,
             (Err(failure), _) => failure.into(),
         }
     }

@@ -5,8 +5,8 @@ use std::future::{pending, ready};
 use std::sync::Arc;
 
 use bridge_core::{
-    Admitted, Backoff, BindingKey, BoxFuture, Clock, Link, NotAdmitted, Outgoing, Sink, Store,
-    StoreError,
+    AdmissionError, AnswerFuture, Backoff, BindingKey, BoxFuture, Clock, LinkState, Outgoing, Sink,
+    Store, StoreError,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -27,7 +27,7 @@ use crate::{Control, RouteSpec, worker};
 /// redriven and deleted by the same code and within the same bounds as in a running bridge.
 /// Redriven messages wait in the queue until the bridge runs.
 #[derive(Debug)]
-pub struct AtRest {
+pub struct OfflineRuntime {
     shared: Arc<ControlShared>,
     /// They process the answers of the store, and have no connection.
     workers: JoinSet<()>,
@@ -40,15 +40,15 @@ pub struct AtRest {
 struct DisconnectedSink;
 
 impl Sink for DisconnectedSink {
-    fn publish(&self, _: Outgoing) -> BoxFuture<'_, Result<Admitted, NotAdmitted>> {
-        Box::pin(ready(Err(NotAdmitted::LinkDown)))
+    fn publish(&self, _: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
+        Box::pin(ready(Err(AdmissionError::LinkDown)))
     }
 
-    fn link(&self) -> Link {
-        Link::Down
+    fn link(&self) -> LinkState {
+        LinkState::Down
     }
 
-    fn changed(&self, _: Link) -> BoxFuture<'_, Link> {
+    fn changed(&self, _: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(pending())
     }
 
@@ -57,14 +57,14 @@ impl Sink for DisconnectedSink {
     }
 }
 
-impl AtRest {
+impl OfflineRuntime {
     /// Opens a store that nobody else uses. Searches read the trail `found_in`.
     ///
     /// # Errors
     ///
     /// Fails only if the metrics cannot be registered. They get a registry of their own, so this
     /// would be a bug.
-    pub fn over(
+    pub fn open(
         routes: &[RouteSpec],
         store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,

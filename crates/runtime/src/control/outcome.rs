@@ -11,12 +11,12 @@ pub struct EntryResult {
     /// Which entry.
     pub id: EntryId,
     /// What became of it.
-    pub outcome: Outcome,
+    pub outcome: EntryOutcome,
 }
 
 /// The outcome of redriving, deleting or importing one entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Outcome {
+pub enum EntryOutcome {
     /// The message is back in the queue of its binding.
     Moved {
         /// The new id of the message.
@@ -91,7 +91,7 @@ pub enum RedriveVerdict {
     Queued,
 }
 
-impl Outcome {
+impl EntryOutcome {
     /// The name of the outcome in the API, the metrics and the audit log.
     pub const fn as_str(&self) -> &'static str {
         match self {
@@ -137,7 +137,7 @@ impl Outcome {
     }
 }
 
-impl From<StoreError> for Outcome {
+impl From<StoreError> for EntryOutcome {
     fn from(failure: StoreError) -> Self {
         match failure {
             StoreError::Closed => Self::Stopping,

@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 
-use bridge_core::{BindingKey, ReadFrom, ReadLimit, Seated, Seq, Store, StoreError};
+use bridge_core::{BindingKey, ReadFrom, ReadLimit, Seq, Store, StoreError, StoredEntry};
 use futures_util::future::join_all;
 
 use super::moves::MessageFacts;
@@ -40,7 +40,7 @@ impl ScannedEntry {
     pub(super) fn facts_if_matched(&self, filter: &DeadLetterFilter) -> Option<MessageFacts> {
         match &self.letter {
             Ok(letter) => Some(MessageFacts::of(&letter.as_ref()?.stored)),
-            Err(_) => (!filter.looks_at_messages()).then(MessageFacts::default),
+            Err(_) => (!filter.reads_messages()).then(MessageFacts::default),
         }
     }
 }
@@ -108,10 +108,10 @@ impl DeadLetterReader {
         let last = self.last;
         self.is_at_end = self.at.is_none_or(|at| last.is_some_and(|last| at >= last));
         page.retain(|entry| last.is_none_or(|last| entry.seq <= last));
-        let found = |entry: Seated| {
+        let found = |entry: StoredEntry| {
             let (binding, seq) = (self.binding.clone(), entry.seq);
             let letter = DeadLetter::of(&binding, entry);
-            let taken = |letter: &DeadLetter| filter.takes(&letter.stored, &letter.info);
+            let taken = |letter: &DeadLetter| filter.matches(&letter.stored, &letter.info);
             ScannedEntry {
                 id: EntryId { binding, seq },
                 letter: letter.map(|letter| Some(letter).filter(taken)),
@@ -126,7 +126,7 @@ impl DeadLetterReader {
         filter: &DeadLetterFilter,
         from: ReadFrom,
         entries: usize,
-    ) -> Result<Vec<Seated>, StoreError> {
+    ) -> Result<Vec<StoredEntry>, StoreError> {
         let bytes = MAX_PAGE_BYTES;
         let limit = ReadLimit { entries, bytes };
         let which = filter.given_up();

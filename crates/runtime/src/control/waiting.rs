@@ -3,10 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{ReadLimit, Reason, Seated, Seq, StoreError, StoredMessage, View};
+use bridge_core::{ReadLimit, Reason, Seq, StoreError, StoredEntry, StoredMessage, View};
 use tokio::time::Instant;
 
-use super::{Control, ControlError, ControlShared, EntryId, FoundMessage, Outcome, RedriveVerdict};
+use super::{
+    Control, ControlError, ControlShared, EntryId, EntryOutcome, FoundMessage, RedriveVerdict,
+};
 use crate::lane::WatchResult;
 
 /// How long to wait until the store has a dead letter.
@@ -66,7 +68,7 @@ impl Control {
             .sinks
             .get(&binding.config().spec.sink)
         {
-            sink.hurry();
+            sink.reconnect_now();
         }
         // If the message left before it was watched, the watcher is never told.
         let has_left = shared.entry(id).await?.is_none();
@@ -93,7 +95,7 @@ impl Control {
     /// - [`ControlError::Busy`] if other running calls have selected too many entries.
     /// - [`ControlError::Stopping`] if the bridge is stopping.
     /// - [`ControlError::Failed`] if the task of the call panics.
-    pub async fn give_up(&self, id: &EntryId) -> Result<Outcome, ControlError> {
+    pub async fn give_up(&self, id: &EntryId) -> Result<EntryOutcome, ControlError> {
         let shared = self.running()?;
         let binding = shared.topology.binding(&id.binding);
         let binding = binding.ok_or(ControlError::NoSuchBinding)?;
@@ -102,25 +104,27 @@ impl Control {
             .clone()
             .detached(1, async move {
                 let Some(entry) = shared.entry(&id).await? else {
-                    return Ok(Outcome::NotFound);
+                    return Ok(EntryOutcome::NotFound);
                 };
                 let stored = entry.message?;
                 let watched = binding.watch(stored.id);
                 {
                     let mut lane = binding.lane();
                     if !lane.takes_dead_letter(stored.message.size(), &binding.usage()) {
-                        return Ok(Outcome::DeadLettersFull);
+                        return Ok(EntryOutcome::DeadLettersFull);
                     }
                     if !lane.give_up_waiting(id.seq, &stored, entry.deferred.as_ref()) {
-                        return Ok(Outcome::BeingSent);
+                        return Ok(EntryOutcome::BeingSent);
                     }
                 }
                 binding.wake.notify_one();
                 Ok(match tokio::time::timeout(STORE_TIMEOUT, watched).await {
-                    Ok(Ok(WatchResult::Dead(_, Reason::GivenUpByOperator))) => Outcome::GivenUp,
+                    Ok(Ok(WatchResult::Dead(_, Reason::GivenUpByOperator))) => {
+                        EntryOutcome::GivenUp
+                    }
                     // The message was delivered or dropped at the same moment.
-                    Ok(_) => Outcome::NotFound,
-                    Err(_) => Outcome::Unanswered,
+                    Ok(_) => EntryOutcome::NotFound,
+                    Err(_) => EntryOutcome::Unanswered,
                 })
             })
             .await
@@ -129,7 +133,7 @@ impl Control {
 
 impl ControlShared {
     /// Reads an entry of the queue or of the deferred messages.
-    pub(super) async fn entry(&self, id: &EntryId) -> Result<Option<Seated>, StoreError> {
+    pub(super) async fn entry(&self, id: &EntryId) -> Result<Option<StoredEntry>, StoreError> {
         for view in [View::Queue, View::Deferred] {
             if let Some(entry) = self.entry_in(view, id).await? {
                 return Ok(Some(entry));
@@ -143,14 +147,14 @@ impl ControlShared {
         &self,
         view: View,
         id: &EntryId,
-    ) -> Result<Option<Seated>, StoreError> {
+    ) -> Result<Option<StoredEntry>, StoreError> {
         let before = id.seq.get().saturating_sub(1);
         let after = (before > 0).then(|| Seq::new(before));
         let page = self.store.read(&id.binding, view, after, ONE).await?;
         Ok(page.into_iter().find(|entry| entry.seq == id.seq))
     }
 
-    fn located(&self, id: &EntryId, entry: Seated, stored: &StoredMessage) -> FoundMessage {
+    fn located(&self, id: &EntryId, entry: StoredEntry, stored: &StoredMessage) -> FoundMessage {
         let sent_to = self.sent_to(&id.binding, stored);
         let obstacle = self.obstacle(&id.binding);
         let place = self.location_of(entry, id.clone(), sent_to.as_ref(), None, obstacle);

@@ -4,10 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Backoff, BindingKey, Seq, StoredMessage, Timestamp, Topic};
-use bridge_trail::{Digest, Outcome, Record, Trail, Way};
+use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 
 use crate::metrics::BindingMetrics;
-use crate::tap::{Passage, Passed, Taps};
+use crate::tap::{TapEventKind, TapRecord, Taps};
 use crate::{Annotate, BindingSpec, DeliveryMode};
 
 /// The first delay after a refusal for now. Most quotas are counted per second.
@@ -65,7 +65,7 @@ impl LaneConfig {
 
     /// The back-off after this many refusals for now in a row.
     pub(super) fn overload_delay(&self, refusals: u32) -> Duration {
-        let shorter = Backoff::try_new(FIRST_OVERLOAD_DELAY, self.backoff.longest());
+        let shorter = Backoff::try_new(FIRST_OVERLOAD_DELAY, self.backoff.max_delay());
         shorter
             .unwrap_or(self.backoff)
             .delay(refusals, (self.random)())
@@ -77,9 +77,9 @@ impl LaneConfig {
         stored: &Arc<StoredMessage>,
         at: Timestamp,
         (took, queued): (Duration, Option<Duration>),
-        event: Passage,
+        event: TapEventKind,
     ) {
-        self.taps.show(&Passed {
+        self.taps.show(&TapRecord {
             at,
             stored: stored.clone(),
             binding: self.key.clone(),
@@ -98,27 +98,27 @@ impl LaneConfig {
         &self,
         stored: &StoredMessage,
         sent_to: Option<Topic>,
-        (outcome, entry, ended): (Outcome, Option<Seq>, Timestamp),
+        (outcome, entry, ended): (MessageOutcome, Option<Seq>, Timestamp),
         took: Duration,
     ) {
         self.trail.record(&stored.message.payload, || {
-            let way = Way {
+            let message_path = MessagePath {
                 binding: self.key.clone(),
                 session: stored.session.clone(),
                 topic: stored.message.topic.clone(),
                 sent_to: sent_to.unwrap_or_else(|| self.key_of(stored)),
             };
-            Record {
+            TrailRecord {
                 id: stored.id,
                 cause: stored.cause.map(|cause| cause.id),
-                way,
+                message_path,
                 ended,
                 took,
                 outcome,
                 entry,
                 size: stored.message.payload.len() as u64,
                 // The writer of the trail computes the digest.
-                digest: Digest::default(),
+                digest: PayloadDigest::default(),
             }
         });
     }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeadLetterInfo, Path, Seq, StoredMessage, Timestamp, Topic};
+use bridge_core::{DeadLetterInfo, DeliveryPath, Seq, StoredMessage, Timestamp, Topic};
 
 use crate::poison::PoisonEvidence;
 use crate::settlement::SettlementToken;
@@ -56,7 +56,7 @@ pub(super) struct Offer {
     /// When, on the monotonic clock.
     pub(super) at: Duration,
     /// The path at that moment. A write during the offer does not change it (I04, I10).
-    pub(super) path: Path,
+    pub(super) path: DeliveryPath,
     pub(super) kind: OfferKind,
     /// The [round](super::window::SendWindow::round) of the window.
     pub(super) round: u32,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{Link, Reason, Topic};
+use bridge_core::{LinkState, Reason, Topic};
 
 use super::entry::SendOrder;
 
@@ -15,11 +15,11 @@ pub(super) type RecentRefusal = (Topic, Reason, Duration);
 /// The link of a lane.
 #[derive(Debug)]
 pub(super) struct LinkTracker {
-    link: Link,
+    link: LinkState,
     /// When the latest connection began, on the monotonic clock.
     up_since: Duration,
     /// The connection of the latest offer, and when it began.
-    offered_on: (Link, Duration),
+    offered_on: (LinkState, Duration),
     /// The latest refusal, if no message was accepted since.
     refusal: Option<RecentRefusal>,
     /// The latest accepted message.
@@ -37,15 +37,15 @@ pub(super) enum Reconnected {
 impl LinkTracker {
     pub(super) const fn new() -> Self {
         Self {
-            link: Link::Down,
+            link: LinkState::Down,
             up_since: Duration::ZERO,
-            offered_on: (Link::Down, Duration::ZERO),
+            offered_on: (LinkState::Down, Duration::ZERO),
             refusal: None,
             accepted: None,
         }
     }
 
-    pub(super) const fn get(&self) -> Link {
+    pub(super) const fn get(&self) -> LinkState {
         self.link
     }
 
@@ -81,19 +81,19 @@ impl LinkTracker {
     }
 
     /// The link has changed. Returns `None` unless there is a new connection.
-    pub(super) fn changed(&mut self, link: Link, now: Duration) -> Option<Reconnected> {
+    pub(super) fn changed(&mut self, link: LinkState, now: Duration) -> Option<Reconnected> {
         let before = std::mem::replace(&mut self.link, link);
         if before.is_up() {
             self.refusal
                 .take_if(|(.., at)| now.saturating_sub(*at) >= AFTER_A_REFUSAL);
         }
-        let Link::Up { after_refusal, .. } = link else {
+        let LinkState::Up { after_refusal, .. } = link else {
             return None;
         };
         self.up_since = now;
         let refusal = self.refusal.take();
         match before {
-            Link::Overloaded => None,
+            LinkState::Overloaded => None,
             _ if after_refusal => Some(Reconnected::AfterRefusal(refusal)),
             _ => Some(Reconnected::AfterOutage),
         }

@@ -5,7 +5,9 @@
 
 use std::time::Duration;
 
-use bridge_core::{Link, Message, Outgoing, Path, QoS, StoredMessage, Timestamp, Topic};
+use bridge_core::{
+    DeliveryPath, LinkState, Message, Outgoing, QoS, StoredMessage, Timestamp, Topic,
+};
 
 use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind};
@@ -215,7 +217,7 @@ impl Lane {
     }
 
     fn is_late(&self, message: &StoredMessage) -> bool {
-        self.time.age(message.id.given_at()) > BACKLOG_AGE
+        self.time.age(message.id.created_at()) > BACKLOG_AGE
     }
 
     /// Whether a message that arrives is sent before the queue. A retained one is not, because the
@@ -249,13 +251,14 @@ impl Lane {
 
     /// Converts a message for the destination. If that is impossible, the message ends.
     fn map(&mut self, handle: EntryHandle) -> Option<Outgoing> {
-        let (entry, Link::Up { limits, .. }) = (self.entries.get(handle)?, self.link.get()) else {
+        let (entry, LinkState::Up { limits, .. }) = (self.entries.get(handle)?, self.link.get())
+        else {
             return None;
         };
         let stored = &entry.message;
         // For a deferred message, its window decides how long it may wait.
         let mapped = if entry.origin != EntryOrigin::Deferred
-            && self.exceeds_max_age(stored.id.given_at())
+            && self.exceeds_max_age(stored.id.created_at())
         {
             Err(MappingError::Expired)
         } else {
@@ -393,7 +396,8 @@ impl Lane {
         {
             self.window.pace(rate, now);
         }
-        if let (Some(annotate), Link::Up { limits, .. }) = (self.config.annotate, self.link.get())
+        if let (Some(annotate), LinkState::Up { limits, .. }) =
+            (self.config.annotate, self.link.get())
             && limits
                 .maximum_packet_size
                 .is_none_or(|most| message.size() + ANNOTATION_HEADROOM <= most.into())
@@ -406,7 +410,9 @@ impl Lane {
         }
         let offer = Offer {
             at: now,
-            path: entry.seq().map_or(Path::Live, |_| Path::Replay),
+            path: entry
+                .seq()
+                .map_or(DeliveryPath::Live, |_| DeliveryPath::Replay),
             was_parked: scheduled.is_some(),
             kind: scheduled.map_or(OfferKind::Pipelined, |next| next.kind),
             round: self.window.round(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, DeferInfo, MessageId, Reason, Seq, StoredMessage, Timestamp, Topic, Usage,
+    DeadLetterInfo, DeferInfo, MessageId, Reason, Seq, StoreUsage, StoredMessage, Timestamp, Topic,
 };
 
 use super::entries::{EntryGroup, EntryHandle};
@@ -118,7 +118,7 @@ impl Lane {
 
     /// Whether there is room for one more dead letter of `size` bytes, including the dead letters
     /// that the store does not have yet.
-    pub(crate) fn takes_dead_letter(&self, size: u64, usage: &Usage) -> bool {
+    pub(crate) fn takes_dead_letter(&self, size: u64, usage: &StoreUsage) -> bool {
         let mut kept = usage.dead_letters;
         kept += self.entries.quantity(EntryGroup::GivenUp);
         kept += self.entries.quantity(EntryGroup::DeadLetterMove);

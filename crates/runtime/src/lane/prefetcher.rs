@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Quantity, ReadLimit, Seated, Seq, StoredMessage, Topic, Usage, View};
+use bridge_core::{Quantity, ReadLimit, Seq, StoreUsage, StoredEntry, StoredMessage, Topic, View};
 
 /// How much of the queue is kept in memory ahead of the offers, and how much is read at once.
 pub(super) const READ_AHEAD: ReadLimit = ReadLimit {
@@ -79,7 +79,7 @@ pub(super) const fn is_below(quantity: Quantity, limit: ReadLimit) -> bool {
 }
 
 impl Prefetcher {
-    pub(super) fn new(usage: &Usage) -> Self {
+    pub(super) fn new(usage: &StoreUsage) -> Self {
         let cursor = |stored: Quantity| ReadCursor {
             read_to: None,
             unread: if stored.entries > 0 {
@@ -175,7 +175,7 @@ impl Prefetcher {
     }
 
     /// Ends the read, and removes the entries from `page` that have left meanwhile.
-    pub(super) fn finish(&mut self, page: &mut Vec<Seated>) -> Option<ReadPurpose> {
+    pub(super) fn finish(&mut self, page: &mut Vec<StoredEntry>) -> Option<ReadPurpose> {
         let running = self.running.take()?;
         let last = page.last().map(|entry| entry.seq);
         page.retain(|entry| !running.removed.contains(&entry.seq));
@@ -184,7 +184,7 @@ impl Prefetcher {
             ReadPurpose::Queue if last.is_none() && running.grown => {}
             ReadPurpose::Queue => self.queue.advance(last),
             ReadPurpose::Parked(..) => {
-                let readable = |entry: &Seated| Some((entry.seq, entry.message.clone().ok()?));
+                let readable = |entry: &StoredEntry| Some((entry.seq, entry.message.clone().ok()?));
                 self.cache = page.iter().filter_map(readable).collect();
             }
         }

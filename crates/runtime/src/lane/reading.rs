@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeferInfo, Reason, Seated, Seq, StoreError, StoredMessage, Topic, View};
+use bridge_core::{DeferInfo, Reason, Seq, StoreError, StoredEntry, StoredMessage, Topic, View};
 
 use super::deferrals::Deferral;
 use super::entries::{EntryGroup, EntryHandle};
@@ -51,7 +51,7 @@ impl Lane {
     }
 
     /// Processes the result of an [`LaneEffect::Read`].
-    pub(crate) fn read(&mut self, result: Result<Vec<Seated>, StoreError>) {
+    pub(crate) fn read(&mut self, result: Result<Vec<StoredEntry>, StoreError>) {
         let mut page = match result {
             Ok(page) => page,
             Err(failure) => {
@@ -75,7 +75,7 @@ impl Lane {
             }
             page.retain(|entry| entry.seq == seq && entry.message.is_err());
         }
-        for Seated {
+        for StoredEntry {
             seq,
             message,
             deferred,
@@ -104,7 +104,7 @@ impl Lane {
     fn stored_entry(&self, seq: Seq, message: Arc<StoredMessage>) -> LaneEntry {
         let since = self
             .now()
-            .saturating_sub(self.time.age(message.id.given_at()));
+            .saturating_sub(self.time.age(message.id.created_at()));
         LaneEntry {
             since,
             ..self.new_entry(message, StorageState::Stored(seq))

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeadLetterInfo, Reason, Seq, StoreError, StoredMessage, Timestamp, Usage};
-use bridge_trail::{DropPolicy, Outcome};
+use bridge_core::{DeadLetterInfo, Reason, Seq, StoreError, StoreUsage, StoredMessage, Timestamp};
+use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::{debug, error, info, warn};
 
 use super::config::LaneConfig;
@@ -12,7 +12,7 @@ use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::watch::{WatchResult, Watchers};
 use crate::ages::AgeTracker;
 use crate::refusal_log::RefusalLog;
-use crate::tap::Passage;
+use crate::tap::TapEventKind;
 
 /// What a binding currently does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -113,13 +113,18 @@ impl Reporter {
         if entry.origin == EntryOrigin::Source {
             self.config.metrics.queued.inc();
         }
-        self.show(entry, Passage::Queued, time);
+        self.show(entry, TapEventKind::Queued, time);
     }
 
-    pub(super) fn delivered(&mut self, entry: &LaneEntry, outcome: Outcome, time: &AgeTracker) {
+    pub(super) fn delivered(
+        &mut self,
+        entry: &LaneEntry,
+        outcome: MessageOutcome,
+        time: &AgeTracker,
+    ) {
         let metrics = &self.config.metrics;
         metrics.delivered(
-            time.age(entry.message.id.given_at()),
+            time.age(entry.message.id.created_at()),
             durations(entry, time).1,
         );
         match entry.origin {
@@ -153,7 +158,7 @@ impl Reporter {
         }
         self.record(
             entry,
-            (Outcome::Dropped(policy), None, time.now().wall),
+            (MessageOutcome::Dropped(policy), None, time.now().wall),
             time,
         );
         self.watchers
@@ -219,12 +224,12 @@ impl Reporter {
     ) {
         self.config.metrics.deferred.inc();
         if self.config.taps.are_open() {
-            let age = time.age(message.id.given_at());
+            let age = time.age(message.id.created_at());
             self.config.show(
                 message,
                 time.now().wall,
                 (age, Some(age)),
-                Passage::Deferred(reason),
+                TapEventKind::Deferred(reason),
             );
         }
         self.watchers.deferred(message.id);
@@ -265,7 +270,7 @@ impl Reporter {
         self.record(
             entry,
             (
-                Outcome::DeadLetter(info.reason),
+                MessageOutcome::DeadLetter(info.reason),
                 Some(seq),
                 info.last_refusal,
             ),
@@ -275,14 +280,19 @@ impl Reporter {
             .notify(entry.message.id, WatchResult::Dead(seq, info.reason));
     }
 
-    fn record(&self, entry: &LaneEntry, end: (Outcome, Option<Seq>, Timestamp), time: &AgeTracker) {
-        self.show(entry, Passage::Ended(end.0), time);
+    fn record(
+        &self,
+        entry: &LaneEntry,
+        end: (MessageOutcome, Option<Seq>, Timestamp),
+        time: &AgeTracker,
+    ) {
+        self.show(entry, TapEventKind::Ended(end.0), time);
         let (took, _) = durations(entry, time);
         self.config
             .record(&entry.message, Some(entry.key().clone()), end, took);
     }
 
-    fn show(&self, entry: &LaneEntry, event: Passage, time: &AgeTracker) {
+    fn show(&self, entry: &LaneEntry, event: TapEventKind, time: &AgeTracker) {
         if self.config.taps.are_open() {
             self.config.show(
                 &entry.message,
@@ -385,7 +395,7 @@ impl Reporter {
         }
     }
 
-    pub(super) fn phase(&mut self, phase: LanePhase, usage: &dyn Fn() -> Usage) {
+    pub(super) fn phase(&mut self, phase: LanePhase, usage: &dyn Fn() -> StoreUsage) {
         if std::mem::replace(&mut self.phase, phase) == phase {
             return;
         }
@@ -424,7 +434,7 @@ pub(super) fn durations(entry: &LaneEntry, time: &AgeTracker) -> (Duration, Opti
         return (now.saturating_sub(entry.since), None);
     }
     // The message may have arrived before this process started.
-    let age = time.age(entry.message.id.given_at());
+    let age = time.age(entry.message.id.created_at());
     let in_flight = entry
         .offer()
         .map_or(Duration::ZERO, |offer| now.saturating_sub(offer.at));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Link, Timestamp};
+use bridge_core::{LinkState, Timestamp};
 
 use super::entries::EntryGroup;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
@@ -28,9 +28,9 @@ pub(crate) struct LaneStatus {
     /// sent.
     pub(crate) open: u64,
     /// Messages that were given up, but cannot be stored as dead letters yet.
-    pub(crate) unburied: u64,
+    pub(crate) held_dead_letters: u64,
     /// When the first of them was given up.
-    pub(crate) unburied_since: Option<Timestamp>,
+    pub(crate) held_dead_letters_since: Option<Timestamp>,
     /// Messages that have failed without a verdict.
     pub(crate) counted: u64,
     /// Since when an operator has paused the binding.
@@ -41,10 +41,10 @@ impl Lane {
     pub(crate) fn phase(&self) -> LanePhase {
         let halted = match self.link.get() {
             _ if self.lifecycle.paused().is_some() => LanePhase::Paused,
-            Link::Overloaded => LanePhase::Overloaded,
-            Link::Down => LanePhase::LinkDown,
-            Link::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
-            Link::Up { .. } => {
+            LinkState::Overloaded => LanePhase::Overloaded,
+            LinkState::Down => LanePhase::LinkDown,
+            LinkState::Up { .. } if self.head.is_blocked(self.now()) => LanePhase::Blocked,
+            LinkState::Up { .. } => {
                 let replays = self.config.mode == DeliveryMode::Outbox
                     || self.has_queue()
                     || self.is_slow()
@@ -82,15 +82,15 @@ impl Lane {
         let is_held = |since: &Timestamp| {
             cannot_write || self.time.now().wall.since(*since) > STORE_HANG_TIMEOUT
         };
-        let unburied = entries.clone().filter_map(given_up).filter(is_held);
+        let held_dead_letters = entries.clone().filter_map(given_up).filter(is_held);
         LaneStatus {
             phase: self.phase(),
             head_failed: self.head.has_failed() || !self.link.get().is_up(),
             held: self.head.held().cloned(),
             open: count(|entry| entry.seq().is_none() || !entry.is_unsent())
                 + self.deferrals.pending(),
-            unburied: unburied.clone().count() as u64,
-            unburied_since: unburied.min(),
+            held_dead_letters: held_dead_letters.clone().count() as u64,
+            held_dead_letters_since: held_dead_letters.min(),
             counted: count(|entry| entry.failures.is_some() && entry.deferred_seq().is_none())
                 + self.deferrals.failed() as u64,
             paused: self.lifecycle.paused(),
@@ -104,7 +104,7 @@ impl Lane {
         oldest.into_iter().flatten().any(|(_, entry)| {
             entry.seq().is_some()
                 && entry.origin != EntryOrigin::Deferred
-                && self.time.age(entry.message.id.given_at()) > SLOW_AFTER
+                && self.time.age(entry.message.id.created_at()) > SLOW_AFTER
         })
     }
 

@@ -171,7 +171,7 @@ impl Lane {
             let is_expired = |lane: &Self, handle| {
                 lane.entries
                     .get(handle)
-                    .is_some_and(|entry| lane.exceeds_max_age(entry.message.id.given_at()))
+                    .is_some_and(|entry| lane.exceeds_max_age(entry.message.id.created_at()))
             };
             match self.load_oldest_waiting() {
                 Err(purpose) => {

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledge, Acknowledgement, Answer, Backoff, BindingKey, Limits, Message, MessageId, Name,
-    NotAdmitted, QoS, Quantity, Reason, ReasonCode, StoreError, Timestamp, Topic, TopicTemplate,
-    Unanswered,
+    AckPacket, Acknowledge, AdmissionError, Answer, Backoff, BindingKey, ConnectionLimits, Message,
+    MessageId, Name, QoS, Quantity, Reason, ReasonCode, StoreError, Timestamp, Topic,
+    TopicTemplate, Unanswered,
 };
 use bridge_trail::Trail;
 use prometheus::Registry;
@@ -27,10 +27,10 @@ use crate::{
     OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, settlement,
 };
 
-const UP: Link = Link::Up {
+const UP: LinkState = LinkState::Up {
     epoch: 1,
     after_refusal: false,
-    limits: Limits {
+    limits: ConnectionLimits {
         window: 100,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,
@@ -89,7 +89,7 @@ struct LaneHarness {
     heard: Heard,
     queue: u64,
     /// Returns the queue entry with this number.
-    entry: fn(u64) -> bridge_core::Seated,
+    entry: fn(u64) -> bridge_core::StoredEntry,
 }
 
 impl LaneHarness {
@@ -192,7 +192,9 @@ impl LaneHarness {
         let delivery = match entry.delivery {
             DeliveryState::Waiting => "waiting",
             DeliveryState::Parked => "parked",
-            DeliveryState::InFlight(offer) if offer.path == bridge_core::Path::Live => "live",
+            DeliveryState::InFlight(offer) if offer.path == bridge_core::DeliveryPath::Live => {
+                "live"
+            }
             DeliveryState::InFlight(_) => "replayed",
             DeliveryState::Retained => "retained",
             DeliveryState::Done => "done",
@@ -210,13 +212,13 @@ fn at(seconds: u64) -> ClockReading {
     }
 }
 
-fn usage(queue: u64) -> Usage {
-    Usage {
+fn usage(queue: u64) -> StoreUsage {
+    StoreUsage {
         queue: Quantity {
             entries: queue,
             bytes: queue,
         },
-        ..Usage::default()
+        ..StoreUsage::default()
     }
 }
 
@@ -233,8 +235,8 @@ fn message(n: u64, topic: &str) -> Arc<StoredMessage> {
     })
 }
 
-fn entry(n: u64) -> bridge_core::Seated {
-    bridge_core::Seated {
+fn entry(n: u64) -> bridge_core::StoredEntry {
+    bridge_core::StoredEntry {
         seq: Seq::new(n),
         message: Ok(message(n, "t")),
         deferred: None,
@@ -245,7 +247,7 @@ fn entry(n: u64) -> bridge_core::Seated {
 
 fn answer(code: u8) -> Answer {
     Answer::Answered {
-        by: Acknowledgement::PubAck,
+        by: AckPacket::PubAck,
         code: ReasonCode::new(code),
         reason_string: None,
     }
@@ -301,7 +303,7 @@ fn happens(lane: &mut Lane, handle: EntryHandle, event: &str) {
         "never sent" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::NeverSent))),
         "maybe sent" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::MayHaveBeenSent))),
         "timed out" => lane.answered(handle, Ok(Answer::Unanswered(Unanswered::TimedOut))),
-        "not admitted" => lane.answered(handle, Err(NotAdmitted::LinkDown)),
+        "not admitted" => lane.answered(handle, Err(AdmissionError::LinkDown)),
         "stored" => lane.stored(handle, &Ok(seq), &|| usage(0)),
         "store fails" => lane.stored(handle, &Err(failure), &|| usage(0)),
         _ => {}
@@ -429,7 +431,7 @@ fn i09_a_read_that_is_faster_than_the_answer_to_a_write_doubles_nothing() {
     let (mut table, handle) = in_state("writing, live");
     table.lane.redriven(0, Some(Seq::new(7)));
     assert!(matches!(table.next(), Some(LaneEffect::Read(..))));
-    let written = bridge_core::Seated {
+    let written = bridge_core::StoredEntry {
         seq: Seq::new(1_001),
         ..entry(1)
     };
@@ -490,11 +492,11 @@ fn a_delivered_message_counts_with_its_time_in_the_queue_and_a_clock_that_is_set
 #[tokio::test]
 async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() {
     let mut table = LaneHarness::new(1);
-    let mut tap = table.lane.config.taps.ends(1).unwrap();
+    let mut tap = table.lane.config.taps.tap_outcomes(1).unwrap();
     table.lane.set_link(UP);
     let handle = table.offer().unwrap();
     let written = Answer::Answered {
-        by: Acknowledgement::Written,
+        by: AckPacket::Written,
         code: ReasonCode::SUCCESS,
         reason_string: None,
     };
@@ -505,7 +507,7 @@ async fn a_message_of_qos_0_was_sent_and_nobody_knows_whether_it_was_accepted() 
 
 /// A lane whose queue begins with 600 messages of one topic. The first of them has ended two
 /// connections. `entry` returns the queue entries.
-fn suspicious(entry: fn(u64) -> bridge_core::Seated) -> LaneHarness {
+fn suspicious(entry: fn(u64) -> bridge_core::StoredEntry) -> LaneHarness {
     let mut table = LaneHarness::new(603);
     table.entry = entry;
 
@@ -524,9 +526,11 @@ fn suspicious(entry: fn(u64) -> bridge_core::Seated) -> LaneHarness {
 }
 
 fn reconnect(table: &mut LaneHarness, epoch: u64) {
-    table.lane.set_link(Link::Down);
-    let Link::Up { limits, .. } = UP else { return };
-    table.lane.set_link(Link::Up {
+    table.lane.set_link(LinkState::Down);
+    let LinkState::Up { limits, .. } = UP else {
+        return;
+    };
+    table.lane.set_link(LinkState::Up {
         epoch,
         after_refusal: false,
         limits,
@@ -594,7 +598,7 @@ fn i08_an_arrival_does_not_pass_an_older_one_that_is_on_its_way_to_the_queue() {
         let first = table.offer().unwrap();
         happens(&mut table.lane, first, "maybe sent");
     }
-    table.lane.set_link(Link::Down);
+    table.lane.set_link(LinkState::Down);
     let (heard, waits) = (table.heard.clone(), usage(1));
     let arrive = |table: &mut LaneHarness, n| {
         let message = message(n, "other");
@@ -620,7 +624,7 @@ fn i11_a_newer_retained_value_does_not_wait_for_one_that_is_never_answered() {
         Arc::new(value)
     }
     let mut table = LaneHarness::new(1);
-    table.entry = |n| bridge_core::Seated {
+    table.entry = |n| bridge_core::StoredEntry {
         message: Ok(retained(n)),
         ..entry(n)
     };
@@ -783,7 +787,10 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
     table.lane.advance_time(at(60));
     let held = |table: &LaneHarness| {
         let status = table.lane.status();
-        (status.unburied, status.unburied_since.is_some())
+        (
+            status.held_dead_letters,
+            status.held_dead_letters_since.is_some(),
+        )
     };
     assert_eq!(held(&table), (0, false), "the disk is slow");
     happens(&mut table.lane, handle, "store fails");

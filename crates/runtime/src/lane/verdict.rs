@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use bridge_core::{
-    Acknowledgement, Answer, DeadLetterInfo, DeferInfo, Disposition, NotAdmitted, Reason, Topic,
+    AckPacket, AdmissionError, Answer, DeadLetterInfo, DeferInfo, Disposition, Reason, Topic,
     Unanswered, Verdict,
 };
-use bridge_trail::{DropPolicy, Outcome};
+use bridge_trail::{DropPolicy, MessageOutcome};
 
 use super::deferrals::{Deferral, DeferralChange};
 use super::entries::{EntryGroup, EntryHandle};
@@ -34,7 +34,7 @@ struct Attempt {
 impl Lane {
     /// Processes the answer of the destination to an offer, or the reason why the offer did not
     /// reach it.
-    pub(crate) fn answered(&mut self, handle: EntryHandle, answer: Result<Answer, NotAdmitted>) {
+    pub(crate) fn answered(&mut self, handle: EntryHandle, answer: Result<Answer, AdmissionError>) {
         let entry = self.entries.get(handle);
         let Some((key, offer)) =
             entry.and_then(|entry| Some((entry.key().clone(), entry.offer()?)))
@@ -43,11 +43,11 @@ impl Lane {
         };
         let attempt = Attempt { handle, key, offer };
         match answer {
-            Ok(Answer::Accepted) => self.accepted(&attempt, Outcome::Delivered),
+            Ok(Answer::Accepted) => self.accepted(&attempt, MessageOutcome::Delivered),
             Ok(Answer::Answered {
-                by: Acknowledgement::Written,
+                by: AckPacket::Written,
                 ..
-            }) => self.accepted(&attempt, Outcome::Sent),
+            }) => self.accepted(&attempt, MessageOutcome::Sent),
             Ok(Answer::Answered {
                 by,
                 code,
@@ -70,8 +70,8 @@ impl Lane {
             }
             Ok(Answer::Failed { reason, detail }) => self.failed(&attempt, reason, detail),
             Ok(Answer::Unanswered(how)) => self.unanswered(&attempt, how),
-            Err(NotAdmitted::LinkDown) => self.unanswered(&attempt, Unanswered::NeverSent),
-            Err(NotAdmitted::Refused(why)) => {
+            Err(AdmissionError::LinkDown) => self.unanswered(&attempt, Unanswered::NeverSent),
+            Err(AdmissionError::Refused(why)) => {
                 self.give_up(handle, why.reason(), Some(why.to_string()));
             }
         }
@@ -93,7 +93,7 @@ impl Lane {
                 .update(attempt.handle, |entry| entry.evidence = None);
         }
         match disposition {
-            Disposition::Delivered => return self.accepted(attempt, Outcome::Delivered),
+            Disposition::Delivered => return self.accepted(attempt, MessageOutcome::Delivered),
             Disposition::Keep => return self.refused_for_now(attempt, reason, reason_string),
             Disposition::DeadLetter => {
                 self.give_up(attempt.handle, reason, reason_string);
@@ -110,7 +110,7 @@ impl Lane {
 
     // === accepted ===
 
-    fn accepted(&mut self, attempt: &Attempt, outcome: Outcome) {
+    fn accepted(&mut self, attempt: &Attempt, outcome: MessageOutcome) {
         let (
             &Attempt {
                 handle,
@@ -124,7 +124,7 @@ impl Lane {
             return;
         };
         self.session
-            .accepted((outcome == Outcome::Delivered).then(|| (key, entry.size())));
+            .accepted((outcome == MessageOutcome::Delivered).then(|| (key, entry.size())));
         self.link.accepted(entry.position());
         self.window
             .accepted(offer.round, self.config.spec.max_in_flight, now);

@@ -1,12 +1,14 @@
 //! Turns the waiting messages of a removed binding into dead letters, if `on_removed` says so.
 
-use bridge_core::{DeadLetterInfo, Move, Moved, ReadLimit, Reason, Seated, Seq, StoreError, View};
-use bridge_trail::Outcome;
+use bridge_core::{
+    DeadLetterInfo, Move, MoveResult, ReadLimit, Reason, Seq, StoreError, StoredEntry, View,
+};
+use bridge_trail::MessageOutcome;
 use futures_util::future::join_all;
 use tracing::{error, info};
 
 use crate::binding::RunningBinding;
-use crate::tap::Passage;
+use crate::tap::TapEventKind;
 
 /// How much is read and moved at a time.
 const PAGE_LIMIT: ReadLimit = ReadLimit {
@@ -61,7 +63,7 @@ async fn dead_letter_page(
         .await?;
     let last = page.last().map(|entry| entry.seq);
     let now = binding.clock.wall();
-    let moves = page.iter().map(|Seated { seq, deferred, .. }| {
+    let moves = page.iter().map(|StoredEntry { seq, deferred, .. }| {
         let refused = deferred.as_ref();
         let info = DeadLetterInfo {
             reason: Reason::BindingRemoved,
@@ -81,7 +83,7 @@ async fn dead_letter_page(
     let mut failure = None;
     for (entry, moved) in page.iter().zip(done) {
         match moved {
-            Ok(Moved::NotThere) => continue,
+            Ok(MoveResult::NotFound) => continue,
             Ok(_) => {}
             // The other moves of this page may have succeeded.
             Err(error) => {
@@ -91,11 +93,16 @@ async fn dead_letter_page(
         }
         config.metrics.dead_lettered(Reason::BindingRemoved);
         if let Ok(stored) = &entry.message {
-            let outcome = Outcome::DeadLetter(Reason::BindingRemoved);
+            let outcome = MessageOutcome::DeadLetter(Reason::BindingRemoved);
             let end = (outcome, Some(entry.seq), now);
-            let took = now.since(stored.id.given_at());
+            let took = now.since(stored.id.created_at());
             if config.taps.are_open() {
-                config.show(stored, now, (took, Some(took)), Passage::Ended(outcome));
+                config.show(
+                    stored,
+                    now,
+                    (took, Some(took)),
+                    TapEventKind::Ended(outcome),
+                );
             }
             config.record(stored, None, end, took);
         }

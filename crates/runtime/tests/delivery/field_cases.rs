@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bridge_core::{Clock, ClockJumps, ManualClock, Timestamp};
 use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, Outcome, RedriveOptions,
-    RedriveVerdict, Selection,
+    DeadLetterFilter, DeliveryMode, EntryOutcome, OnDeadLettersFull, OnExpired, OnFull,
+    RedriveOptions, RedriveVerdict, Selection,
 };
 
 use crate::fixture::{Fixture, Setup, SinkReply, wait_until};
@@ -170,7 +170,7 @@ async fn case_59_a_redrive_has_the_deferred_ones_before_it_offered_at_once() {
         };
         let mut results = control.redrive(all, options).await.unwrap();
         match results.remove(0).outcome {
-            Outcome::Moved { verdict, .. } => verdict,
+            EntryOutcome::Moved { verdict, .. } => verdict,
             other => panic!("{other:?}"),
         }
     };

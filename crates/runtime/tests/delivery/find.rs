@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use bridge_core::{SystemClock, TopicFilter, TopicSearch, TopicTemplate};
 use bridge_runtime::{
-    AtRest, DeliveryMode, EntryId, FoundPage, MessageFilter, MessageState, Outcome, RedriveOptions,
-    RedriveVerdict, Selection,
+    DeliveryMode, EntryId, EntryOutcome, FoundPage, MessageFilter, MessageState, OfflineRuntime,
+    RedriveOptions, RedriveVerdict, Selection,
 };
 
 use tokio::time::timeout;
@@ -191,7 +191,7 @@ async fn i30_a_dead_letter_is_found_by_its_topic_at_the_destination_without_the_
     fixture.source.arrive("t");
     entry_of(&fixture, "t").await;
     let (store, clock) = (fixture.store.clone(), Arc::new(SystemClock::new()));
-    let at_rest = AtRest::over(&[], store, clock, fixture.trail.clone()).unwrap();
+    let at_rest = OfflineRuntime::open(&[], store, clock, fixture.trail.clone()).unwrap();
     for topic in ["t", "plants/t"] {
         let page = at_rest.control().find(&of(topic), 10, None).await.unwrap();
         assert_eq!(page.messages.len(), 1, "{topic}");
@@ -242,7 +242,10 @@ async fn i30_an_id_finds_the_message_through_all_its_redrives() {
             ..RedriveOptions::default()
         };
         let results = control.redrive(Selection::Ids(vec![entry]), options).await;
-        assert!(matches!(results.unwrap()[0].outcome, Outcome::Moved { .. }));
+        assert!(matches!(
+            results.unwrap()[0].outcome,
+            EntryOutcome::Moved { .. }
+        ));
         let page = found(&fixture, &first).await;
         assert_eq!(page.messages.len(), redrives + 1);
     }
@@ -316,10 +319,10 @@ async fn everybody_who_gives_up_a_message_hears_what_became_of_it() {
     for _ in 0..10 {
         let entry = entry_of(&fixture, "t").await;
         let (one, other) = tokio::join!(control.give_up(&entry), control.give_up(&entry));
-        assert!([&one, &other].contains(&&Ok(Outcome::GivenUp)));
+        assert!([&one, &other].contains(&&Ok(EntryOutcome::GivenUp)));
         assert!(!matches!(
             (one, other),
-            (Ok(Outcome::BeingSent), _) | (_, Ok(Outcome::BeingSent))
+            (Ok(EntryOutcome::BeingSent), _) | (_, Ok(EntryOutcome::BeingSent))
         ));
     }
 }
@@ -338,8 +341,8 @@ async fn an_operator_gives_up_a_message_that_waits_anywhere_in_the_queue() {
         (shown.topic.as_str(), &stored.message.payload[..]),
         ("poison", &b"5000"[..])
     );
-    assert_eq!(control.give_up(&poison).await, Ok(Outcome::GivenUp));
-    assert_eq!(control.give_up(&poison).await, Ok(Outcome::NotFound));
+    assert_eq!(control.give_up(&poison).await, Ok(EntryOutcome::GivenUp));
+    assert_eq!(control.give_up(&poison).await, Ok(EntryOutcome::NotFound));
     fixture.waits(0, (5_010, 0, 1)).await;
     let letter = control.get(&poison).await.unwrap().unwrap();
     assert_eq!(letter.info.reason.as_str(), "given_up_by_operator");
@@ -359,7 +362,7 @@ async fn a_message_that_is_being_sent_is_not_given_up() {
     wait_until("it is sent", || fixture.sink().held() == 1).await;
     let control = fixture.runtime.control();
     let entry = entry_of(&fixture, "t").await;
-    assert_eq!(control.give_up(&entry).await, Ok(Outcome::BeingSent));
+    assert_eq!(control.give_up(&entry).await, Ok(EntryOutcome::BeingSent));
     fixture.sink().release();
     fixture.waits(0, (0, 0, 0)).await;
     fixture.ledger_balances(0).await;
@@ -385,7 +388,7 @@ async fn a_deferred_message_is_tried_now_or_given_up() {
     let tried = control.try_now(entries[0], wait).await;
     assert_eq!(tried, Ok(Some(RedriveVerdict::Deferred)));
     // The store may still be saving the refusal.
-    while control.give_up(entries[0]).await == Ok(Outcome::BeingSent) {
+    while control.give_up(entries[0]).await == Ok(EntryOutcome::BeingSent) {
         tokio::task::yield_now().await;
     }
     fixture.waits(0, (0, 2, 1)).await;

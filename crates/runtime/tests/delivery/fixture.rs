@@ -9,15 +9,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, ManualClock, Name, QoS, ReadLimit, Seated, Sink, Source, Store,
-    Subscription, SystemClock, TopicFilter, TopicTemplate, View,
+    Backoff, BindingKey, Clock, ManualClock, Name, QoS, ReadLimit, Sink, Source, Store,
+    StoredEntry, Subscription, SystemClock, TopicFilter, TopicTemplate, View,
 };
 use bridge_runtime::{
     BindingSpec, BindingStatus, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Parts, QueueBounds, RetainPolicy, RouteSpec,
-    Runtime,
+    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime,
+    RuntimeParts,
 };
-use bridge_trail::{End, Keeper, Limits, Query, Trail};
+use bridge_trail::{OutcomeKind, Trail, TrailQuery, TrailRetention, TrailThread};
 use prometheus::Registry;
 
 pub(crate) use self::sink::{SinkReply, TestSink};
@@ -52,7 +52,7 @@ pub(crate) struct Fixture {
     pub(crate) runtime: Runtime,
     pub(crate) data: tempfile::TempDir,
     pub(crate) trail: Trail,
-    _trail_keeper: (Keeper, tempfile::TempDir),
+    _trail_keeper: (TrailThread, tempfile::TempDir),
 }
 
 /// The settings of the fixture.
@@ -182,7 +182,7 @@ impl Setup {
         let registry = Registry::new();
         // Each run has its own trail, because it also has its own counters.
         let folder = tempfile::tempdir().unwrap();
-        let limits = Limits {
+        let limits = TrailRetention {
             keep: Duration::from_secs(365 * 86_400),
             max_bytes: 1 << 30,
         };
@@ -190,7 +190,7 @@ impl Setup {
         let as_sink = |(n, sink): (usize, &Arc<TestSink>)| {
             (name(&format!("b{n}")), sink.clone() as Arc<dyn Sink>)
         };
-        let runtime = Runtime::start(Parts {
+        let runtime = Runtime::start(RuntimeParts {
             routes: vec![route],
             sources: BTreeMap::from([(name("source"), source.clone() as Arc<dyn Source>)]),
             sinks: sinks.iter().enumerate().map(as_sink).collect(),
@@ -250,7 +250,7 @@ impl Fixture {
     }
 
     /// All entries in one view of a binding.
-    pub(crate) async fn view(&self, n: usize, view: View) -> Vec<Seated> {
+    pub(crate) async fn view(&self, n: usize, view: View) -> Vec<StoredEntry> {
         let limit = ReadLimit {
             entries: usize::MAX,
             bytes: u64::MAX,
@@ -356,17 +356,17 @@ impl Fixture {
         self.trail.flush().await;
         let of = |metric| self.metric(metric, binding, None);
         for (end, counted) in [
-            (End::Delivered, of("delivered_total")),
-            (End::Dropped, of("dropped_total")),
+            (OutcomeKind::Delivered, of("delivered_total")),
+            (OutcomeKind::Dropped, of("dropped_total")),
             (
-                End::DeadLetter,
+                OutcomeKind::DeadLetter,
                 of("queue_dead_lettered_total") + of("dead_letters_imported_total"),
             ),
         ] {
-            let query = Query {
+            let query = TrailQuery {
                 binding: Some(name(&format!("b{binding}"))),
                 end: Some(end),
-                ..Query::default()
+                ..TrailQuery::default()
             };
             let found = self.trail.search(&query, usize::MAX).unwrap().records.len();
             if found as u64 != counted {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Reason, ReasonCode, Seated, Store, View};
+use bridge_core::{Reason, ReasonCode, Store, StoredEntry, View};
 use bridge_runtime::{DeadLetterFilter, DeliveryMode, OnDeadLettersFull, Selection};
 
 use crate::fixture::{Fixture, NOT_WAITED, Setup, SinkReply, key, wait_until};
@@ -339,7 +339,7 @@ async fn i20_what_is_refused_when_the_store_works_again_does_not_overtake_what_i
     fixture.go_live().await;
     let dead = async || {
         let dead = fixture.view(0, View::DeadLetters).await.into_iter();
-        let payload = |entry: Seated| entry.message.unwrap().message.payload.clone();
+        let payload = |entry: StoredEntry| entry.message.unwrap().message.payload.clone();
         dead.map(payload).collect::<Vec<_>>()
     };
     for round in 1..=30 {

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{ManualClock, Seq, StoreError, Timestamp};
 use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, Job, JobKind, JobStall, JobState, OnFull, Outcome,
+    DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobStall, JobState, JobStatus, OnFull,
     RedriveOptions, Selection,
 };
 
@@ -30,7 +30,7 @@ async fn refused_by(setup: Setup, count: usize) -> Fixture {
     fixture
 }
 
-pub(crate) async fn ended(fixture: &Fixture, job: &Job) -> Job {
+pub(crate) async fn ended(fixture: &Fixture, job: &JobStatus) -> JobStatus {
     let control = fixture.runtime.control();
     let now = || control.job(job.id).unwrap().unwrap();
     wait_until("the job's end", || now().state != JobState::Running).await;
@@ -102,18 +102,18 @@ async fn one_of_two_is_cut(clock: Option<&Arc<ManualClock>>) -> Fixture {
     fixture
 }
 
-fn begin(fixture: &Fixture, kind: JobKind) -> Job {
+fn begin(fixture: &Fixture, kind: JobKind) -> JobStatus {
     let control = fixture.runtime.control();
     let job = control.start_job(kind, DeadLetterFilter::default());
     job.unwrap()
 }
 
-fn now(fixture: &Fixture, job: &Job) -> Job {
+fn now(fixture: &Fixture, job: &JobStatus) -> JobStatus {
     fixture.runtime.control().job(job.id).unwrap().unwrap()
 }
 
 /// Waits until the job is held up at exactly these bindings, for these reasons.
-async fn is_held_up(fixture: &Fixture, job: &Job, expected: &[(&str, &str)]) {
+async fn is_held_up(fixture: &Fixture, job: &JobStatus, expected: &[(&str, &str)]) {
     let expected: BTreeMap<_, _> = expected.iter().map(|(name, by)| (key(name), *by)).collect();
     wait_until("what holds it up", || {
         let held = now(fixture, job).held_up.into_iter();
@@ -124,7 +124,7 @@ async fn is_held_up(fixture: &Fixture, job: &Job, expected: &[(&str, &str)]) {
     .await;
 }
 
-fn counts(job: &Job) -> (u64, u64, u64, u64) {
+fn counts(job: &JobStatus) -> (u64, u64, u64, u64) {
     (job.among, job.looked_at, job.matched, job.done)
 }
 
@@ -163,7 +163,7 @@ async fn what_does_not_move_for_ten_minutes_stays_and_is_counted_by_its_reason()
     let held_up = || now(&fixture, &job).held_up.remove(&key("b0"));
     wait_until("the first is held up", || held_up().is_some()).await;
     let JobStall { by, since } = held_up().unwrap();
-    assert_eq!(by, Outcome::QueueFull);
+    assert_eq!(by, EntryOutcome::QueueFull);
     assert_eq!(since, Timestamp::from_millis(1_764_486_000_000));
     // The queue of the other binding is full at times too, but never for ten minutes.
     let mut left = Duration::from_secs(599);

@@ -5,10 +5,10 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use bridge_core::{
-    DeadLetterInfo, Destination, Message, MessageId, Placement, Reason, ReasonCode, Store,
+    DeadLetterInfo, Message, MessageId, Placement, PutTarget, Reason, ReasonCode, Store,
     StoredMessage, Timestamp, Topic, TopicFilter,
 };
-use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, Total};
+use bridge_runtime::{DeadLetterFilter, DeliveryMode, JobKind, JobState, MatchCount};
 
 use crate::fixture::{Fixture, Setup, key, name, wait_until};
 
@@ -29,7 +29,7 @@ async fn fill(fixture: &Fixture, bindings: usize, count: u64) {
             last_refusal: at,
             attempts: 1,
         };
-        Destination {
+        PutTarget {
             binding: key(&format!("b{binding}")),
             placement: Placement::DeadLetter(info),
         }
@@ -138,7 +138,7 @@ async fn a_page_of_a_million_dead_letters_takes_less_than_50_ms() {
     for (what, filter) in filters {
         let (mut times, mut entries) = (Vec::new(), 0);
         let mut cursor = (what == MIDDLE).then(|| "route~b1~750000~0".parse().unwrap());
-        let mut total = Total::AtLeast(0);
+        let mut total = MatchCount::AtLeast(0);
         for _ in 0..50 {
             let began = Instant::now();
             let page = control.list(&filter, 100, cursor.as_ref()).await.unwrap();

@@ -4,11 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    DeadLetterInfo, Destination, Message, MessageId, Placement, Reason, ReasonCode, Seq, Store,
+    DeadLetterInfo, Message, MessageId, Placement, PutTarget, Reason, ReasonCode, Seq, Store,
     StoredMessage, Timestamp, Topic, TopicFilter,
 };
 use bridge_runtime::{
-    DeadLetterFilter, DeliveryMode, EntryId, JobKind, JobState, RedriveOptions, Selection, Total,
+    DeadLetterFilter, DeliveryMode, EntryId, JobKind, JobState, MatchCount, RedriveOptions,
+    Selection,
 };
 
 use crate::fixture::{Fixture, Setup, key, name};
@@ -47,7 +48,7 @@ async fn filled(fixture: &Fixture, count: u64) -> Vec<Known> {
             received: Timestamp::from_millis(number),
             message: Message::new(topic.clone(), "x"),
         };
-        let destination = Destination {
+        let destination = PutTarget {
             binding: binding.clone(),
             placement: Placement::DeadLetter(DeadLetterInfo {
                 reason,
@@ -70,13 +71,13 @@ async fn filled(fixture: &Fixture, count: u64) -> Vec<Known> {
 }
 
 fn takes(filter: &DeadLetterFilter, known: &Known) -> bool {
-    filter.takes_binding(&known.id.binding)
+    filter.matches_binding(&known.id.binding)
         && filter
             .reason
             .is_none_or(|reason| reason.as_str() == known.reason.as_str())
         && filter.since.is_none_or(|since| known.at >= since)
         && filter.until.is_none_or(|until| known.at < until)
-        && filter.topics.take(&known.topic, None)
+        && filter.topics.matches_either(&known.topic, None)
 }
 
 /// Each filter alone, and all together.
@@ -118,7 +119,11 @@ async fn every_page_is_full_and_its_total_exact_by_reason_time_and_binding() {
             let page = control.list(&filter, 25, cursor.as_ref()).await.unwrap();
             let total = control.total(&filter, Duration::ZERO).await;
             assert_eq!(total, Ok(page.total), "{filter:?}");
-            assert_eq!(page.total, Total::Exact(taken.len() as u64), "{filter:?}");
+            assert_eq!(
+                page.total,
+                MatchCount::Exact(taken.len() as u64),
+                "{filter:?}"
+            );
             let found = page.entries.iter().map(|entry| &entry.id);
             let expected = pages.next().unwrap_or_default();
             assert!(found.eq(expected.iter().copied()), "{filter:?}");
@@ -143,20 +148,20 @@ async fn what_goes_and_what_comes_changes_the_total_of_its_reason() {
         ..DeadLetterFilter::default()
     };
     let total = async || control.list(&filter, 1, None).await.unwrap().total;
-    assert_eq!(total().await, Total::Exact(10));
+    assert_eq!(total().await, MatchCount::Exact(10));
     known.retain(|known| known.reason == Reason::Expired);
     let gone = known.drain(..3).map(|known| known.id).collect();
     control.delete(Selection::Ids(gone)).await.unwrap();
-    assert_eq!(total().await, Total::Exact(7));
+    assert_eq!(total().await, MatchCount::Exact(7));
     let one = Selection::Ids(vec![known[0].id.clone()]);
     let redriven = control
         .redrive(one, RedriveOptions::default())
         .await
         .unwrap();
     assert!(redriven[0].outcome.is_success());
-    assert_eq!(total().await, Total::Exact(6));
+    assert_eq!(total().await, MatchCount::Exact(6));
     filled(&fixture, 8).await;
-    assert_eq!(total().await, Total::Exact(8));
+    assert_eq!(total().await, MatchCount::Exact(8));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -178,7 +183,7 @@ async fn a_job_of_one_reason_looks_at_nothing_else() {
         (20, 20, 20, 20)
     );
     let left = control.list(&DeadLetterFilter::default(), 1, None).await;
-    assert_eq!(left.unwrap().total, Total::Exact(60));
+    assert_eq!(left.unwrap().total, MatchCount::Exact(60));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -197,12 +202,12 @@ async fn a_topic_is_looked_for_among_those_of_the_reason_only() {
     let taken = known.iter().rev().filter(|known| takes(&filter, known));
     let taken: Vec<Seq> = taken.map(|known| known.id.seq).collect();
     let all = control.total(&filter, Duration::from_secs(20)).await;
-    assert_eq!(all, Ok(Total::Exact(taken.len() as u64)));
+    assert_eq!(all, Ok(MatchCount::Exact(taken.len() as u64)));
     let no_time = control.total(&filter, Duration::ZERO).await;
-    assert_eq!(no_time, Ok(Total::AtLeast(0)));
+    assert_eq!(no_time, Ok(MatchCount::AtLeast(0)));
     let found: Vec<Seq> = page.entries.iter().map(|entry| entry.id.seq).collect();
     assert_eq!(found, taken);
-    assert_eq!(page.total, Total::Exact(taken.len() as u64));
+    assert_eq!(page.total, MatchCount::Exact(taken.len() as u64));
 }
 
 /// Makes the disk lose all messages in the journal.

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use bridge_core::{Store, SystemClock, View};
 use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::{
-    AtRest, DeadLetterFilter, DeliveryMode, Job, JobKind, JobState, OnFull, Outcome,
-    RedriveOptions, RouteSpec, Selection, Trail,
+    DeadLetterFilter, DeliveryMode, EntryOutcome, JobKind, JobState, JobStatus, OfflineRuntime,
+    OnFull, RedriveOptions, RouteSpec, Selection, Trail,
 };
 
 use crate::fixture::{Setup, SinkReply, key, name};
@@ -32,11 +32,11 @@ async fn a_folder() -> tempfile::TempDir {
     fixture.stop().await.1
 }
 
-fn at_rest(data: &tempfile::TempDir, route: RouteSpec) -> (AtRest, Arc<Journal>) {
+fn at_rest(data: &tempfile::TempDir, route: RouteSpec) -> (OfflineRuntime, Arc<Journal>) {
     let (journal, _) = Journal::open_existing(data.path(), JournalOptions::default()).unwrap();
     let journal = Arc::new(journal);
     let clock = Arc::new(SystemClock::new());
-    let at_rest = AtRest::over(&[route], journal.clone(), clock, Trail::default()).unwrap();
+    let at_rest = OfflineRuntime::open(&[route], journal.clone(), clock, Trail::default()).unwrap();
     (at_rest, journal)
 }
 
@@ -45,7 +45,7 @@ fn words(results: &[bridge_runtime::EntryResult]) -> Vec<&'static str> {
     words.collect()
 }
 
-async fn ended(at_rest: &AtRest, kind: JobKind, filter: DeadLetterFilter) -> Job {
+async fn ended(at_rest: &OfflineRuntime, kind: JobKind, filter: DeadLetterFilter) -> JobStatus {
     let control = at_rest.control();
     let id = control.start_job(kind, filter).unwrap().id;
     let deadline = tokio::time::Instant::now() + std::time::Duration::from_secs(20);
@@ -138,7 +138,7 @@ async fn i22_a_binding_that_the_configuration_has_not_is_refused_at_rest_and_can
     assert_eq!(results.len(), 6);
     for result in results {
         let gone = result.id.binding == key("b1");
-        assert_eq!(gone, result.outcome == Outcome::BindingNotFound);
+        assert_eq!(gone, result.outcome == EntryOutcome::BindingNotFound);
     }
     let job = ended(&at_rest, JobKind::Delete, of("b1")).await;
     assert_eq!((job.state, job.done), (JobState::Done, 3));

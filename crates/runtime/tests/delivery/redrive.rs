@@ -7,8 +7,8 @@ use bridge_core::{
     BindingKey, ManualClock, QoS, Reason, ReasonCode, Seq, Timestamp, TopicFilter, View,
 };
 use bridge_runtime::{
-    ControlError, DeadLetterFilter, DeliveryMode, EntryId, JobKind, OnFull, Outcome,
-    RedriveOptions, RedriveVerdict, Selection, Total,
+    ControlError, DeadLetterFilter, DeliveryMode, EntryId, EntryOutcome, JobKind, MatchCount,
+    OnFull, RedriveOptions, RedriveVerdict, Selection,
 };
 
 use crate::fixture::{Fixture, Setup, SinkReply, name};
@@ -62,7 +62,7 @@ async fn i22_a_redrive_reaches_the_binding_that_refused_and_no_other() {
     let results = control.redrive(all(), WAIT).await.unwrap();
     assert_eq!(results.len(), 3);
     for result in &results {
-        let Outcome::Moved { verdict, .. } = &result.outcome else {
+        let EntryOutcome::Moved { verdict, .. } = &result.outcome else {
             panic!("{result:?}");
         };
         assert_eq!(*verdict, Some(RedriveVerdict::Delivered));
@@ -99,7 +99,7 @@ async fn a_binding_that_is_live_and_idle_delivers_a_redrive_at_once_in_every_mod
             ..NOW
         };
         for result in control.redrive(all(), options).await.unwrap() {
-            let Outcome::Moved { verdict, .. } = &result.outcome else {
+            let EntryOutcome::Moved { verdict, .. } = &result.outcome else {
                 panic!("{result:?}");
             };
             assert_eq!(*verdict, Some(RedriveVerdict::Delivered), "{mode:?}");
@@ -130,10 +130,10 @@ async fn i21_two_redrives_at_once_move_each_entry_once_and_both_say_so() {
     for (a, b) in one.await.unwrap().into_iter().zip(other.await.unwrap()) {
         assert_eq!(a.id, b.id);
         let (winner, loser) = match (&a.outcome, &b.outcome) {
-            (Outcome::Moved { .. }, _) => (a.outcome, b.outcome),
+            (EntryOutcome::Moved { .. }, _) => (a.outcome, b.outcome),
             _ => (b.outcome, a.outcome),
         };
-        let Outcome::Moved {
+        let EntryOutcome::Moved {
             message_id,
             verdict,
             ..
@@ -142,7 +142,7 @@ async fn i21_two_redrives_at_once_move_each_entry_once_and_both_say_so() {
             panic!("neither moved it: {winner:?} and {loser:?}");
         };
         assert_eq!(verdict, Some(RedriveVerdict::Delivered));
-        assert_eq!(loser, Outcome::AlreadyRedriven { message_id });
+        assert_eq!(loser, EntryOutcome::AlreadyRedriven { message_id });
         moved += 1;
     }
     assert_eq!(moved, 1_000);
@@ -162,11 +162,14 @@ async fn i21_of_a_redrive_and_a_delete_at_once_one_has_each_entry() {
     for (redriven, deleted) in redriven.unwrap().into_iter().zip(deleted.unwrap()) {
         assert_eq!(redriven.id, deleted.id);
         match (redriven.outcome, deleted.outcome) {
-            (Outcome::Moved { message_id, .. }, deleted) => {
-                assert_eq!(deleted, Outcome::AlreadyRedriven { message_id });
+            (EntryOutcome::Moved { message_id, .. }, deleted) => {
+                assert_eq!(deleted, EntryOutcome::AlreadyRedriven { message_id });
             }
             (redriven, deleted) => {
-                assert_eq!((redriven, deleted), (Outcome::NotFound, Outcome::Deleted));
+                assert_eq!(
+                    (redriven, deleted),
+                    (EntryOutcome::NotFound, EntryOutcome::Deleted)
+                );
             }
         }
     }
@@ -212,7 +215,7 @@ async fn case_37_a_redrive_that_is_refused_again_says_so() {
         let old = control.get(&before).await.unwrap().unwrap();
         let ids = Selection::Ids(vec![before.clone()]);
         let result = control.redrive(ids, WAIT).await.unwrap().remove(0);
-        let Outcome::Moved {
+        let EntryOutcome::Moved {
             message_id,
             seq,
             verdict:
@@ -245,7 +248,7 @@ async fn a_verdict_says_deferred_where_the_message_has_a_second_chance() {
     let control = fixture.runtime.control();
     let results = control.redrive(all(), WAIT).await.unwrap();
     for result in results {
-        let Outcome::Moved { verdict, .. } = &result.outcome else {
+        let EntryOutcome::Moved { verdict, .. } = &result.outcome else {
             panic!("{result:?}");
         };
         assert_eq!(*verdict, Some(RedriveVerdict::Deferred));
@@ -267,7 +270,7 @@ async fn a_verdict_says_queued_while_the_link_is_down() {
         ..NOW
     };
     let result = control.redrive(all(), options).await.unwrap().remove(0);
-    let Outcome::Moved { verdict, .. } = &result.outcome else {
+    let EntryOutcome::Moved { verdict, .. } = &result.outcome else {
         panic!("{result:?}");
     };
     assert_eq!(*verdict, Some(RedriveVerdict::Queued));
@@ -300,11 +303,11 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
     let control = fixture.runtime.control();
     let filter = DeadLetterFilter::default();
     let page = control.list(&filter, 10, None).await.unwrap();
-    assert_eq!((page.entries.len(), page.total), (3, Total::Exact(3)));
+    assert_eq!((page.entries.len(), page.total), (3, MatchCount::Exact(3)));
     assert!(page.entries.iter().all(|entry| !entry.configured));
     for options in [NOW, WAIT] {
         let results = control.redrive(all(), options).await.unwrap();
-        let refused = |r: &bridge_runtime::EntryResult| r.outcome == Outcome::BindingNotFound;
+        let refused = |r: &bridge_runtime::EntryResult| r.outcome == EntryOutcome::BindingNotFound;
         assert!(results.len() == 3 && results.iter().all(refused));
     }
     let nothing = EntryId {
@@ -315,15 +318,15 @@ async fn i22_what_a_removed_binding_left_is_listed_kept_and_can_be_deleted() {
         .redrive(Selection::Ids(vec![nothing]), NOW)
         .await
         .unwrap();
-    assert_eq!(result[0].outcome, Outcome::NotFound);
+    assert_eq!(result[0].outcome, EntryOutcome::NotFound);
     let mut results = control.delete(all()).await.unwrap();
-    assert!(results.iter().all(|r| r.outcome == Outcome::Deleted));
+    assert!(results.iter().all(|r| r.outcome == EntryOutcome::Deleted));
     let ids = Selection::Ids(vec![results.remove(0).id]);
     let again = control.delete(ids).await.unwrap();
-    assert_eq!(again[0].outcome, Outcome::NotFound);
+    assert_eq!(again[0].outcome, EntryOutcome::NotFound);
     assert_eq!(
         control.list(&filter, 10, None).await.unwrap().total,
-        Total::Exact(0)
+        MatchCount::Exact(0)
     );
 }
 
@@ -401,7 +404,7 @@ async fn i08_an_expired_dead_letter_is_not_redriven_and_stays() {
     assert_eq!(fixture.sink().accepted(), [1]);
     fixture.ledger_balances(0).await;
     let deleted = control.delete(all()).await.unwrap();
-    assert_eq!(deleted[0].outcome, Outcome::Deleted);
+    assert_eq!(deleted[0].outcome, EntryOutcome::Deleted);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -458,7 +461,7 @@ async fn i21_what_was_redriven_is_redriven_after_a_restart() {
     assert_eq!(ids(&fixture).await, [before[0].clone(), before[2].clone()]);
     // Only the old process knew the new message id, so the entry is not found.
     let again = fixture.runtime.control().redrive(one, NOW).await.unwrap();
-    assert_eq!(again[0].outcome, Outcome::NotFound);
+    assert_eq!(again[0].outcome, EntryOutcome::NotFound);
     fixture.go_live().await;
     fixture.waits(0, (0, 0, 2)).await;
     assert_eq!(fixture.sink().accepted(), [1]);
@@ -538,7 +541,7 @@ async fn a_list_takes_what_its_filter_says() {
             topics.extend(found.map(|entry| entry.topic.as_str().to_owned()));
             cursor = page.next;
             if cursor.is_none() {
-                assert_eq!(total, Some(Total::Exact(topics.len() as u64)));
+                assert_eq!(total, Some(MatchCount::Exact(topics.len() as u64)));
                 return topics;
             }
         }

@@ -4,20 +4,20 @@ use std::time::{Duration, Instant};
 
 use bridge_core::Message;
 use bridge_runtime::{
-    Control, ControlError, DeadLetterFilter, DeliveryMode, EntryId, Import, InjectTarget, JobKind,
-    Outcome, RedriveOptions, Selection, Total,
+    Control, ControlError, DeadLetterFilter, DeadLetterImport, DeliveryMode, EntryId, EntryOutcome,
+    InjectTarget, JobKind, MatchCount, RedriveOptions, Selection,
 };
 
 use crate::fixture::{Fixture, Setup, key, name, wait_until};
 use crate::job::{ended, refused};
 
 /// The readable entries of an export, ready to be imported.
-async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<Import> {
+async fn exported(control: &Control, filter: &DeadLetterFilter) -> Vec<DeadLetterImport> {
     let mut export = control.export(filter.clone()).await.unwrap();
     let mut imports = Vec::new();
     while let Some(exported) = export.next().await.unwrap() {
         if let (_, Ok(letter)) = exported {
-            imports.push(Import {
+            imports.push(DeadLetterImport {
                 binding: letter.id.binding,
                 stored: (*letter.stored).clone(),
                 info: letter.info,
@@ -43,9 +43,9 @@ async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
         .import(imports.clone())
         .await
         .unwrap();
-    assert_eq!(outcomes[19], Outcome::BindingNotFound);
+    assert_eq!(outcomes[19], EntryOutcome::BindingNotFound);
     for (import, outcome) in imports.iter().zip(&outcomes).take(19) {
-        let Outcome::Imported(id) = outcome else {
+        let EntryOutcome::Imported(id) = outcome else {
             panic!("{outcome:?}");
         };
         let letter = control.get(id).await.unwrap().unwrap();
@@ -58,11 +58,11 @@ async fn what_is_exported_can_be_imported_and_twice_changes_nothing() {
         );
     }
     let again = control.importer().unwrap().import(imports).await.unwrap();
-    let already = |o: &Outcome| matches!(o, Outcome::AlreadyImported(_));
+    let already = |o: &EntryOutcome| matches!(o, EntryOutcome::AlreadyImported(_));
     assert_eq!(again.iter().filter(|o| already(o)).count(), 19);
     assert_eq!(
         control.list(&filter, 1, None).await.unwrap().total,
-        Total::Exact(19)
+        MatchCount::Exact(19)
     );
     fixture.ledger_balances(0).await;
     let job = control.start_job(JobKind::Redrive, filter).unwrap();
@@ -89,7 +89,7 @@ async fn what_was_imported_and_deleted_is_imported_again_but_not_what_was_redriv
             .unwrap()
         {
             words.push(outcome.as_str());
-            if let Outcome::Imported(id) | Outcome::AlreadyImported(id) = outcome {
+            if let EntryOutcome::Imported(id) | EntryOutcome::AlreadyImported(id) = outcome {
                 ids.push(id);
             }
         }
@@ -125,13 +125,13 @@ async fn an_import_that_a_stop_ends_says_of_each_line_whether_it_was_kept() {
     let outcomes = importing.await.unwrap().unwrap();
     stop.await.unwrap().unwrap();
     drop((store, fixture.store));
-    let kept = |o: &&Outcome| matches!(o, Outcome::Imported(_));
+    let kept = |o: &&EntryOutcome| matches!(o, EntryOutcome::Imported(_));
     let kept = outcomes.iter().filter(kept).count();
     assert_eq!(
         outcomes
             .iter()
             .skip(kept)
-            .find(|o| **o != Outcome::Stopping),
+            .find(|o| **o != EntryOutcome::Stopping),
         None,
         "after the first that was not kept none was"
     );
@@ -161,7 +161,7 @@ async fn a_stop_waits_for_calls_no_longer_than_for_messages() {
     wait_until("both puts", || puts() == before + 2).await;
     let began = Instant::now();
     let stop = tokio::spawn(fixture.runtime.shutdown(DRAIN));
-    assert_eq!(importing.await.unwrap(), Ok(vec![Outcome::Unanswered]));
+    assert_eq!(importing.await.unwrap(), Ok(vec![EntryOutcome::Unanswered]));
     assert!(!injecting.await.unwrap().unwrap().stored);
     store.answer(true);
     stop.await.unwrap().unwrap();
@@ -195,8 +195,8 @@ async fn i23_what_the_disk_did_not_answer_to_the_end_of_a_stop_is_told_as_that()
     let stop = tokio::spawn(fixture.runtime.shutdown(Duration::from_secs(1)));
     let redriven = redriving.await.unwrap().unwrap();
     let deleted = deleting.await.unwrap().unwrap();
-    assert_eq!(redriven[0].outcome, Outcome::Unanswered);
-    assert_eq!(deleted[0].outcome, Outcome::Unanswered);
+    assert_eq!(redriven[0].outcome, EntryOutcome::Unanswered);
+    assert_eq!(deleted[0].outcome, EntryOutcome::Unanswered);
     store.answer_moves(true);
     stop.await.unwrap().unwrap();
 }
@@ -208,7 +208,7 @@ async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
     let imports = exported(&control, &DeadLetterFilter::default()).await;
     let importer = control.importer().unwrap();
     let another = || control.importer().err();
-    assert_eq!(another(), Some(ControlError::ImportUnderWay));
+    assert_eq!(another(), Some(ControlError::ImportInProgress));
     fixture.store.answer(false);
     let before = fixture.store.puts();
     let asked = tokio::spawn(importer.import(imports));
@@ -216,7 +216,7 @@ async fn one_import_runs_at_a_time_also_when_who_asked_has_gone() {
     wait_until("a put", || puts() > before).await;
     asked.abort();
     asked.await.unwrap_err();
-    assert_eq!(another(), Some(ControlError::ImportUnderWay));
+    assert_eq!(another(), Some(ControlError::ImportInProgress));
     fixture.store.answer(true);
     wait_until("its end", || another().is_none()).await;
     assert_eq!(fixture.waiting(0), (0, 0, 2));
@@ -238,13 +238,13 @@ async fn many_imports_share_what_it_costs_to_make_one_durable_and_keep_their_ord
     let outcomes = importing.await.unwrap().unwrap();
     let mut ids = Vec::new();
     for outcome in &outcomes[..100] {
-        let Outcome::Imported(id) = outcome else {
+        let EntryOutcome::Imported(id) = outcome else {
             panic!("{outcome:?}");
         };
         ids.push(id.clone());
     }
     assert!(ids.is_sorted_by(|a, b| a.seq < b.seq));
-    assert_eq!(outcomes[100], Outcome::AlreadyImported(ids[0].clone()));
+    assert_eq!(outcomes[100], EntryOutcome::AlreadyImported(ids[0].clone()));
     assert_eq!(puts(), before + 100);
     assert_eq!(fixture.waiting(0), (0, 0, 200));
 }
@@ -261,7 +261,7 @@ async fn an_import_waits_for_a_store_that_fails_and_goes_on_in_order() {
     wait_until("the store fails", || failures() > 0).await;
     fixture.store.fail(false);
     let outcomes = importing.await.unwrap().unwrap();
-    let imported = |o: &Outcome| matches!(o, Outcome::Imported(_));
+    let imported = |o: &EntryOutcome| matches!(o, EntryOutcome::Imported(_));
     assert!(outcomes.iter().all(imported), "{outcomes:?}");
     let payloads = exported(&control, &filter).await.into_iter();
     let payloads: Vec<_> = payloads.map(|i| i.stored.message.payload).collect();

@@ -17,11 +17,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, Destination, MessageId, Placement, Reason, Source, Store,
+    BindingKey, DeadLetterInfo, MessageId, Placement, PutTarget, Reason, Source, Store,
     StoredMessage,
 };
 use bridge_runtime::DeliveryMode;
-use bridge_transport_memory::{MemoryBroker, Options};
+use bridge_transport_memory::{MemoryBroker, MemoryBrokerOptions};
 
 use self::parts::{
     NoDeadLetterStore, PausedClock, Reluctant, Running, Unmarked, asking, message, name, outage,
@@ -32,10 +32,10 @@ const STALE_AFTER: Duration = Duration::from_secs(30);
 const BUDGET: Duration = Duration::from_secs(60);
 
 fn broker() -> MemoryBroker {
-    let options = Options {
+    let options = MemoryBrokerOptions {
         stale_after: STALE_AFTER,
         max_deliveries: NonZeroU32::new(3).unwrap(),
-        ..Options::default()
+        ..MemoryBrokerOptions::default()
     };
     MemoryBroker::new(options, Arc::new(PausedClock::new()))
 }
@@ -200,7 +200,7 @@ async fn without_a_runtime_the_broker_gives_up_the_message_in_the_same_outage() 
             last_refusal: delivery.received,
             attempts: 1,
         };
-        let there = Destination {
+        let there = PutTarget {
             binding: BindingKey::new(name("route"), name("binding")),
             placement: Placement::DeadLetter(info),
         };

@@ -6,15 +6,15 @@ use std::sync::atomic::{AtomicI32, Ordering};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, BoxFuture, Clock, Delivery, Message, Move, Name, NotOwned, Placement, QoS,
-    ReadLimit, Seated, Sink, Source, SourceState, Store, StoreError, Subscription, Timestamp,
-    Topic, TopicFilter, TopicTemplate, View,
+    Backoff, BindingKey, BoxFuture, Clock, Delivery, MarkOwnedError, Message, Move, Name,
+    Placement, QoS, ReadLimit, Sink, Source, SourceState, Store, StoreError, StoredEntry,
+    Subscription, Timestamp, Topic, TopicFilter, TopicTemplate, View,
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
-    OnExpired, OnFull, OnRemoved, Parts, QueueBounds, RetainPolicy, RouteSpec, Runtime,
+    OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime, RuntimeParts,
 };
-use bridge_testkit::{FailingStore, MemoryStore, SteadySink, Write};
+use bridge_testkit::{FailingStore, MemoryStore, SteadySink, WriteKind};
 use bridge_transport_memory::MemorySource;
 use prometheus::Registry;
 
@@ -73,11 +73,11 @@ impl Source for Reluctant {
         &'a self,
         stream: &'a TopicFilter,
         group: Option<&'a str>,
-    ) -> BoxFuture<'a, Result<(), NotOwned>> {
+    ) -> BoxFuture<'a, Result<(), MarkOwnedError>> {
         Box::pin(async move {
             tokio::time::sleep(Duration::from_secs(1)).await;
             if self.1.fetch_sub(1, Ordering::SeqCst) > 0 {
-                return Err(NotOwned::Server("not now".to_owned()));
+                return Err(MarkOwnedError::Server("not now".to_owned()));
             }
             self.0.mark_subscription_owned(stream, group).await
         })
@@ -109,11 +109,11 @@ pub(crate) type NoDeadLetterStore = FailingStore<MemoryStore>;
 pub(crate) fn outage() -> NoDeadLetterStore {
     let store = FailingStore::new(MemoryStore::new(), |write| {
         let dead = match write {
-            Write::Put(to) => to
+            WriteKind::Put(to) => to
                 .iter()
                 .any(|to| matches!(to.placement, Placement::DeadLetter(_))),
-            Write::Move(change) => matches!(change, Move::DeadLetter { .. }),
-            Write::Flush => false,
+            WriteKind::Move(change) => matches!(change, Move::DeadLetter { .. }),
+            WriteKind::Flush => false,
         };
         dead.then(|| StoreError::Io {
             action: "write",
@@ -184,7 +184,7 @@ impl Running {
             envelope: bridge_core::Envelope::default(),
         };
         adjust(&mut binding);
-        let runtime = Runtime::start(Parts {
+        let runtime = Runtime::start(RuntimeParts {
             routes: vec![RouteSpec {
                 name: name("route"),
                 source: name("reader"),
@@ -241,7 +241,7 @@ impl Running {
         value
     }
 
-    pub(crate) async fn dead_letters(&self) -> Vec<Seated> {
+    pub(crate) async fn dead_letters(&self) -> Vec<StoredEntry> {
         let limit = ReadLimit {
             entries: usize::MAX,
             bytes: u64::MAX,

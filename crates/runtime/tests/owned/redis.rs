@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use bridge_core::{Backoff, Reason, SystemClock};
 use bridge_runtime::DeliveryMode;
-use bridge_testkit::systems::{RedisServer, System as _};
-use bridge_testkit::transport_conformance::PATIENCE;
+use bridge_testkit::systems::{RedisServer, SystemUnderTest as _};
+use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{wait_for, wait_until};
 use bridge_transport_kit::{Address, ReceiverSource, SessionSettings, Setting, Transport as _};
 use bridge_transport_redis::Redis;
@@ -48,17 +48,17 @@ async fn without_an_owner_redis_gives_up_the_message_and_with_one_it_does_not() 
     owned.call("XADD t 1 payload poison\nXGROUP CREATE t reader.reader $\nXCLAIM t reader.reader dead 0 1 FORCE RETRYCOUNT 99").await;
     let second = Running::start(
         DeliveryMode::DirectHold {
-            send_retry_budget: PATIENCE,
+            send_retry_budget: TIMEOUT,
         },
         Arc::new(source(&owned, claim_after)),
         Arc::new(outage()),
     );
     unowned.call("XADD t * payload poison").await;
-    wait_for("the transport gives up", PATIENCE, async || {
+    wait_for("the transport gives up", TIMEOUT, async || {
         (unowned.call("XLEN t:dead").await == 1).then_some(())
     })
     .await;
-    wait_until("the runtime has the message", PATIENCE, || {
+    wait_until("the runtime has the message", TIMEOUT, || {
         second.open() == 1
     })
     .await;
@@ -80,13 +80,13 @@ async fn i20_redis_holds_a_message_through_10_000_nacks_and_a_dead_letter_outage
     );
     running.sink.answer_with(0x97);
     redis.call("XADD t * payload poison").await;
-    wait_until("10,000 nacks", PATIENCE, || running.left() >= ROUNDS).await;
+    wait_until("10,000 nacks", TIMEOUT, || running.left() >= ROUNDS).await;
     running.sink.fail();
-    wait_until("the lane counts the attempts", PATIENCE, || {
+    wait_until("the lane counts the attempts", TIMEOUT, || {
         running.counted() == 1
     })
     .await;
-    wait_until("the dead letter cannot be written", PATIENCE, || {
+    wait_until("the dead letter cannot be written", TIMEOUT, || {
         store.failed() >= 2
     })
     .await;
@@ -98,7 +98,7 @@ async fn i20_redis_holds_a_message_through_10_000_nacks_and_a_dead_letter_outage
     );
 
     store.fail(false);
-    wait_for("the entry is acknowledged", PATIENCE, async || {
+    wait_for("the entry is acknowledged", TIMEOUT, async || {
         redis.call(PENDING).await[0].is_null().then_some(())
     })
     .await;
@@ -119,13 +119,13 @@ async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
     let source = Arc::new(source(&redis, Duration::ZERO));
     redis.call("XADD t 1 payload poison\nXGROUP CREATE t reader.reader $\nXCLAIM t reader.reader dead 0 1 FORCE").await;
     let mode = DeliveryMode::DirectHold {
-        send_retry_budget: PATIENCE,
+        send_retry_budget: TIMEOUT,
     };
     let running = Running::adjusted(mode, source, store.clone(), |spec| {
         spec.max_attempts = std::num::NonZeroU32::MAX;
     });
     let delivered = async |times| {
-        wait_for("Redis delivers the entry again", PATIENCE, async || {
+        wait_for("Redis delivers the entry again", TIMEOUT, async || {
             redis.call(PENDING).await[0][3]
                 .as_u64()
                 .filter(|count| *count >= times)
@@ -135,7 +135,7 @@ async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
     delivered(ROUNDS).await;
     assert_eq!((running.open(), running.counted()), (1, 1));
     running.sink.answer_with(0x99);
-    wait_until("the dead letter cannot be written", PATIENCE, || {
+    wait_until("the dead letter cannot be written", TIMEOUT, || {
         store.failed() > 0
     })
     .await;
@@ -143,7 +143,7 @@ async fn i19_10_000_redeliveries_by_redis_are_one_message_with_one_counter() {
     assert_eq!(running.open(), 1);
 
     store.fail(false);
-    wait_for("the entry is acknowledged", PATIENCE, async || {
+    wait_for("the entry is acknowledged", TIMEOUT, async || {
         redis.call(PENDING).await[0].is_null().then_some(())
     })
     .await;

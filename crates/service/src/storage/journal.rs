@@ -6,7 +6,7 @@ use std::time::Duration;
 use bridge_config::Config;
 use bridge_core::{BoxFuture, Store};
 use bridge_queue::{Journal, JournalStats, RecoveryReport};
-use bridge_runtime::StartError;
+use bridge_runtime::RuntimeStartError;
 use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
 use tokio::task::spawn_blocking;
@@ -42,7 +42,7 @@ impl StoreProvider for JournalProvider {
             journal_options(context.config),
         );
         let open = move || {
-            let syncs = sync_durations().map_err(StartError::from)?;
+            let syncs = sync_durations().map_err(RuntimeStartError::from)?;
             let observed = syncs.clone();
             let on_sync = Arc::new(move |took: Duration| observed.observe(took.as_secs_f64()));
             match Journal::open_timed(&folder, options, on_sync) {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bridge_config::Config;
 use bridge_core::BoxFuture;
 use bridge_lease::PostgresLease;
-use bridge_queue::{BindingInfo, Snapshot, lock_folder};
-use bridge_queue_postgres::Sql;
+use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
+use bridge_queue_postgres::PostgresDatabase;
 use tracing::warn;
 
 use super::disk::DiskSpace;
@@ -42,7 +42,7 @@ impl StoreProvider for PostgresProvider {
             let (settings, clock) = (&queue.database, context.clock);
             let others = PostgresLease::new(settings.clone(), clock.clone());
             let database = SharedDatabase {
-                queues: Arc::new(Sql::new(settings.clone())),
+                queues: Arc::new(PostgresDatabase::new(settings.clone())),
                 own_lease: &|beside| {
                     Arc::new(PostgresLease::new_lease(
                         settings.clone(),
@@ -50,7 +50,7 @@ impl StoreProvider for PostgresProvider {
                         beside,
                     ))
                 },
-                other_lease: Box::new(move || Arc::new(others.another())),
+                other_lease: Box::new(move || Arc::new(others.with_same_connection())),
             };
             let replica = Replica::new(context, queue, database)?;
             warn_of_journal(folder.clone());
@@ -61,11 +61,11 @@ impl StoreProvider for PostgresProvider {
 
 /// Reads the journal in the background, and logs how many messages are still in it.
 fn warn_of_journal(data_dir: PathBuf) {
-    if !Snapshot::exists(&data_dir) {
+    if !JournalSnapshot::exists(&data_dir) {
         return;
     }
     tokio::task::spawn_blocking(move || {
-        let snapshot = match Snapshot::of(&data_dir) {
+        let snapshot = match JournalSnapshot::of(&data_dir) {
             Ok(snapshot) => snapshot,
             Err(failure) => {
                 warn!(

@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use bridge_config::{Config, SharedQueue};
 use bridge_core::{BindingKey, BoxFuture, Clock, Name, Permit, Replicas, Store, process_task};
-use bridge_lease::{Claim, Keeper, LeaseStore, Owner as Holder};
-use bridge_queue::Locked;
-use bridge_queue_postgres::{Database, Owner, Ownership, SharedStore};
+use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore};
+use bridge_queue::LockedFolder;
+use bridge_queue_postgres::{Ownership, QueueDatabase, QueueOwner, SharedStore};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
@@ -38,10 +38,10 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The connections to the database that replicas share.
 pub struct SharedDatabase<'a> {
     /// The tables with the messages.
-    pub queues: Arc<dyn Database>,
+    pub queues: Arc<dyn QueueDatabase>,
     /// Makes the store for the lease of this process, which has a new name. It gets the lease of the
     /// exclusive sessions, if there is one.
-    pub own_lease: &'a dyn Fn(Option<Claim>) -> Arc<dyn LeaseStore>,
+    pub own_lease: &'a dyn Fn(Option<LeaseClaim>) -> Arc<dyn LeaseStore>,
     /// Makes a store that watches the lease of one other replica.
     pub other_lease: Box<dyn Fn() -> Arc<dyn LeaseStore> + Send + Sync>,
 }
@@ -52,14 +52,14 @@ pub struct Replica {
     queues: Arc<ReplicaQueues>,
     ownership: tokio::sync::Mutex<Vec<watch::Receiver<Ownership>>>,
     /// Renews the lease of this process.
-    keeper: Arc<Keeper>,
+    keeper: Arc<LeaseKeeper>,
     /// The store of that lease, and its name.
     lease: (Arc<dyn LeaseStore>, Name),
     fencing: Arc<FencingGuard>,
     clock: Arc<dyn Clock>,
     adopting: AbortOnDropHandle<()>,
     _renewing_fence: AbortOnDropHandle<()>,
-    lock: Mutex<Option<Locked>>,
+    lock: Mutex<Option<LockedFolder>>,
     disk: Option<Arc<DiskSpace>>,
 }
 
@@ -77,19 +77,19 @@ impl Replica {
         let holder = Holder::new(queue.instance_id.as_str())?;
         let name = unique_name(&**clock);
         let exclusive_permit = (context.lease)();
-        let lease = (database.own_lease)(config.lease.as_ref().map(|lease| Claim {
+        let lease = (database.own_lease)(config.lease.as_ref().map(|lease| LeaseClaim {
             name: lease.name.clone(),
             owner: holder.clone(),
             ttl: lease.settings.lease_ttl(),
         }));
-        let keeper = Keeper::start_silently(
+        let keeper = LeaseKeeper::start_without_logging(
             lease.clone(),
             name.clone(),
             holder.clone(),
             queue.lease,
             clock.clone(),
         );
-        let owner = |name: String, exclusive| Owner {
+        let owner = |name: String, exclusive| QueueOwner {
             name,
             bridge: config.bridge_id.to_string(),
             replica: queue.instance_id.clone(),
@@ -114,7 +114,7 @@ impl Replica {
             own: queues.own.clone(),
             pair: queues.pair.clone(),
             redriven: queues.redriven.name.clone(),
-            claim: Claim {
+            claim: LeaseClaim {
                 name: name.clone(),
                 owner: holder,
                 ttl: queue.lease.lease_ttl(),
@@ -151,7 +151,7 @@ impl Replica {
     }
 
     /// Keeps the lock of the data folder until the store is closed.
-    pub(super) fn with_folder(mut self, lock: Locked, disk: Arc<DiskSpace>) -> Self {
+    pub(super) fn with_folder(mut self, lock: LockedFolder, disk: Arc<DiskSpace>) -> Self {
         (self.lock, self.disk) = (Mutex::new(Some(lock)), Some(disk));
         self
     }
@@ -188,7 +188,7 @@ impl Storage for Replica {
                 store.follow().await;
             }
             if let Some(store) = open.first() {
-                store.tell_of_more();
+                store.notify_new_entries();
             }
         }));
     }

@@ -5,9 +5,10 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_testkit::Protocol;
+use bridge_testkit::ProtocolLevel;
 use bridge_testkit::codec::{
-    Ack, AckKind, ConnAck, Connect, Disconnect, Frame, Packet, Property, Publish, SubAck, Subscribe,
+    RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawFrame, RawPacket, RawProperty,
+    RawPublish, RawSubAck, RawSubscribe,
 };
 use bytes::BytesMut;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, split};
@@ -35,10 +36,10 @@ const CLOSED: &str = "the client closed it";
 struct Client {
     broker: Arc<Broker>,
     id: String,
-    protocol: Protocol,
+    protocol: ProtocolLevel,
     number: u64,
     /// The answers, with the times at which they are sent.
-    answers: VecDeque<(Instant, Packet)>,
+    answers: VecDeque<(Instant, RawPacket)>,
     /// The bytes that have to be written.
     out: BytesMut,
     ending: Option<Ending>,
@@ -59,8 +60,8 @@ pub(super) async fn serve(broker: Arc<Broker>, end: End) {
     let mut read = BytesMut::new();
     let connect = timeout(PATIENCE, async {
         loop {
-            if let Ok(Some(frame)) = Frame::take(&mut read) {
-                return Packet::decode(frame).ok();
+            if let Ok(Some(frame)) = RawFrame::take(&mut read) {
+                return RawPacket::decode(frame).ok();
             }
             match reader.read_buf(&mut read).await {
                 Ok(0) | Err(_) => return None,
@@ -68,7 +69,7 @@ pub(super) async fn serve(broker: Arc<Broker>, end: End) {
             }
         }
     });
-    let Ok(Some(Packet::Connect(connect))) = connect.await else {
+    let Ok(Some(RawPacket::Connect(connect))) = connect.await else {
         return;
     };
     let keep_alive = match connect.keep_alive {
@@ -116,7 +117,7 @@ async fn at(due: Option<Instant>) {
 
 impl Client {
     /// Answers a CONNECT.
-    fn greet(broker: Arc<Broker>, connect: &Connect) -> (Self, Arc<Notify>) {
+    fn greet(broker: Arc<Broker>, connect: &RawConnect) -> (Self, Arc<Notify>) {
         let wake = Arc::new(Notify::new());
         let mut state = broker.state();
         state.connections += 1;
@@ -137,20 +138,20 @@ impl Client {
         });
         let session_present = kept.is_some();
         let mut session = kept.unwrap_or_else(|| Session::new(connect.protocol));
-        let numbers = |pick: fn(&Property) -> Option<u32>| connect.property(pick);
+        let numbers = |pick: fn(&RawProperty) -> Option<u32>| connect.property(pick);
         session.expiry = match connect.protocol {
-            Protocol::V5 => match numbers(|property| match property {
-                Property::SessionExpiry(seconds) => Some(*seconds),
+            ProtocolLevel::V5 => match numbers(|property| match property {
+                RawProperty::SessionExpiry(seconds) => Some(*seconds),
                 _ => None,
             }) {
                 Some(u32::MAX) => Duration::MAX,
                 seconds => Duration::from_secs(seconds.unwrap_or(0).into()),
             },
-            Protocol::V311 if connect.clean_start => Duration::ZERO,
-            Protocol::V311 => Duration::MAX,
+            ProtocolLevel::V311 if connect.clean_start => Duration::ZERO,
+            ProtocolLevel::V311 => Duration::MAX,
         };
         let receive_maximum = numbers(|property| match property {
-            Property::ReceiveMaximum(most) => Some((*most).into()),
+            RawProperty::ReceiveMaximum(most) => Some((*most).into()),
             _ => None,
         });
         session.receive_maximum = receive_maximum
@@ -160,12 +161,12 @@ impl Client {
         session.connection = Some((number, Arc::clone(&wake)));
         session.resume();
         state.sessions.insert(id.clone(), session);
-        let mut ack = ConnAck::with_session(session_present);
+        let mut ack = RawConnAck::with_session(session_present);
         ack.properties
-            .push(Property::ReceiveMaximum(state.policy.receive_maximum));
+            .push(RawProperty::ReceiveMaximum(state.policy.receive_maximum));
         let limit = state.policy.max_packet_size;
         ack.properties
-            .extend(limit.map(Property::MaximumPacketSize));
+            .extend(limit.map(RawProperty::MaximumPacketSize));
         state.record.opened.insert(number, Instant::now());
         drop(state);
         let what = if session_present { "resumed" } else { "new" };
@@ -182,7 +183,7 @@ impl Client {
             out: BytesMut::new(),
             ending: None,
         };
-        client.put(&Packet::ConnAck(ack));
+        client.put(&RawPacket::ConnAck(ack));
         (client, wake)
     }
 
@@ -190,7 +191,7 @@ impl Client {
         self.broker.trace.note(self.broker.name, what);
     }
 
-    fn put(&mut self, packet: &Packet) {
+    fn put(&mut self, packet: &RawPacket) {
         self.out.extend_from_slice(&packet.encode_as(self.protocol));
     }
 
@@ -217,10 +218,10 @@ impl Client {
                     "closes connection {}: another has the session",
                     self.number
                 ));
-                if self.protocol == Protocol::V5 {
-                    self.put(&Packet::Disconnect(Disconnect {
+                if self.protocol == ProtocolLevel::V5 {
+                    self.put(&RawPacket::Disconnect(RawDisconnect {
                         code: TAKEN_OVER,
-                        ..Disconnect::default()
+                        ..RawDisconnect::default()
                     }));
                 }
                 self.ending = Some(Ending::Closed);
@@ -229,8 +230,8 @@ impl Client {
             let Some(packet) = session.next(&mut state.record) else {
                 return;
             };
-            if let Packet::Publish(publish) = &packet {
-                let Publish {
+            if let RawPacket::Publish(publish) = &packet {
+                let RawPublish {
                     topic, qos, dup, ..
                 } = publish;
                 let (number, again) = (
@@ -253,15 +254,15 @@ impl Client {
     /// Handles every complete packet that was read.
     fn take(&mut self, read: &mut BytesMut) -> Result<(), String> {
         while self.ending.is_none()
-            && let Some(frame) = Frame::take(read).map_err(|error| error.to_string())?
+            && let Some(frame) = RawFrame::take(read).map_err(|error| error.to_string())?
         {
             let packet =
-                Packet::decode_as(frame, self.protocol).map_err(|error| error.to_string())?;
+                RawPacket::decode_as(frame, self.protocol).map_err(|error| error.to_string())?;
             match packet {
-                Packet::Publish(publish) => self.published(&publish),
-                Packet::Ack(ack) => self.acknowledged(&ack),
-                Packet::Subscribe(subscribe) => self.subscribed(&subscribe),
-                Packet::Unsubscribe(unsubscribe) => {
+                RawPacket::Publish(publish) => self.published(&publish),
+                RawPacket::Ack(ack) => self.acknowledged(&ack),
+                RawPacket::Subscribe(subscribe) => self.subscribed(&subscribe),
+                RawPacket::Unsubscribe(unsubscribe) => {
                     let broker = Arc::clone(&self.broker);
                     let mut state = broker.state();
                     if let Some(session) = state.sessions.get_mut(&self.id) {
@@ -269,14 +270,14 @@ impl Client {
                             session.filters.remove(filter);
                         }
                     }
-                    self.put(&Packet::UnsubAck(SubAck {
+                    self.put(&RawPacket::UnsubAck(RawSubAck {
                         id: unsubscribe.id,
                         codes: vec![0; unsubscribe.filters.len()],
-                        ..SubAck::default()
+                        ..RawSubAck::default()
                     }));
                 }
-                Packet::PingReq => self.put(&Packet::PingResp),
-                Packet::Disconnect(Disconnect { code, .. }) => {
+                RawPacket::PingReq => self.put(&RawPacket::PingResp),
+                RawPacket::Disconnect(RawDisconnect { code, .. }) => {
                     self.note(format_args!("hears {} say goodbye ({code:#04x})", self.id));
                     self.ending = Some(Ending::Goodbye);
                 }
@@ -286,7 +287,7 @@ impl Client {
         Ok(())
     }
 
-    fn published(&mut self, publish: &Publish) {
+    fn published(&mut self, publish: &RawPublish) {
         let broker = Arc::clone(&self.broker);
         let mut state = broker.state();
         let state = &mut *state;
@@ -298,8 +299,8 @@ impl Client {
         let due = due.max(previous) + state.policy.answer_interval;
         if publish.qos == 2 && session.unreleased.contains_key(&publish.id) {
             // The message has arrived before (MQTT 5 §4.3.3).
-            let again = Ack::new(AckKind::PubRec, publish.id, 0);
-            self.answers.push_back((due, Packet::Ack(again)));
+            let again = RawAck::new(RawAckKind::PubRec, publish.id, 0);
+            self.answers.push_back((due, RawPacket::Ack(again)));
             return;
         }
         let refusal = state.policy.refusal(publish, self.protocol);
@@ -334,11 +335,11 @@ impl Client {
         let taken = refusal.is_none();
         let (kind, at_once) = match publish.qos {
             0 => (None, true),
-            1 => (Some(AckKind::PubAck), true),
-            _ => (Some(AckKind::PubRec), !state.policy.retains_at_release),
+            1 => (Some(RawAckKind::PubAck), true),
+            _ => (Some(RawAckKind::PubRec), !state.policy.retains_at_release),
         };
         if let Some(kind) = kind {
-            let answer = Packet::Ack(Ack::new(kind, publish.id, code));
+            let answer = RawPacket::Ack(RawAck::new(kind, publish.id, code));
             self.answers.push_back((due, answer));
         }
         if publish.qos == 2 && code < 0x80 {
@@ -356,18 +357,18 @@ impl Client {
         }
     }
 
-    fn acknowledged(&mut self, ack: &Ack) {
+    fn acknowledged(&mut self, ack: &RawAck) {
         let broker = Arc::clone(&self.broker);
         let mut state = broker.state();
         let state = &mut *state;
         let Some(session) = state.sessions.get_mut(&self.id) else {
             return;
         };
-        if ack.kind == AckKind::PubRel {
+        if ack.kind == RawAckKind::PubRel {
             if let Some(Some(publish)) = session.unreleased.remove(&ack.id) {
                 state.retain(&publish);
             }
-            self.put(&Packet::Ack(Ack::new(AckKind::PubComp, ack.id, 0)));
+            self.put(&RawPacket::Ack(RawAck::new(RawAckKind::PubComp, ack.id, 0)));
             return;
         }
         if let Some(number) = session.answered(ack) {
@@ -380,7 +381,7 @@ impl Client {
         }
     }
 
-    fn subscribed(&mut self, subscribe: &Subscribe) {
+    fn subscribed(&mut self, subscribe: &RawSubscribe) {
         let broker = Arc::clone(&self.broker);
         let mut state = broker.state();
         let state = &mut *state;
@@ -401,7 +402,7 @@ impl Client {
         let mut codes = Vec::new();
         for (filter, options) in &subscribe.filters {
             if refused(filter).is_some() {
-                codes.push(if self.protocol == Protocol::V5 {
+                codes.push(if self.protocol == ProtocolLevel::V5 {
                     0x87
                 } else {
                     0x80
@@ -426,10 +427,10 @@ impl Client {
             "answers {} for {:?} with {codes:x?}",
             self.id, subscribe.filters
         ));
-        self.put(&Packet::SubAck(SubAck {
+        self.put(&RawPacket::SubAck(RawSubAck {
             id: subscribe.id,
             codes,
-            ..SubAck::default()
+            ..RawSubAck::default()
         }));
     }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use bridge_testkit::Protocol;
-use bridge_testkit::codec::Publish;
+use bridge_testkit::ProtocolLevel;
+use bridge_testkit::codec::RawPublish;
 use tokio::time::Instant;
 
 use super::{DEFAULT_WINDOW, QUOTA_EXCEEDED, number_of};
@@ -123,7 +123,11 @@ impl Refusal {
 impl Policy {
     /// How a message is refused, if a rule matches. MQTT 3.1.1 has no reason codes for this, so the
     /// broker acknowledges the message and drops it.
-    pub(super) fn refusal(&mut self, publish: &Publish, protocol: Protocol) -> Option<Refusal> {
+    pub(super) fn refusal(
+        &mut self,
+        publish: &RawPublish,
+        protocol: ProtocolLevel,
+    ) -> Option<Refusal> {
         if self.quota.as_mut().is_some_and(Quota::exceeds) {
             return Some(Refusal::Code(QUOTA_EXCEEDED));
         }
@@ -133,8 +137,8 @@ impl Policy {
             Which::Number(number) => number_of(&publish.payload) == Some(*number),
         });
         rule.map(|rule| match (protocol, rule.refusal) {
-            (Protocol::V311, Refusal::Code(_)) => Refusal::Silently,
-            (Protocol::V311, Refusal::CodeThenClose(_)) => Refusal::Close,
+            (ProtocolLevel::V311, Refusal::Code(_)) => Refusal::Silently,
+            (ProtocolLevel::V311, Refusal::CodeThenClose(_)) => Refusal::Close,
             (_, refusal) => refusal,
         })
     }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_testkit::Protocol;
-use bridge_testkit::codec::{Ack, AckKind, Packet, Property, Publish};
+use bridge_testkit::ProtocolLevel;
+use bridge_testkit::codec::{RawAck, RawAckKind, RawPacket, RawProperty, RawPublish};
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
@@ -14,15 +14,15 @@ use super::{Record, matches, number_of};
 /// The state that a broker keeps for a client.
 #[derive(Debug)]
 pub(super) struct Session {
-    pub(super) protocol: Protocol,
+    pub(super) protocol: ProtocolLevel,
     pub(super) filters: BTreeMap<String, u8>,
     /// Messages that were not sent yet, with the time since which they wait.
-    waiting: VecDeque<(Instant, Publish)>,
+    waiting: VecDeque<(Instant, RawPublish)>,
     /// Messages that were sent but not completely acknowledged, in the order of sending.
     open: VecDeque<Open>,
     last_id: u16,
     /// QoS 2 messages from the client for which it has not sent a PUBREL yet.
-    pub(super) unreleased: BTreeMap<u16, Option<Publish>>,
+    pub(super) unreleased: BTreeMap<u16, Option<RawPublish>>,
     /// How long the session is kept after its connection has ended.
     pub(super) expiry: Duration,
     /// The number of the current connection, and the signal that wakes it.
@@ -34,7 +34,7 @@ pub(super) struct Session {
 
 #[derive(Debug)]
 struct Open {
-    publish: Publish,
+    publish: RawPublish,
     stage: Stage,
 }
 
@@ -51,7 +51,7 @@ enum Stage {
 }
 
 impl Session {
-    pub(super) fn new(protocol: Protocol) -> Self {
+    pub(super) fn new(protocol: ProtocolLevel) -> Self {
         Self {
             protocol,
             filters: BTreeMap::new(),
@@ -95,7 +95,7 @@ impl Session {
     /// Adds a message to the session if a subscription matches. Returns whether one does.
     pub(super) fn offer(
         &mut self,
-        publish: &Publish,
+        publish: &RawPublish,
         limit: usize,
         now: Instant,
         record: &mut Record,
@@ -116,7 +116,7 @@ impl Session {
             return true;
         }
         // Retain as published (MQTT 5 §3.8.3.1).
-        let retain = publish.retain && self.protocol == Protocol::V5 && options & 0x08 != 0;
+        let retain = publish.retain && self.protocol == ProtocolLevel::V5 && options & 0x08 != 0;
         let qos = publish.qos.min(options & 0x03);
         if qos == 0 && self.connection.is_none() {
             if let Some(number) = number {
@@ -124,7 +124,7 @@ impl Session {
             }
             return true;
         }
-        let copy = Publish {
+        let copy = RawPublish {
             qos,
             retain,
             ..publish.clone()
@@ -135,8 +135,8 @@ impl Session {
     }
 
     /// Adds a retained message for a client that has just subscribed.
-    pub(super) fn add_retained(&mut self, since: Instant, publish: &Publish, options: u8) {
-        let copy = Publish {
+    pub(super) fn add_retained(&mut self, since: Instant, publish: &RawPublish, options: u8) {
+        let copy = RawPublish {
             qos: publish.qos.min(options & 0x03),
             retain: true,
             ..publish.clone()
@@ -163,16 +163,20 @@ impl Session {
     }
 
     /// The next packet to send, if the client may receive one.
-    pub(super) fn next(&mut self, record: &mut Record) -> Option<Packet> {
+    pub(super) fn next(&mut self, record: &mut Record) -> Option<RawPacket> {
         for open in &mut self.open {
             match open.stage {
                 Stage::Unsent => {
                     open.stage = Stage::Sent;
-                    return Some(Packet::Publish(open.publish.clone()));
+                    return Some(RawPacket::Publish(open.publish.clone()));
                 }
                 Stage::Received => {
                     open.stage = Stage::Released;
-                    return Some(Packet::Ack(Ack::new(AckKind::PubRel, open.publish.id, 0)));
+                    return Some(RawPacket::Ack(RawAck::new(
+                        RawAckKind::PubRel,
+                        open.publish.id,
+                        0,
+                    )));
                 }
                 Stage::Sent | Stage::Released => {}
             }
@@ -192,7 +196,7 @@ impl Session {
                     stage: Stage::Sent,
                 });
             }
-            return Some(Packet::Publish(publish));
+            return Some(RawPacket::Publish(publish));
         }
         None
     }
@@ -208,7 +212,7 @@ impl Session {
     }
 
     /// Handles an acknowledgement. Returns the number of the message if it is acknowledged now.
-    pub(super) fn answered(&mut self, ack: &Ack) -> Option<u64> {
+    pub(super) fn answered(&mut self, ack: &RawAck) -> Option<u64> {
         let at = self
             .open
             .iter()
@@ -216,15 +220,15 @@ impl Session {
         let open = self.open.get_mut(at)?;
         let number = number_of(&open.publish.payload);
         match (ack.kind, open.publish.qos, open.stage) {
-            (AckKind::PubAck, 1, Stage::Sent) => {
+            (RawAckKind::PubAck, 1, Stage::Sent) => {
                 self.open.remove(at);
                 number
             }
-            (AckKind::PubRec, 2, Stage::Sent) => {
+            (RawAckKind::PubRec, 2, Stage::Sent) => {
                 open.stage = Stage::Received;
                 number
             }
-            (AckKind::PubComp, 2, _) => {
+            (RawAckKind::PubComp, 2, _) => {
                 self.open.remove(at);
                 None
             }
@@ -235,9 +239,9 @@ impl Session {
 
 /// Subtracts the waiting time from the expiry interval of a message. Returns whether the message is
 /// still valid.
-fn age(publish: &mut Publish, waited: Duration) -> bool {
+fn age(publish: &mut RawPublish, waited: Duration) -> bool {
     for property in &mut publish.properties {
-        if let Property::MessageExpiry(seconds) = property {
+        if let RawProperty::MessageExpiry(seconds) = property {
             let waited = u32::try_from(waited.as_secs()).unwrap_or(u32::MAX);
             if *seconds <= waited {
                 return false;

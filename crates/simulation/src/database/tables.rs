@@ -4,19 +4,20 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, GivenUp, MessageId, Placement, ReadFrom, ReadLimit, Seated, Seq,
-    StoredMessage, Timestamp, Topic,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, MessageId, Placement, ReadFrom, ReadLimit, Seq,
+    StoredEntry, StoredMessage, Timestamp, Topic,
 };
 use bridge_queue_postgres::{
-    Batch, Committed, Content, Done, Gone, Kept, Learnt, Listed, MovedEntry, Opened, Owner,
-    Redriven, Total, block_of,
+    BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, MovedEntry,
+    OpenedQueues, QueueOwner, RedrivenDeadLetter, RemovedDeadLetter, RetainedUpdates, SettledRange,
+    TransactionBatch, block_of,
 };
 
 /// The tables. A clone costs little, because it shares the messages.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Tables {
     /// The owners, each with the number of its latest batch.
-    owners: BTreeMap<String, (Owner, u64)>,
+    owners: BTreeMap<String, (QueueOwner, u64)>,
     blocks: BTreeMap<u64, Block>,
     latest_block: u64,
     kept: BTreeMap<(BindingKey, u64), KeptMessage>,
@@ -28,7 +29,7 @@ pub(super) struct Tables {
 struct Block {
     owner: String,
     messages: BTreeMap<u64, (Vec<BindingKey>, Arc<StoredMessage>)>,
-    done: Vec<Done>,
+    done: Vec<SettledRange>,
 }
 
 /// A message outside of a block.
@@ -47,8 +48,8 @@ impl KeptMessage {
         }
     }
 
-    fn gone(&self, name: &str) -> Gone {
-        Gone {
+    fn gone(&self, name: &str) -> RemovedDeadLetter {
+        RemovedDeadLetter {
             own: self.owner == name,
             size: size_of(&self.message),
             more: u32::try_from(self.dead_letter().map_or(0, DeadLetterInfo::size)).unwrap(),
@@ -64,12 +65,12 @@ fn size_of(message: &StoredMessage) -> u32 {
 impl Tables {
     // === owners ===
 
-    pub(super) fn owns(&self, owner: &Owner) -> bool {
+    pub(super) fn owns(&self, owner: &QueueOwner) -> bool {
         let own = self.owners.get(&owner.name);
         own.is_some_and(|(own, _)| own.token == owner.token)
     }
 
-    pub(super) fn open(&mut self, owner: &Owner) -> Option<Opened> {
+    pub(super) fn open(&mut self, owner: &QueueOwner) -> Option<OpenedQueues> {
         let name = &owner.name;
         let own = self.owners.entry(name.clone());
         let (own, batch) = own.or_insert_with(|| (owner.clone(), 0));
@@ -78,33 +79,33 @@ impl Tables {
         }
         own.token = owner.token;
         let batch = *batch;
-        Some(Opened {
+        Some(OpenedQueues {
             batch,
             ..self.of(name)
         })
     }
 
     /// The blocks and the kept messages of an owner.
-    fn of(&self, name: &str) -> Opened {
+    fn of(&self, name: &str) -> OpenedQueues {
         let blocks = self.blocks.iter();
         let blocks = blocks.filter(|(_, block)| block.owner == name);
         let kept = self.kept.iter();
         let kept = kept.filter(|(_, kept)| kept.owner == name && kept.dead_letter().is_none());
-        let kept = kept.map(|((binding, number), kept)| Kept {
+        let kept = kept.map(|((binding, number), kept)| KeptEntry {
             binding: binding.clone(),
             number: *number,
             deferred: matches!(kept.place, Placement::Deferred(_)),
             received: kept.message.received,
             size: size_of(&kept.message),
         });
-        Opened {
+        OpenedQueues {
             batch: 0,
             blocks: blocks.map(|(number, _)| *number).collect(),
             kept: kept.collect(),
         }
     }
 
-    pub(super) fn adopt(&mut self, to: &str, from: &str) -> Opened {
+    pub(super) fn adopt(&mut self, to: &str, from: &str) -> OpenedQueues {
         let adopted = self.of(from);
         self.owners.remove(from);
         let blocks = self.blocks.values_mut();
@@ -124,7 +125,7 @@ impl Tables {
     }
 
     pub(super) fn leave(&mut self, name: &str) {
-        let Opened { blocks, kept, .. } = self.of(name);
+        let OpenedQueues { blocks, kept, .. } = self.of(name);
         if blocks.is_empty() && kept.is_empty() {
             self.owners.remove(name);
         }
@@ -153,14 +154,14 @@ impl Tables {
     }
 
     /// Returns `None` if there is no such block.
-    pub(super) fn load(&self, block: u64) -> Option<Content> {
+    pub(super) fn load(&self, block: u64) -> Option<BlockIndex> {
         let block = self.blocks.get(&block)?;
-        let mut content = Content {
+        let mut content = BlockIndex {
             done: block.done.clone(),
-            ..Content::default()
+            ..BlockIndex::default()
         };
         for (number, (bindings, message)) in &block.messages {
-            content.messages.push(Listed {
+            content.messages.push(BlockIndexEntry {
                 number: *number,
                 received: message.received,
                 size: size_of(message),
@@ -173,7 +174,7 @@ impl Tables {
 
     // === batches ===
 
-    pub(super) fn commit(&mut self, name: &str, batch: Batch) -> Committed {
+    pub(super) fn commit(&mut self, name: &str, batch: TransactionBatch) -> CommitResult {
         if let Some((_, latest)) = self.owners.get_mut(name) {
             *latest = batch.number;
         }
@@ -206,7 +207,7 @@ impl Tables {
             let newest = self.retained.entry((binding, topic)).or_default();
             *newest = received.max(*newest);
         }
-        Committed { redriven, deleted }
+        CommitResult { redriven, deleted }
     }
 
     /// The block of a message. A transaction would fail without it.
@@ -239,7 +240,7 @@ impl Tables {
             return;
         }
         let block = self.block(number);
-        block.done.push(Done {
+        block.done.push(SettledRange {
             binding,
             first: number,
             last: number,
@@ -259,8 +260,8 @@ impl Tables {
         self.kept.remove(key)
     }
 
-    fn redrive(&mut self, name: &str, redriven: Redriven) -> Option<Gone> {
-        let Redriven {
+    fn redrive(&mut self, name: &str, redriven: RedrivenDeadLetter) -> Option<RemovedDeadLetter> {
+        let RedrivenDeadLetter {
             binding,
             from,
             number,
@@ -275,7 +276,7 @@ impl Tables {
     /// Moves a dead letter into a queue of `to`, and returns its new number.
     pub(super) fn redrive_for(
         &mut self,
-        to: &Owner,
+        to: &QueueOwner,
         key: &(BindingKey, u64),
         id: MessageId,
     ) -> Option<u64> {
@@ -297,7 +298,7 @@ impl Tables {
 
     // === reading ===
 
-    pub(super) fn read(&self, binding: &BindingKey, entries: &[(u64, bool)]) -> Vec<Seated> {
+    pub(super) fn read(&self, binding: &BindingKey, entries: &[(u64, bool)]) -> Vec<StoredEntry> {
         let found = entries.iter().filter_map(|(number, kept)| {
             if *kept {
                 let kept = self.kept.get(&(binding.clone(), *number))?;
@@ -313,22 +314,22 @@ impl Tables {
     pub(super) fn chosen(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
     ) -> impl DoubleEndedIterator<Item = (u64, &KeptMessage)> {
         let all = self
             .kept
             .range((binding.clone(), 0)..=(binding.clone(), u64::MAX));
         let all = all.map(|((_, number), kept)| (*number, kept));
-        all.filter(move |(_, kept)| kept.dead_letter().is_some_and(|info| which.takes(info)))
+        all.filter(move |(_, kept)| kept.dead_letter().is_some_and(|info| which.matches(info)))
     }
 
     pub(super) fn dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Vec<Seated> {
+    ) -> Vec<StoredEntry> {
         let chosen = self.chosen(binding, which);
         let page: Vec<_> = match from {
             ReadFrom::After(seq) => chosen
@@ -351,7 +352,7 @@ impl Tables {
         result
     }
 
-    pub(super) fn has(&self, name: &str, adopted: &Opened) -> bool {
+    pub(super) fn has(&self, name: &str, adopted: &OpenedQueues) -> bool {
         let (blocks, kept) = (adopted.blocks.iter(), adopted.kept.iter());
         let blocks = blocks.map(|block| self.blocks.get(block).map(|block| &block.owner));
         let kept = kept.map(|kept| {
@@ -364,14 +365,14 @@ impl Tables {
     }
 
     /// The first owner counts the dead letters of those that are gone.
-    pub(super) fn totals(&self, name: &str) -> Vec<(BindingKey, Total)> {
+    pub(super) fn totals(&self, name: &str) -> Vec<(BindingKey, DeadLetterTotals)> {
         let mut owners = self.owners.values();
         let first = owners.find(|(owner, _)| !owner.exclusive);
         let is_first = first.is_some_and(|(owner, _)| owner.name == name);
-        let mut totals: BTreeMap<BindingKey, Total> = BTreeMap::new();
+        let mut totals: BTreeMap<BindingKey, DeadLetterTotals> = BTreeMap::new();
         for ((binding, _), kept) in &self.kept {
             if kept.dead_letter().is_some() {
-                let Gone {
+                let RemovedDeadLetter {
                     size, more, own, ..
                 } = kept.gone(name);
                 let total = totals.entry(binding.clone()).or_default();
@@ -385,24 +386,24 @@ impl Tables {
         totals.into_iter().collect()
     }
 
-    pub(super) fn retained(&self) -> Learnt {
+    pub(super) fn retained(&self) -> RetainedUpdates {
         let retained = self.retained.iter();
         let retained = retained
             .map(|((binding, topic), received)| (binding.clone(), topic.clone(), *received));
-        Learnt {
+        RetainedUpdates {
             retained: retained.collect(),
             next: 0,
         }
     }
 }
 
-fn seated(number: u64, message: &Arc<StoredMessage>, place: &Placement) -> Seated {
+fn seated(number: u64, message: &Arc<StoredMessage>, place: &Placement) -> StoredEntry {
     let (deferred, dead_letter) = match place.clone() {
         Placement::Queue => (None, None),
         Placement::Deferred(info) => (Some(info), None),
         Placement::DeadLetter(info) => (None, Some(info)),
     };
-    Seated {
+    StoredEntry {
         seq: Seq::new(number),
         message: Ok(message.clone()),
         deferred,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::Protocol;
+use bridge_testkit::ProtocolLevel;
 
 use super::{AT_ONCE, FOUND_OUT, Judge, SOON};
 use crate::broker::{NOT_AUTHORIZED, Refusal, Which, number_of};
@@ -18,7 +18,7 @@ impl Judge<'_> {
         self.plan.faults.iter().all(|fault| match &fault.trouble {
             Trouble::Denied(_, rule) | Trouble::DeniedForGood(_, rule) => {
                 matches!(rule.refusal, Refusal::Code(_) | Refusal::Silently)
-                    && self.protocol() == Protocol::V5
+                    && self.protocol() == ProtocolLevel::V5
             }
             Trouble::Slow(_, delay) => *delay < Duration::from_secs(5),
             Trouble::Jump(_)
@@ -35,7 +35,7 @@ impl Judge<'_> {
         })
     }
 
-    pub(super) fn protocol(&self) -> Protocol {
+    pub(super) fn protocol(&self) -> ProtocolLevel {
         let at = DESTINATIONS
             .iter()
             .position(|host| *host == self.binding.host);
@@ -79,7 +79,10 @@ impl Judge<'_> {
             _ => false,
         });
         let live = self.plan.mode == DeliveryMode::StoreAndForward;
-        if !live || !only_codes || self.protocol() != Protocol::V5 || self.plan.bottleneck.is_some()
+        if !live
+            || !only_codes
+            || self.protocol() != ProtocolLevel::V5
+            || self.plan.bottleneck.is_some()
         {
             return;
         }

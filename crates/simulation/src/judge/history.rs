@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bridge_testkit::codec::Publish;
+use bridge_testkit::codec::RawPublish;
 use tokio::time::Instant;
 
 use crate::broker::{Arrival, Record, expiry_of, number_of};
@@ -11,7 +11,7 @@ use crate::plan::{Binding, Plan};
 /// One message of the plan on its way through one binding.
 #[derive(Debug)]
 pub(super) struct History<'a> {
-    pub(super) publish: &'a Publish,
+    pub(super) publish: &'a RawPublish,
     pub(super) published: Instant,
     /// When the source sent the message, if it did so exactly once. Otherwise the bridge may have
     /// several copies, each with a fate of its own.
@@ -32,7 +32,7 @@ impl<'a> History<'a> {
         begun: Instant,
     ) -> BTreeMap<u64, Self> {
         let all = plan.messages.iter().filter_map(|(at, publish)| {
-            let number = number_of(&publish.payload).filter(|_| binding.takes(&publish.topic))?;
+            let number = number_of(&publish.payload).filter(|_| binding.matches(&publish.topic))?;
             let sent = source.sent.get(&number).filter(|sent| sent.len() == 1);
             let history = Self {
                 publish,

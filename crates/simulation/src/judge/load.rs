@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::Ledger;
+use bridge_testkit::BindingLedger;
 use tokio::time::Instant;
 
 use super::{AT_ONCE, Finding, Judge, few};
@@ -105,7 +105,7 @@ impl Judge<'_> {
     fn the_surplus_is_stored(&mut self, bridge: &Bridge) {
         let soon = HEALTHY + self.plan.longest_sync * 3;
         for (at, metrics) in bridge.samples() {
-            let ledger = Ledger::of(metrics, self.binding.route, self.binding.name);
+            let ledger = BindingLedger::of(metrics, self.binding.route, self.binding.name);
             let safe = ledger.delivered + ledger.queued + ledger.deferred + ledger.dead_letters;
             let sent = self.histories.values().filter_map(|one| one.sent_once);
             let due = sent.filter(|sent| *sent + soon < *at).count() as u64;

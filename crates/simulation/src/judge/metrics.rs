@@ -1,7 +1,7 @@
 //! Compares the metrics of the bridge with what the brokers and the store have seen.
 
 use bridge_runtime::{OnExpired, OnFull};
-use bridge_testkit::{Ledger, Metrics};
+use bridge_testkit::{BindingLedger, ScrapedMetrics};
 
 use super::{AT_ONCE, Judge};
 use crate::bridge::Bridge;
@@ -57,12 +57,12 @@ impl Judge<'_> {
     }
 
     /// I13: a policy drops messages only if it is configured and its bound can be reached.
-    pub(super) fn drops_have_a_cause(&mut self, metrics: &Metrics) {
+    pub(super) fn drops_have_a_cause(&mut self, metrics: &ScrapedMetrics) {
         let Self { plan, binding, .. } = *self;
         let full = |policy| binding.on_full == policy && binding.max_entries < plan.count();
         let emptied = plan.has(|trouble| matches!(trouble, Trouble::Delete | Trouble::Redrive));
         let limit = binding.max_dead_letters;
-        let kept = Ledger::of(metrics, binding.route, binding.name).dead_letters;
+        let kept = BindingLedger::of(metrics, binding.route, binding.name).dead_letters;
         for (policy, possible) in [
             ("drop_oldest", full(OnFull::DropOldest)),
             ("drop_newest", full(OnFull::DropNewest)),
@@ -85,7 +85,7 @@ impl Judge<'_> {
 
     /// I24: the ledger of a process that has run all the time counts neither more nor less than what
     /// has happened.
-    pub(super) fn the_ledger_is_true(&mut self, ledger: &Ledger) {
+    pub(super) fn the_ledger_is_true(&mut self, ledger: &BindingLedger) {
         let accepted = self.arrivals.iter().filter(|one| one.code() == Some(0));
         let certain = !self.plan.silences(self.binding.host);
         let heard = accepted

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::Protocol;
+use bridge_testkit::ProtocolLevel;
 use tokio::time::Instant;
 
 use super::Judge;
@@ -19,7 +19,7 @@ impl Judge<'_> {
     /// accepted.
     pub(super) fn retained_values_are_the_newest(&mut self, dropped: u64) {
         let mut faults = self.plan.faults.iter();
-        if self.plan.source_protocol == Protocol::V311
+        if self.plan.source_protocol == ProtocolLevel::V311
             || faults.any(|fault| fault.trouble == Trouble::Redrive)
         {
             // The source does not pass the retain flag on, or an operator has redriven an older

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnExpired};
-use bridge_testkit::Protocol;
+use bridge_testkit::ProtocolLevel;
 
 use super::{AT_ONCE, History, Judge};
 use crate::bridge::{Bridge, RETRY_INTERVAL, WINDOW};
@@ -288,7 +288,7 @@ impl Judge<'_> {
             return Ok(());
         };
         let delayed = self.may_delay_offers() || self.plan.silences(SOURCE);
-        if self.plan.source_protocol == Protocol::V311 || delayed || self.clock_jumps() {
+        if self.plan.source_protocol == ProtocolLevel::V311 || delayed || self.clock_jumps() {
             return Ok(());
         }
         ensure(
@@ -298,7 +298,7 @@ impl Judge<'_> {
         )?;
         let exact = |left: Duration| left.abs_diff(ends - offer.at) < SLACK;
         ensure(
-            self.protocol() == Protocol::V311 || offer.expiry.is_some_and(exact),
+            self.protocol() == ProtocolLevel::V311 || offer.expiry.is_some_and(exact),
             "I08",
             "was sent with a wrong expiry interval",
         )
@@ -344,7 +344,7 @@ impl Judge<'_> {
     fn is_too_large(&self, history: &History<'_>) -> bool {
         let size = history.publish.payload.len() as u64;
         let limit = self.plan.max_packet_size;
-        self.protocol() == Protocol::V5 && limit.is_some_and(|limit| size > limit.into())
+        self.protocol() == ProtocolLevel::V5 && limit.is_some_and(|limit| size > limit.into())
     }
 
     /// Whether a refusal of the destination can cost a connection.

@@ -2,7 +2,7 @@
 
 use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnFull};
-use bridge_testkit::Ledger;
+use bridge_testkit::BindingLedger;
 use tokio::time::Instant;
 
 use super::{Judge, few, key};
@@ -115,7 +115,7 @@ impl Judge<'_> {
         {
             self.find("I12", "the queue is blocked although it is empty");
         }
-        let ledger = Ledger::of(&metrics, self.binding.route, self.binding.name);
+        let ledger = BindingLedger::of(&metrics, self.binding.route, self.binding.name);
         if ledger.in_progress == 0 && !ledger.balances() {
             self.find("I24", format_args!("the ledger does not balance: {ledger}"));
         }

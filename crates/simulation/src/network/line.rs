@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
-use bridge_testkit::Chance;
+use bridge_testkit::SeededRng;
 use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, Sleep, sleep_until};
@@ -83,7 +83,7 @@ impl Line {
     }
 
     /// Cuts the connection. A random part of the data that is on its way still arrives.
-    pub(super) fn cut(&self, chance: &mut Chance) {
+    pub(super) fn cut(&self, chance: &mut SeededRng) {
         let Some(state) = self.0.upgrade() else {
             return;
         };

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_runtime::{DeliveryMode, OnExpired, OnFull};
-use bridge_testkit::codec::Publish;
-use bridge_testkit::{Chance, Protocol};
+use bridge_testkit::codec::RawPublish;
+use bridge_testkit::{ProtocolLevel, SeededRng};
 
 use super::{BINDINGS, Binding, DESTINATIONS, Draw, Fault, Plan, ROUTES, SOURCE, Trouble};
 use crate::broker::{DEFAULT_WINDOW, Refusal, Rule, Which};
@@ -148,7 +148,7 @@ impl Bottleneck {
     }
 
     pub(super) fn plan(self, seed: u64) -> Plan {
-        let mut draw = Draw(Chance::new(seed));
+        let mut draw = Draw(SeededRng::new(seed));
         let (rate, count) = self.traffic(&mut draw);
         let interval = Duration::from_secs(1) / rate;
         // The first world with each bottleneck is the plain case: QoS 1, the default mode, no crash.
@@ -167,7 +167,7 @@ impl Bottleneck {
                 _ => format!("t/{}", number % topics),
             };
             let filler = "x".repeat(self.payload_bytes(number));
-            let mut publish = Publish::new(topic, format!("{number} {filler}"));
+            let mut publish = RawPublish::new(topic, format!("{number} {filler}"));
             publish.qos = qos;
             (interval * number, publish)
         };
@@ -186,15 +186,15 @@ impl Bottleneck {
             });
         }
         let (source_protocol, window) = draw.pick(&[
-            (Protocol::V5, RECEIVE_MAXIMUM),
-            (Protocol::V311, DEFAULT_WINDOW),
+            (ProtocolLevel::V5, RECEIVE_MAXIMUM),
+            (ProtocolLevel::V311, DEFAULT_WINDOW),
         ]);
         // A message may have to wait for two syncs. The slow disk still keeps up: both
         // take half the time in which the publisher fills the window of the source.
         let slow_sync = interval * u32::from(window) / 4;
         let protocol = match self {
-            Self::RateLimit => Protocol::V5,
-            _ => draw.pick(&[Protocol::V5, Protocol::V311]),
+            Self::RateLimit => ProtocolLevel::V5,
+            _ => draw.pick(&[ProtocolLevel::V5, ProtocolLevel::V311]),
         };
         let near = Self::None.link();
         Plan {
@@ -209,7 +209,7 @@ impl Bottleneck {
             receive_maximum: RECEIVE_MAXIMUM,
             ephemeral: false,
             source_limit: DEFAULT_QUEUE,
-            protocols: [protocol, Protocol::V5],
+            protocols: [protocol, ProtocolLevel::V5],
             max_packet_size: None,
             links: BTreeMap::from([
                 (SOURCE, near),

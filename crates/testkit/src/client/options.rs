@@ -6,10 +6,10 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 
 use super::{
-    Bytes, FrameReader, HashSet, Packet, Property, PublishTracker, RawClient, SharedSocket,
+    Bytes, FrameReader, HashSet, PublishTracker, RawClient, RawPacket, RawProperty, SharedSocket,
     VecDeque, with_timeout,
 };
-use crate::codec::{Connect, Protocol, Will};
+use crate::codec::{ProtocolLevel, RawConnect, RawWill};
 
 /// How long to wait for CONNACK.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Debug, Clone)]
 #[must_use = "options connect nothing before `connect`"]
 pub struct ClientOptions {
-    connect: Connect,
+    connect: RawConnect,
     manual_acks: bool,
 }
 
@@ -26,10 +26,10 @@ impl ClientOptions {
     /// Options for a client with this identifier.
     pub fn new(client_id: &str) -> Self {
         Self {
-            connect: Connect {
+            connect: RawConnect {
                 client_id: client_id.to_owned(),
                 clean_start: true,
-                ..Connect::default()
+                ..RawConnect::default()
             },
             manual_acks: false,
         }
@@ -40,11 +40,11 @@ impl ClientOptions {
     pub fn resumed(mut self, expiry: Duration) -> Self {
         self.connect.clean_start = false;
         let seconds = u32::try_from(expiry.as_secs()).unwrap_or(u32::MAX);
-        self.with(Property::SessionExpiry(seconds))
+        self.with(RawProperty::SessionExpiry(seconds))
     }
 
     /// Sets the version of the protocol.
-    pub fn protocol(mut self, protocol: Protocol) -> Self {
+    pub fn protocol(mut self, protocol: ProtocolLevel) -> Self {
         self.connect.protocol = protocol;
         self
     }
@@ -63,13 +63,13 @@ impl ClientOptions {
     }
 
     /// Sets a will.
-    pub fn will(mut self, will: Will) -> Self {
+    pub fn will(mut self, will: RawWill) -> Self {
         self.connect.will = Some(will);
         self
     }
 
     /// Adds a property of CONNECT.
-    pub fn with(mut self, property: Property) -> Self {
+    pub fn with(mut self, property: RawProperty) -> Self {
         self.connect.properties.push(property);
         self
     }
@@ -93,14 +93,14 @@ impl ClientOptions {
             let socket = SharedSocket::new(stream)?;
             let mut reader = FrameReader::new(socket.clone());
             socket
-                .write_all(&Packet::Connect(self.connect).encode())
+                .write_all(&RawPacket::Connect(self.connect).encode())
                 .await?;
             let Some(frame) = reader.next().await? else {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             };
-            let connack = match Packet::decode_as(frame, protocol)? {
-                Packet::ConnAck(connack) if connack.code == 0 => connack,
-                Packet::ConnAck(connack) => {
+            let connack = match RawPacket::decode_as(frame, protocol)? {
+                RawPacket::ConnAck(connack) if connack.code == 0 => connack,
+                RawPacket::ConnAck(connack) => {
                     return Err(io::Error::new(
                         io::ErrorKind::ConnectionRefused,
                         format!("the broker refused with 0x{:02x}", connack.code),

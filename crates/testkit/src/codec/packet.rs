@@ -2,35 +2,35 @@
 
 use bytes::{Buf, Bytes};
 
-use super::property::{Property, RawProperties, get_properties, put_properties};
+use super::property::{RawProperties, RawProperty, get_properties, put_properties};
 use super::wire::{MalformedPacket, Wire, put_binary, put_var_int};
-use super::{Frame, Protocol, Publish};
+use super::{ProtocolLevel, RawFrame, RawPublish};
 
 /// One control packet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the packets' names are those of the standard")]
-pub enum Packet {
-    Connect(Connect),
-    ConnAck(ConnAck),
-    Publish(Publish),
+pub enum RawPacket {
+    Connect(RawConnect),
+    ConnAck(RawConnAck),
+    Publish(RawPublish),
     /// PUBACK, PUBREC, PUBREL or PUBCOMP.
-    Ack(Ack),
-    Subscribe(Subscribe),
-    SubAck(SubAck),
-    Unsubscribe(Unsubscribe),
-    UnsubAck(SubAck),
+    Ack(RawAck),
+    Subscribe(RawSubscribe),
+    SubAck(RawSubAck),
+    Unsubscribe(RawUnsubscribe),
+    UnsubAck(RawSubAck),
     PingReq,
     PingResp,
-    Disconnect(Disconnect),
+    Disconnect(RawDisconnect),
     /// AUTH, with its raw body.
     Auth(Bytes),
 }
 
 /// CONNECT.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Connect {
+pub struct RawConnect {
     /// The version of the protocol.
-    pub protocol: Protocol,
+    pub protocol: ProtocolLevel,
     /// Client identifier.
     pub client_id: String,
     /// Clean start; in MQTT 3.1.1, clean session.
@@ -40,7 +40,7 @@ pub struct Connect {
     /// The properties.
     pub properties: RawProperties,
     /// The will.
-    pub will: Option<Will>,
+    pub will: Option<RawWill>,
     /// User name.
     pub username: Option<String>,
     /// Password.
@@ -50,7 +50,7 @@ pub struct Connect {
 /// The will of a CONNECT.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(missing_docs, reason = "the fields' names are those of the standard")]
-pub struct Will {
+pub struct RawWill {
     pub topic: String,
     pub payload: Bytes,
     pub qos: u8,
@@ -60,7 +60,7 @@ pub struct Will {
 
 /// CONNACK.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct ConnAck {
+pub struct RawConnAck {
     /// Whether the broker has resumed a session.
     pub session_present: bool,
     /// Reason code; in MQTT 3.1.1, return code.
@@ -69,7 +69,7 @@ pub struct ConnAck {
     pub properties: RawProperties,
 }
 
-impl ConnAck {
+impl RawConnAck {
     /// Accepts the client, with the flag "session present".
     pub fn with_session(session_present: bool) -> Self {
         Self {
@@ -79,11 +79,11 @@ impl ConnAck {
     }
 }
 
-/// The kind of an [`Ack`]: four packets with the same layout.
+/// The kind of an [`RawAck`]: four packets with the same layout.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[repr(u8)]
 #[expect(missing_docs, reason = "the packets' names are those of the standard")]
-pub enum AckKind {
+pub enum RawAckKind {
     PubAck = 0x40,
     PubRec = 0x50,
     PubRel = 0x62,
@@ -92,9 +92,9 @@ pub enum AckKind {
 
 /// PUBACK, PUBREC, PUBREL or PUBCOMP.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Ack {
+pub struct RawAck {
     /// The kind.
-    pub kind: AckKind,
+    pub kind: RawAckKind,
     /// Packet identifier.
     pub id: u16,
     /// Reason code.
@@ -105,7 +105,7 @@ pub struct Ack {
 
 /// SUBSCRIBE.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Subscribe {
+pub struct RawSubscribe {
     /// Packet identifier.
     pub id: u16,
     /// The properties.
@@ -116,7 +116,7 @@ pub struct Subscribe {
 
 /// SUBACK or UNSUBACK.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct SubAck {
+pub struct RawSubAck {
     /// Packet identifier.
     pub id: u16,
     /// The properties.
@@ -127,7 +127,7 @@ pub struct SubAck {
 
 /// UNSUBSCRIBE.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Unsubscribe {
+pub struct RawUnsubscribe {
     /// Packet identifier.
     pub id: u16,
     /// The properties.
@@ -138,16 +138,16 @@ pub struct Unsubscribe {
 
 /// DISCONNECT.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Disconnect {
+pub struct RawDisconnect {
     /// Reason code.
     pub code: u8,
     /// The properties.
     pub properties: RawProperties,
 }
 
-impl Ack {
+impl RawAck {
     /// An answer without properties.
-    pub const fn new(kind: AckKind, id: u16, code: u8) -> Self {
+    pub const fn new(kind: RawAckKind, id: u16, code: u8) -> Self {
         Self {
             kind,
             id,
@@ -158,12 +158,12 @@ impl Ack {
 
     /// Appends the packet. Uses the short form if possible (§3.4.2.1).
     pub fn put(&self, out: &mut Vec<u8>) {
-        self.put_as(out, Protocol::V5);
+        self.put_as(out, ProtocolLevel::V5);
     }
 
     /// Appends the packet in this version of the protocol.
-    pub fn put_as(&self, out: &mut Vec<u8>, protocol: Protocol) {
-        if protocol == Protocol::V311 || self.code == 0 && self.properties.is_empty() {
+    pub fn put_as(&self, out: &mut Vec<u8>, protocol: ProtocolLevel) {
+        if protocol == ProtocolLevel::V311 || self.code == 0 && self.properties.is_empty() {
             let [high, low] = self.id.to_be_bytes();
             out.extend_from_slice(&[self.kind as u8, 2, high, low]);
             return;
@@ -178,14 +178,14 @@ impl Ack {
     }
 }
 
-impl Packet {
+impl RawPacket {
     /// Encodes the packet for MQTT 5. A CONNECT is encoded for its own version.
     pub fn encode(&self) -> Vec<u8> {
-        self.encode_as(Protocol::V5)
+        self.encode_as(ProtocolLevel::V5)
     }
 
     /// Encodes the packet for this version of the protocol.
-    pub fn encode_as(&self, protocol: Protocol) -> Vec<u8> {
+    pub fn encode_as(&self, protocol: ProtocolLevel) -> Vec<u8> {
         let mut out = Vec::new();
         self.put_as(&mut out, protocol);
         out
@@ -193,7 +193,7 @@ impl Packet {
 
     /// Appends the packet for this version of the protocol. A CONNECT is encoded for its own
     /// version.
-    pub fn put_as(&self, out: &mut Vec<u8>, protocol: Protocol) {
+    pub fn put_as(&self, out: &mut Vec<u8>, protocol: ProtocolLevel) {
         let mut body = Vec::new();
         let first = match self {
             Self::Publish(publish) => return publish.put_as(out, protocol),
@@ -222,7 +222,7 @@ impl Packet {
                 0x90
             }
             // MQTT 3.1.1 §3.11: UNSUBACK has no payload.
-            Self::UnsubAck(ack) if protocol == Protocol::V311 => {
+            Self::UnsubAck(ack) if protocol == ProtocolLevel::V311 => {
                 ack.id.put(&mut body);
                 0xB0
             }
@@ -243,7 +243,7 @@ impl Packet {
             Self::Disconnect(disconnect) => {
                 // §3.14.2.1: a normal DISCONNECT without properties has no body.
                 let bare = disconnect.code == 0 && disconnect.properties.is_empty();
-                if protocol == Protocol::V5 && !bare {
+                if protocol == ProtocolLevel::V5 && !bare {
                     body.push(disconnect.code);
                     put_properties(&mut body, &disconnect.properties, protocol);
                 }
@@ -262,8 +262,8 @@ impl Packet {
     /// # Errors
     ///
     /// The errors of [`Self::decode_as`].
-    pub fn decode(frame: Frame) -> Result<Self, MalformedPacket> {
-        Self::decode_as(frame, Protocol::V5)
+    pub fn decode(frame: RawFrame) -> Result<Self, MalformedPacket> {
+        Self::decode_as(frame, ProtocolLevel::V5)
     }
 
     /// Decodes a packet of this version, or a CONNECT of either version.
@@ -272,28 +272,28 @@ impl Packet {
     ///
     /// Fails if the packet type is unknown, a field or property is invalid or incomplete, or bytes
     /// are left after the last field.
-    pub fn decode_as(frame: Frame, protocol: Protocol) -> Result<Self, MalformedPacket> {
-        let Frame { first, mut body } = frame;
+    pub fn decode_as(frame: RawFrame, protocol: ProtocolLevel) -> Result<Self, MalformedPacket> {
+        let RawFrame { first, mut body } = frame;
         let from = &mut body;
         let packet = match first {
-            0x10 => Self::Connect(Connect::get(from)?),
-            0x20 => Self::ConnAck(ConnAck {
+            0x10 => Self::Connect(RawConnect::get(from)?),
+            0x20 => Self::ConnAck(RawConnAck {
                 session_present: from.try_get_u8()? & 1 == 1,
                 code: from.try_get_u8()?,
                 properties: get_properties(from, protocol)?,
             }),
-            0x30..=0x3F => return Publish::get(first, body, protocol).map(Self::Publish),
-            0x40 => Self::Ack(Ack::get(AckKind::PubAck, from, protocol)?),
-            0x50 => Self::Ack(Ack::get(AckKind::PubRec, from, protocol)?),
-            0x62 => Self::Ack(Ack::get(AckKind::PubRel, from, protocol)?),
-            0x70 => Self::Ack(Ack::get(AckKind::PubComp, from, protocol)?),
-            0x82 => Self::Subscribe(Subscribe::get(from, protocol)?),
-            0x90 => Self::SubAck(SubAck::get(from, protocol)?),
-            0xB0 => Self::UnsubAck(SubAck::get(from, protocol)?),
-            0xA2 => Self::Unsubscribe(Unsubscribe::get(from, protocol)?),
+            0x30..=0x3F => return RawPublish::get(first, body, protocol).map(Self::Publish),
+            0x40 => Self::Ack(RawAck::get(RawAckKind::PubAck, from, protocol)?),
+            0x50 => Self::Ack(RawAck::get(RawAckKind::PubRec, from, protocol)?),
+            0x62 => Self::Ack(RawAck::get(RawAckKind::PubRel, from, protocol)?),
+            0x70 => Self::Ack(RawAck::get(RawAckKind::PubComp, from, protocol)?),
+            0x82 => Self::Subscribe(RawSubscribe::get(from, protocol)?),
+            0x90 => Self::SubAck(RawSubAck::get(from, protocol)?),
+            0xB0 => Self::UnsubAck(RawSubAck::get(from, protocol)?),
+            0xA2 => Self::Unsubscribe(RawUnsubscribe::get(from, protocol)?),
             0xC0 => Self::PingReq,
             0xD0 => Self::PingResp,
-            0xE0 => Self::Disconnect(Disconnect {
+            0xE0 => Self::Disconnect(RawDisconnect {
                 code: code_or_success(from, protocol),
                 properties: properties_or_none(from, protocol)?,
             }),
@@ -307,7 +307,7 @@ impl Packet {
     }
 }
 
-impl Connect {
+impl RawConnect {
     fn put(&self, out: &mut Vec<u8>) {
         let protocol = self.protocol;
         put_binary(out, b"MQTT");
@@ -342,8 +342,8 @@ impl Connect {
         let name = String::get(from)?;
         let level = u8::get(from)?;
         let protocol = match (name.as_str(), level) {
-            ("MQTT", 4) => Protocol::V311,
-            ("MQTT", 5) => Protocol::V5,
+            ("MQTT", 4) => ProtocolLevel::V311,
+            ("MQTT", 5) => ProtocolLevel::V5,
             _ => return Err(MalformedPacket::Protocol { name, level }),
         };
         let flags = u8::get(from)?;
@@ -356,7 +356,7 @@ impl Connect {
             client_id: String::get(from)?,
             will: has(0x04)
                 .then(|| {
-                    Ok::<_, MalformedPacket>(Will {
+                    Ok::<_, MalformedPacket>(RawWill {
                         properties: get_properties(from, protocol)?,
                         topic: String::get(from)?,
                         payload: Bytes::get(from)?,
@@ -371,16 +371,16 @@ impl Connect {
     }
 
     /// The first property for which `pick` returns a value.
-    pub fn property<T>(&self, pick: impl Fn(&Property) -> Option<T>) -> Option<T> {
+    pub fn property<T>(&self, pick: impl Fn(&RawProperty) -> Option<T>) -> Option<T> {
         self.properties.iter().find_map(pick)
     }
 }
 
-impl Ack {
+impl RawAck {
     pub(crate) fn get(
-        kind: AckKind,
+        kind: RawAckKind,
         from: &mut Bytes,
-        protocol: Protocol,
+        protocol: ProtocolLevel,
     ) -> Result<Self, MalformedPacket> {
         Ok(Self {
             kind,
@@ -391,8 +391,8 @@ impl Ack {
     }
 }
 
-impl Subscribe {
-    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, MalformedPacket> {
+impl RawSubscribe {
+    fn get(from: &mut Bytes, protocol: ProtocolLevel) -> Result<Self, MalformedPacket> {
         let mut subscribe = Self {
             id: u16::get(from)?,
             properties: get_properties(from, protocol)?,
@@ -406,8 +406,8 @@ impl Subscribe {
     }
 }
 
-impl Unsubscribe {
-    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, MalformedPacket> {
+impl RawUnsubscribe {
+    fn get(from: &mut Bytes, protocol: ProtocolLevel) -> Result<Self, MalformedPacket> {
         let mut unsubscribe = Self {
             id: u16::get(from)?,
             properties: get_properties(from, protocol)?,
@@ -420,14 +420,14 @@ impl Unsubscribe {
     }
 }
 
-impl SubAck {
-    fn put(&self, out: &mut Vec<u8>, protocol: Protocol) {
+impl RawSubAck {
+    fn put(&self, out: &mut Vec<u8>, protocol: ProtocolLevel) {
         self.id.put(out);
         put_properties(out, &self.properties, protocol);
         out.extend_from_slice(&self.codes);
     }
 
-    fn get(from: &mut Bytes, protocol: Protocol) -> Result<Self, MalformedPacket> {
+    fn get(from: &mut Bytes, protocol: ProtocolLevel) -> Result<Self, MalformedPacket> {
         Ok(Self {
             id: u16::get(from)?,
             properties: get_properties(from, protocol)?,
@@ -438,17 +438,17 @@ impl SubAck {
 
 /// Reads a reason code. In MQTT 5 it may be missing, which means success (§3.4.2.1, §3.14.2.1);
 /// MQTT 3.1.1 has none.
-fn code_or_success(from: &mut Bytes, protocol: Protocol) -> u8 {
+fn code_or_success(from: &mut Bytes, protocol: ProtocolLevel) -> u8 {
     match protocol {
-        Protocol::V311 => 0,
-        Protocol::V5 => from.try_get_u8().unwrap_or(0),
+        ProtocolLevel::V311 => 0,
+        ProtocolLevel::V5 => from.try_get_u8().unwrap_or(0),
     }
 }
 
 /// Reads properties. If there are none, their length may be missing too (§3.4.2.2.1).
 fn properties_or_none(
     from: &mut Bytes,
-    protocol: Protocol,
+    protocol: ProtocolLevel,
 ) -> Result<RawProperties, MalformedPacket> {
     if from.is_empty() {
         return Ok(Vec::new());

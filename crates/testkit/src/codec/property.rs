@@ -2,11 +2,11 @@
 
 use bytes::{Buf, Bytes};
 
-use super::Protocol;
+use super::ProtocolLevel;
 use super::wire::{MalformedPacket, VarInt, Wire, put_var_int};
 
 /// The properties of one packet, in the order in which they are on the wire.
-pub type RawProperties = Vec<Property>;
+pub type RawProperties = Vec<RawProperty>;
 
 /// The table of the standard: identifier, name, type in Rust, type on the wire, and the conversions
 /// between them.
@@ -14,11 +14,11 @@ macro_rules! properties {
     ($($id:literal $name:ident($shown:ty) as $wire:ty, $into:expr, $from:expr, $doc:literal;)*) => {
         /// One property.
         #[derive(Debug, Clone, PartialEq, Eq)]
-        pub enum Property {
+        pub enum RawProperty {
             $(#[doc = $doc] $name($shown),)*
         }
 
-        impl Property {
+        impl RawProperty {
             fn put(&self, out: &mut Vec<u8>) {
                 match self {
                     $(Self::$name(value) => {
@@ -89,7 +89,7 @@ properties! {
     0x2A SharedAvailable(u8) as u8, same, same, "Shared subscription available.";
 }
 
-impl Property {
+impl RawProperty {
     /// A user property.
     pub fn user(name: &str, value: &str) -> Self {
         Self::User((name.to_owned(), value.to_owned()))
@@ -97,8 +97,12 @@ impl Property {
 }
 
 /// Appends the property length and the properties, if the version has them.
-pub(crate) fn put_properties(out: &mut Vec<u8>, properties: &[Property], protocol: Protocol) {
-    if protocol == Protocol::V311 {
+pub(crate) fn put_properties(
+    out: &mut Vec<u8>,
+    properties: &[RawProperty],
+    protocol: ProtocolLevel,
+) {
+    if protocol == ProtocolLevel::V311 {
         return;
     }
     if properties.is_empty() {
@@ -116,9 +120,9 @@ pub(crate) fn put_properties(out: &mut Vec<u8>, properties: &[Property], protoco
 /// Reads the property length and the properties, if the version has them.
 pub(crate) fn get_properties(
     from: &mut Bytes,
-    protocol: Protocol,
+    protocol: ProtocolLevel,
 ) -> Result<RawProperties, MalformedPacket> {
-    if protocol == Protocol::V311 {
+    if protocol == ProtocolLevel::V311 {
         return Ok(Vec::new());
     }
     let length = VarInt::get(from)?.0 as usize;
@@ -131,7 +135,7 @@ pub(crate) fn get_properties(
     let mut from = from.split_to(length);
     let mut properties = Vec::new();
     while !from.is_empty() {
-        properties.push(Property::get(&mut from)?);
+        properties.push(RawProperty::get(&mut from)?);
     }
     Ok(properties)
 }

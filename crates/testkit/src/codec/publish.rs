@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 
-use super::Protocol;
-use super::property::{Property, RawProperties, get_properties, put_properties};
+use super::ProtocolLevel;
+use super::property::{RawProperties, RawProperty, get_properties, put_properties};
 use super::wire::{MalformedPacket, Wire, put_binary, put_var_int};
 
 /// PUBLISH.
 #[derive(Clone, PartialEq, Eq, Default)]
-pub struct Publish {
+pub struct RawPublish {
     /// Topic; empty if a topic alias is used.
     pub topic: String,
     /// Payload.
@@ -25,7 +25,7 @@ pub struct Publish {
     pub properties: RawProperties,
 }
 
-impl Publish {
+impl RawPublish {
     /// A QoS 1 message without retain and without properties.
     pub fn new(topic: impl Into<String>, payload: impl Into<Bytes>) -> Self {
         Self {
@@ -59,7 +59,7 @@ impl Publish {
 
     /// Adds a property.
     #[must_use]
-    pub fn with(mut self, property: Property) -> Self {
+    pub fn with(mut self, property: RawProperty) -> Self {
         self.properties.push(property);
         self
     }
@@ -74,16 +74,16 @@ impl Publish {
 
     /// Appends the packet. This is the fast path for a load generator.
     pub fn put(&self, out: &mut Vec<u8>) {
-        self.put_as(out, Protocol::V5);
+        self.put_as(out, ProtocolLevel::V5);
     }
 
     /// Appends the packet for this version of the protocol.
-    pub fn put_as(&self, out: &mut Vec<u8>, protocol: Protocol) {
+    pub fn put_as(&self, out: &mut Vec<u8>, protocol: ProtocolLevel) {
         let mut encoded = Vec::new();
         let properties: &[u8] = match protocol {
-            Protocol::V311 => &[],
-            Protocol::V5 if self.properties.is_empty() => &[0],
-            Protocol::V5 => {
+            ProtocolLevel::V311 => &[],
+            ProtocolLevel::V5 if self.properties.is_empty() => &[0],
+            ProtocolLevel::V5 => {
                 put_properties(&mut encoded, &self.properties, protocol);
                 &encoded
             }
@@ -107,7 +107,7 @@ impl Publish {
     pub(crate) fn get(
         first: u8,
         mut body: Bytes,
-        protocol: Protocol,
+        protocol: ProtocolLevel,
     ) -> Result<Self, MalformedPacket> {
         let qos = first >> 1 & 0x03;
         if qos == 3 {
@@ -125,7 +125,7 @@ impl Publish {
     }
 }
 
-impl std::fmt::Debug for Publish {
+impl std::fmt::Debug for RawPublish {
     /// Shows only the length of a long payload.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let mut shown = f.debug_struct("Publish");

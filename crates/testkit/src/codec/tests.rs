@@ -4,11 +4,11 @@ use bytes::Bytes;
 
 use super::*;
 
-fn back(packet: &Packet) -> Packet {
+fn back(packet: &RawPacket) -> RawPacket {
     let bytes = packet.encode();
     // All of these packets are shorter than 128 bytes, so their length takes one byte.
     assert_eq!(usize::from(bytes[1]), bytes.len() - 2);
-    Packet::decode(Frame {
+    RawPacket::decode(RawFrame {
         first: bytes[0],
         body: Bytes::copy_from_slice(&bytes[2..]),
     })
@@ -17,76 +17,82 @@ fn back(packet: &Packet) -> Packet {
 
 #[test]
 fn every_packet_reads_back_as_it_was_written() {
-    let properties = vec![Property::user("a", "b"), Property::ReasonString("r".into())];
+    let properties = vec![
+        RawProperty::user("a", "b"),
+        RawProperty::ReasonString("r".into()),
+    ];
     for packet in [
-        Packet::Connect(Connect {
-            protocol: Protocol::V5,
+        RawPacket::Connect(RawConnect {
+            protocol: ProtocolLevel::V5,
             client_id: "c".into(),
             clean_start: true,
             keep_alive: 7,
-            properties: vec![Property::SessionExpiry(9), Property::ReceiveMaximum(3)],
-            will: Some(Will {
+            properties: vec![
+                RawProperty::SessionExpiry(9),
+                RawProperty::ReceiveMaximum(3),
+            ],
+            will: Some(RawWill {
                 topic: "w".into(),
                 payload: Bytes::from_static(b"gone"),
                 qos: 2,
                 retain: true,
-                properties: vec![Property::WillDelay(5)],
+                properties: vec![RawProperty::WillDelay(5)],
             }),
             username: Some("u".into()),
             password: Some(Bytes::from_static(b"p")),
         }),
-        Packet::Connect(Connect::default()),
-        Packet::ConnAck(ConnAck {
+        RawPacket::Connect(RawConnect::default()),
+        RawPacket::ConnAck(RawConnAck {
             session_present: true,
             code: 0,
             properties: properties.clone(),
         }),
-        Packet::Publish(
-            Publish::new("t/ü", "x")
+        RawPacket::Publish(
+            RawPublish::new("t/ü", "x")
                 .qos(2)
                 .id(7)
                 .retained()
-                .with(Property::SubscriptionId(200))
-                .with(Property::CorrelationData(Bytes::from_static(&[0, 255]))),
+                .with(RawProperty::SubscriptionId(200))
+                .with(RawProperty::CorrelationData(Bytes::from_static(&[0, 255]))),
         ),
-        Packet::Publish(Publish::new("t", "").qos(0)),
-        Packet::Ack(Ack::new(AckKind::PubAck, 1, 0)),
-        Packet::Ack(Ack::new(AckKind::PubRec, 2, 0xE5)),
-        Packet::Ack(Ack::new(AckKind::PubRel, 3, 0)),
-        Packet::Ack(Ack {
-            kind: AckKind::PubComp,
+        RawPacket::Publish(RawPublish::new("t", "").qos(0)),
+        RawPacket::Ack(RawAck::new(RawAckKind::PubAck, 1, 0)),
+        RawPacket::Ack(RawAck::new(RawAckKind::PubRec, 2, 0xE5)),
+        RawPacket::Ack(RawAck::new(RawAckKind::PubRel, 3, 0)),
+        RawPacket::Ack(RawAck {
+            kind: RawAckKind::PubComp,
             id: 65535,
             code: 0x92,
             properties: properties.clone(),
         }),
-        Packet::Subscribe(Subscribe {
+        RawPacket::Subscribe(RawSubscribe {
             id: 5,
-            properties: vec![Property::SubscriptionId(1)],
+            properties: vec![RawProperty::SubscriptionId(1)],
             filters: vec![("a/#".into(), 1), ("$share/g/b".into(), 0x2A)],
         }),
-        Packet::SubAck(SubAck {
+        RawPacket::SubAck(RawSubAck {
             id: 5,
             properties: Vec::new(),
             codes: vec![1, 0x87],
         }),
-        Packet::Unsubscribe(Unsubscribe {
+        RawPacket::Unsubscribe(RawUnsubscribe {
             id: 6,
             properties: Vec::new(),
             filters: vec!["a/#".into()],
         }),
-        Packet::UnsubAck(SubAck {
+        RawPacket::UnsubAck(RawSubAck {
             id: 6,
             properties: properties.clone(),
             codes: vec![0],
         }),
-        Packet::PingReq,
-        Packet::PingResp,
-        Packet::Disconnect(Disconnect::default()),
-        Packet::Disconnect(Disconnect {
+        RawPacket::PingReq,
+        RawPacket::PingResp,
+        RawPacket::Disconnect(RawDisconnect::default()),
+        RawPacket::Disconnect(RawDisconnect {
             code: 0x8E,
             properties,
         }),
-        Packet::Auth(Bytes::from_static(&[0x18, 0])),
+        RawPacket::Auth(Bytes::from_static(&[0x18, 0])),
     ] {
         assert_eq!(back(&packet), packet);
     }
@@ -108,25 +114,25 @@ fn bytes_are_those_of_the_standard() {
         wire::put_var_int(&mut out, value);
         assert_eq!(out, bytes);
     }
-    let connect = Packet::Connect(Connect {
+    let connect = RawPacket::Connect(RawConnect {
         client_id: "ab".into(),
         clean_start: true,
         keep_alive: 10,
-        ..Connect::default()
+        ..RawConnect::default()
     });
     assert_eq!(
         connect.encode(),
         b"\x10\x0f\x00\x04MQTT\x05\x02\x00\x0a\x00\x00\x02ab"
     );
-    let publish = Publish::new("a/b", "hi").id(10);
+    let publish = RawPublish::new("a/b", "hi").id(10);
     assert_eq!(
-        Packet::Publish(publish).encode(),
+        RawPacket::Publish(publish).encode(),
         b"\x32\x0a\x00\x03a/b\x00\x0a\x00hi"
     );
-    let short = Ack::new(AckKind::PubAck, 10, 0);
-    assert_eq!(Packet::Ack(short).encode(), [0x40, 2, 0, 10]);
-    let refused = Ack::new(AckKind::PubAck, 10, 0x87);
-    assert_eq!(Packet::Ack(refused).encode(), [0x40, 3, 0, 10, 0x87]);
+    let short = RawAck::new(RawAckKind::PubAck, 10, 0);
+    assert_eq!(RawPacket::Ack(short).encode(), [0x40, 2, 0, 10]);
+    let refused = RawAck::new(RawAckKind::PubAck, 10, 0x87);
+    assert_eq!(RawPacket::Ack(refused).encode(), [0x40, 3, 0, 10, 0x87]);
 }
 
 #[test]
@@ -144,15 +150,15 @@ fn bytes_that_are_no_packet_are_an_error() {
         (0x30, &[0, 1, 0xFF, 0], MalformedPacket::Text(vec![0xFF])),
     ] {
         let body = Bytes::copy_from_slice(body);
-        assert_eq!(Packet::decode(Frame { first, body }), Err(error));
+        assert_eq!(RawPacket::decode(RawFrame { first, body }), Err(error));
     }
 }
 
 #[test]
 fn mqtt_3_1_1_has_neither_properties_nor_codes() {
-    let properties = vec![Property::user("a", "b")];
+    let properties = vec![RawProperty::user("a", "b")];
     let ack = |kind| {
-        Packet::Ack(Ack {
+        RawPacket::Ack(RawAck {
             kind,
             id: 0x0102,
             code: 0x87,
@@ -161,18 +167,18 @@ fn mqtt_3_1_1_has_neither_properties_nor_codes() {
     };
     for (packet, bytes) in [
         (
-            Packet::Connect(Connect {
-                protocol: Protocol::V311,
+            RawPacket::Connect(RawConnect {
+                protocol: ProtocolLevel::V311,
                 client_id: "c".into(),
                 clean_start: true,
                 keep_alive: 7,
                 properties: properties.clone(),
-                ..Connect::default()
+                ..RawConnect::default()
             }),
             &b"\x10\x0d\x00\x04MQTT\x04\x02\x00\x07\x00\x01c"[..],
         ),
         (
-            Packet::ConnAck(ConnAck {
+            RawPacket::ConnAck(RawConnAck {
                 session_present: true,
                 code: 0,
                 properties: properties.clone(),
@@ -180,13 +186,17 @@ fn mqtt_3_1_1_has_neither_properties_nor_codes() {
             &[0x20, 2, 1, 0],
         ),
         (
-            Packet::Publish(Publish::new("t", "x").id(7).with(Property::TopicAlias(1))),
+            RawPacket::Publish(
+                RawPublish::new("t", "x")
+                    .id(7)
+                    .with(RawProperty::TopicAlias(1)),
+            ),
             b"\x32\x06\x00\x01t\x00\x07x",
         ),
-        (ack(AckKind::PubAck), &[0x40, 2, 1, 2]),
-        (ack(AckKind::PubRec), &[0x50, 2, 1, 2]),
+        (ack(RawAckKind::PubAck), &[0x40, 2, 1, 2]),
+        (ack(RawAckKind::PubRec), &[0x50, 2, 1, 2]),
         (
-            Packet::SubAck(SubAck {
+            RawPacket::SubAck(RawSubAck {
                 id: 1,
                 properties: properties.clone(),
                 codes: vec![0, 0x80],
@@ -194,7 +204,7 @@ fn mqtt_3_1_1_has_neither_properties_nor_codes() {
             &[0x90, 4, 0, 1, 0, 0x80],
         ),
         (
-            Packet::UnsubAck(SubAck {
+            RawPacket::UnsubAck(RawSubAck {
                 id: 1,
                 properties: Vec::new(),
                 codes: vec![0],
@@ -202,19 +212,19 @@ fn mqtt_3_1_1_has_neither_properties_nor_codes() {
             &[0xB0, 2, 0, 1],
         ),
         (
-            Packet::Disconnect(Disconnect {
+            RawPacket::Disconnect(RawDisconnect {
                 code: 0x8E,
                 properties: properties.clone(),
             }),
             &[0xE0, 0],
         ),
     ] {
-        assert_eq!(packet.encode_as(Protocol::V311), bytes, "{packet:?}");
-        let frame = Frame {
+        assert_eq!(packet.encode_as(ProtocolLevel::V311), bytes, "{packet:?}");
+        let frame = RawFrame {
             first: bytes[0],
             body: Bytes::copy_from_slice(&bytes[2..]),
         };
-        let back = Packet::decode_as(frame, Protocol::V311).unwrap();
-        assert_eq!(back.encode_as(Protocol::V311), bytes, "{packet:?}");
+        let back = RawPacket::decode_as(frame, ProtocolLevel::V311).unwrap();
+        assert_eq!(back.encode_as(ProtocolLevel::V311), bytes, "{packet:?}");
     }
 }

@@ -6,8 +6,8 @@ use bridge_core::{Clock as _, SystemClock};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{CrossingSetup, Disturbance, DuplicateCauses, TIMEOUT};
-use crate::proxy::Cut;
-use crate::rng::Chance;
+use crate::proxy::CutMode;
+use crate::rng::SeededRng;
 use crate::wait::wait_for;
 
 /// How many unacknowledged messages Mosquitto sends to one client by default.
@@ -94,13 +94,13 @@ impl CrossingSetup {
     /// moment later. Every second round also cuts the connection. In every third round, the newly
     /// started bridge is killed as well.
     async fn kill_bridge(&mut self, rounds: u32, seed: u64, loss: &mut DuplicateCauses) {
-        let mut chance = Chance::new(seed);
+        let mut chance = SeededRng::new(seed);
         let step = self.messages / u64::from(rounds + 1);
         for round in 0..rounds {
             self.arrived(step * u64::from(round) + chance.below(step))
                 .await;
             if round % 2 == 1 {
-                self.line.cut(Cut::Reset);
+                self.line.cut(CutMode::Reset);
                 // The process is killed before this counter can be read.
                 loss.across_kills += SOURCE_WINDOW;
             }

@@ -3,10 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::feeder::{FeedReport, Load};
-use crate::ledger::Ledger;
-use crate::numbered::Tally;
-use crate::process::Metrics;
+use crate::feeder::{FeedLoad, FeedReport};
+use crate::ledger::BindingLedger;
+use crate::numbered::ArrivalCounts;
+use crate::process::ScrapedMetrics;
 
 /// Possible causes of duplicates.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -27,15 +27,15 @@ pub struct DuplicateCauses {
 #[must_use = "a report may say that messages are missing"]
 pub struct CrossingReport {
     /// The messages that were sent.
-    pub load: Load,
+    pub load: FeedLoad,
     /// The messages that arrived.
-    pub tally: Tally,
+    pub tally: ArrivalCounts,
     /// The result of the publisher.
     pub fed: FeedReport,
     /// Possible causes of duplicates.
     pub loss: DuplicateCauses,
     /// The final ledger of the bridge, from its last process.
-    pub ledger: Ledger,
+    pub ledger: BindingLedger,
     /// What is missing in the trail of the bridge.
     pub trail: Vec<String>,
     /// The time from the first published to the last received message.
@@ -44,7 +44,7 @@ pub struct CrossingReport {
 
 impl DuplicateCauses {
     /// Adds the counters of one process.
-    pub(super) fn add_counters(&mut self, metrics: &Metrics) {
+    pub(super) fn add_counters(&mut self, metrics: &ScrapedMetrics) {
         let count = |name| metrics.whole(name, &[]).unwrap_or(0);
         self.unanswered += count("bridge_publish_unanswered_total");
         self.source_redelivered += count("bridge_source_redelivered_total");

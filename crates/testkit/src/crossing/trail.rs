@@ -5,10 +5,10 @@ use std::path::Path;
 use std::process::Command;
 
 use bridge_core::Timestamp;
-use bridge_trail::Digest;
+use bridge_trail::PayloadDigest;
 use serde_json::Value;
 
-use crate::feeder::Load;
+use crate::feeder::FeedLoad;
 use crate::numbered::numbered;
 
 /// A kill may lose the trail records of the last second and those that are being written. This
@@ -20,7 +20,7 @@ const LOST_MILLIS: u64 = 3_000;
 pub(super) fn faults(
     program: &Path,
     data: &Path,
-    load: Load,
+    load: FeedLoad,
     (began, killed): (Timestamp, &[Timestamp]),
 ) -> Vec<String> {
     let mut export = Command::new(program);
@@ -44,7 +44,7 @@ pub(super) fn faults(
     let (mut faults, mut before) = (Vec::new(), began.to_string());
     for number in 0..load.messages {
         let payload = numbered("", number, load.size).payload;
-        let digest = Digest::of(&payload).to_string();
+        let digest = PayloadDigest::of(&payload).to_string();
         match ended.get(&digest) {
             Some(at) => before.clone_from(at),
             // All times are texts with the same format, so they can be compared as texts.

@@ -3,17 +3,17 @@
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 
-use crate::certificates::Identity;
+use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
 
 /// The kind of a listener.
 #[derive(Debug, Clone)]
 pub(super) enum ListenerKind {
-    Tls(Identity),
+    Tls(CertifiedKeyFiles),
     /// With the authority that issues the certificates of clients.
-    MutualTls(Identity, PathBuf),
+    MutualTls(CertifiedKeyFiles, PathBuf),
     WebSocket,
-    SecureWebSocket(Identity),
+    SecureWebSocket(CertifiedKeyFiles),
     Ipv6,
     Unix,
 }

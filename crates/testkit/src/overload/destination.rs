@@ -7,12 +7,12 @@ use clap::ValueEnum;
 use super::QUIET;
 use crate::numbered::DIGITS;
 use crate::signal::Signal;
-use crate::systems::{HttpApp, RedisServer, System as _, Tansu};
-use crate::{Collector, Cut, Mosquitto, Proxy, Tally};
+use crate::systems::{HttpApp, RedisServer, SystemUnderTest as _, Tansu};
+use crate::{ArrivalCounts, CutMode, MessageCollector, Mosquitto, Proxy};
 
 /// The protocol of a destination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Transport {
+pub enum DestinationProtocol {
     /// Mosquitto, with a subscriber
     Mqtt,
     /// An HTTP server in this process
@@ -25,7 +25,7 @@ pub enum Transport {
 
 /// Why a destination cannot keep up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum Fault {
+pub enum DestinationFault {
     /// The destination is healthy and near
     None,
     /// The destination reads half as fast as the publisher sends
@@ -43,35 +43,35 @@ pub enum Fault {
 }
 
 pub(super) enum DestinationServer {
-    Mqtt(Collector, Box<Mosquitto>, Proxy),
+    Mqtt(MessageCollector, Box<Mosquitto>, Proxy),
     Http(HttpApp, Proxy),
     Kafka(Box<Tansu>),
     Redis(Box<RedisServer>),
 }
 
 impl DestinationServer {
-    pub(super) async fn start(transport: Transport) -> Self {
+    pub(super) async fn start(transport: DestinationProtocol) -> Self {
         match transport {
-            Transport::Mqtt => {
+            DestinationProtocol::Mqtt => {
                 // The bridge drains its backlog faster than the subscriber reads, so this broker
                 // needs a longer queue.
                 let broker = Mosquitto::builder().stock().max_queued_messages(1_000_000);
                 let broker = broker.start().await;
-                let collector = Collector::start(broker.port(), "plants/#").await;
+                let collector = MessageCollector::start(broker.port(), "plants/#").await;
                 let proxy = Proxy::start(broker.port()).await;
                 Self::Mqtt(collector, Box::new(broker), proxy)
             }
-            Transport::Http => {
+            DestinationProtocol::Http => {
                 let app = HttpApp::start().await;
                 let proxy = Proxy::start(app.port()).await;
                 Self::Http(app, proxy)
             }
-            Transport::Kafka => {
+            DestinationProtocol::Kafka => {
                 let kafka = Tansu::in_memory_behind_proxy().await;
                 kafka.create("out", 1).await;
                 Self::Kafka(Box::new(kafka))
             }
-            Transport::Redis => Self::Redis(Box::new(RedisServer::start().await)),
+            DestinationProtocol::Redis => Self::Redis(Box::new(RedisServer::start().await)),
         }
     }
 
@@ -89,12 +89,12 @@ impl DestinationServer {
         )
     }
 
-    pub(super) fn cause(&self, fault: Fault, bytes_per_second: u32) {
+    pub(super) fn cause(&self, fault: DestinationFault, bytes_per_second: u32) {
         let proxy = self.proxy();
         match fault {
-            Fault::None => {}
-            Fault::Slow => proxy.bandwidth(Some(bytes_per_second * 8 / 2)),
-            Fault::Halted => {
+            DestinationFault::None => {}
+            DestinationFault::Slow => proxy.bandwidth(Some(bytes_per_second * 8 / 2)),
+            DestinationFault::Halted => {
                 // Otherwise the proxy would go on reading, and keep the data in memory.
                 proxy.stall();
                 match self {
@@ -104,9 +104,9 @@ impl DestinationServer {
                     Self::Redis(redis) => redis.server.signal(Signal::STOP),
                 }
             }
-            Fault::HalfOpen => proxy.cut(Cut::HalfOpen),
-            Fault::Latency => proxy.delay(Duration::from_millis(100)),
-            Fault::Bandwidth => proxy.bandwidth(Some(128_000)),
+            DestinationFault::HalfOpen => proxy.cut(CutMode::HalfOpen),
+            DestinationFault::Latency => proxy.delay(Duration::from_millis(100)),
+            DestinationFault::Bandwidth => proxy.bandwidth(Some(128_000)),
         }
     }
 
@@ -124,7 +124,7 @@ impl DestinationServer {
     }
 
     /// Counts the messages at the final receiver, after the bridge has `delivered` so many.
-    pub(super) async fn tally(&self, delivered: u64) -> Tally {
+    pub(super) async fn tally(&self, delivered: u64) -> ArrivalCounts {
         let payloads: Vec<String> = match self {
             Self::Mqtt(collector, ..) => {
                 collector.until_quiet(delivered, QUIET).await;
@@ -147,7 +147,7 @@ impl DestinationServer {
                 serde_json::from_value(redis.call(&prefixes).await).unwrap()
             }
         };
-        let mut tally = Tally::default();
+        let mut tally = ArrivalCounts::default();
         for payload in payloads {
             tally.record_number(payload[..DIGITS].parse().unwrap(), false);
         }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::{Fault, Overload};
-use crate::{Ledger, Metrics, Tally};
+use super::{DestinationFault, Overload};
+use crate::{ArrivalCounts, BindingLedger, ScrapedMetrics};
 
 /// The result of [`Overload::run`].
 #[derive(Debug)]
@@ -12,11 +12,11 @@ pub struct OverloadReport {
     /// How many messages were published for the destination with the fault.
     pub published: u64,
     /// The messages that arrived there.
-    pub tally: Tally,
+    pub tally: ArrivalCounts,
     /// How many messages were published for the healthy route.
     pub healthy_published: u64,
     /// The messages that arrived there.
-    pub healthy: Tally,
+    pub healthy: ArrivalCounts,
     /// The 99th percentile of their latency, from the publisher to the subscriber.
     pub healthy_p99: Option<Duration>,
     /// How many messages were in the queue when the fault ended.
@@ -26,7 +26,7 @@ pub struct OverloadReport {
     /// How many records the bridge wrote to the journal.
     pub journal_records: u64,
     /// The ledger of the binding with the fault, at the end.
-    pub ledger: Ledger,
+    pub ledger: BindingLedger,
     /// The log of the bridge.
     pub log: String,
     /// The metrics of the bridge at the end, as text.
@@ -44,14 +44,14 @@ impl OverloadReport {
         // MQTT does not repeat QoS 0 that was written to a dead connection. The bridge has to count
         // these messages, and to take every message from the source.
         let fault = self.settings.fault;
-        let unconfirmed = Metrics::parse(&self.metrics)
+        let unconfirmed = ScrapedMetrics::parse(&self.metrics)
             .unwrap()
             .whole("bridge_session_unconfirmed_qos0_total", &[])
-            .filter(|_| matches!(fault, Fault::HalfOpen | Fault::Halted))
+            .filter(|_| matches!(fault, DestinationFault::HalfOpen | DestinationFault::Halted))
             .unwrap_or(0);
         let not_received = self.published.saturating_sub(self.ledger.received);
         let lost_later = self.lost().saturating_sub(not_received);
-        let both = |count: fn(&Tally) -> u64| count(&self.tally) + count(&self.healthy);
+        let both = |count: fn(&ArrivalCounts) -> u64| count(&self.tally) + count(&self.healthy);
         let mut failures: Vec<_> = [
             (not_received, "lost at the source"),
             (
@@ -63,14 +63,14 @@ impl OverloadReport {
                 self.healthy_published - self.healthy.distinct(),
                 "lost on the healthy route",
             ),
-            (both(Tally::out_of_order_in_topic), "out of order"),
-            (both(Tally::damaged), "damaged"),
+            (both(ArrivalCounts::out_of_order_in_topic), "out of order"),
+            (both(ArrivalCounts::damaged), "damaged"),
         ]
         .iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, what)| format!("{count} {what}"))
         .collect();
-        if self.backlog == 0 && matches!(fault, Fault::Slow | Fault::Halted) {
+        if self.backlog == 0 && matches!(fault, DestinationFault::Slow | DestinationFault::Halted) {
             failures.push("the surplus was not in the queue".to_owned());
         }
         if let Some(p99) = self.healthy_p99.filter(|p99| *p99 >= max_p99) {

@@ -2,7 +2,7 @@
 
 /// The samples of one scrape.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Metrics(Vec<MetricSample>);
+pub struct ScrapedMetrics(Vec<MetricSample>);
 
 /// One sample.
 #[derive(Debug, Clone, PartialEq)]
@@ -15,7 +15,7 @@ pub struct MetricSample {
     pub value: f64,
 }
 
-impl Metrics {
+impl ScrapedMetrics {
     /// Reads a scrape.
     ///
     /// # Errors
@@ -46,7 +46,7 @@ impl Metrics {
         Some(matching.sum())
     }
 
-    /// Like [`Metrics::sum`], as a whole number.
+    /// Like [`ScrapedMetrics::sum`], as a whole number.
     ///
     /// # Panics
     /// If the sum is not a whole number.
@@ -56,8 +56,8 @@ impl Metrics {
         Some(whole.unwrap_or_else(|_| panic!("{name} is {sum}, not a whole number")))
     }
 
-    /// Like [`Metrics::sum`], but 0 if there is no such sample, because a counter appears only
-    /// after its first change.
+    /// Like [`ScrapedMetrics::sum`], but 0 if there is no such sample, because a counter appears
+    /// only after its first change.
     pub fn count(&self, name: &str, labels: &[(&str, &str)]) -> f64 {
         self.sum(name, labels).unwrap_or(0.0)
     }
@@ -127,7 +127,7 @@ mod tests {
         let text = "# HELP m help\n# TYPE m counter\n\
             m{route=\"a\",reason=\"x\"} 1\nm{route=\"a\",reason=\"y\"} 2.5\n\
             m{route=\"b,}\\\"\\n\\\\\"} 4 1700000000\nplain 7\nup +Inf\n";
-        let metrics = Metrics::parse(text).unwrap();
+        let metrics = ScrapedMetrics::parse(text).unwrap();
         assert_eq!(metrics.sum("m", &[]), Some(7.5));
         assert_eq!(metrics.sum("m", &[("route", "a")]), Some(3.5));
         assert_eq!(metrics.sum("m", &[("route", "b,}\"\n\\")]), Some(4.0));
@@ -141,7 +141,10 @@ mod tests {
 
     #[test]
     fn a_line_that_is_no_sample_is_named() {
-        assert_eq!(Metrics::parse("m{a=\"b} 1").unwrap_err(), "m{a=\"b} 1");
-        assert_eq!(Metrics::parse("m one").unwrap_err(), "m one");
+        assert_eq!(
+            ScrapedMetrics::parse("m{a=\"b} 1").unwrap_err(),
+            "m{a=\"b} 1"
+        );
+        assert_eq!(ScrapedMetrics::parse("m one").unwrap_err(), "m one");
     }
 }

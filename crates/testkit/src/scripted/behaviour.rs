@@ -7,7 +7,10 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep_until};
 
 use super::connection::BrokerConnection;
-use crate::codec::{AckKind, ConnAck, Disconnect, Packet, Property, Publish, SubAck, Subscribe};
+use crate::codec::{
+    RawAckKind, RawConnAck, RawDisconnect, RawPacket, RawProperty, RawPublish, RawSubAck,
+    RawSubscribe,
+};
 
 /// A received PUBLISH packet.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,12 +20,12 @@ pub struct ReceivedPublish {
     /// Its position among all PUBLISH packets that the broker has received, from 0.
     pub nth: usize,
     /// The packet.
-    pub publish: Publish,
+    pub publish: RawPublish,
 }
 
 /// The answer to a PUBLISH.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Reply {
+pub enum PublishReply {
     /// The normal answer with success.
     Accept,
     /// The normal answer with this reason code. MQTT 3.1.1 has no reason codes, so the message is
@@ -33,7 +36,7 @@ pub enum Reply {
     /// These raw bytes.
     Bytes(Vec<u8>),
     /// This packet.
-    Packet(Box<Packet>),
+    Packet(Box<RawPacket>),
     /// DISCONNECT with this code, and then the end of the connection. With MQTT 3.1.1, the
     /// connection ends without DISCONNECT.
     Disconnect(u8),
@@ -41,8 +44,8 @@ pub enum Reply {
     Close,
 }
 
-type ConnectAnswer = dyn Fn(usize) -> ConnAck + Send + Sync;
-type PublishAnswer = dyn Fn(&ReceivedPublish) -> Reply + Send + Sync;
+type ConnectAnswer = dyn Fn(usize) -> RawConnAck + Send + Sync;
+type PublishAnswer = dyn Fn(&ReceivedPublish) -> PublishReply + Send + Sync;
 type SubscribeAnswer = dyn Fn(&str) -> u8 + Send + Sync;
 
 /// The behaviour of a broker. By default, it accepts clients, subscriptions and messages, and
@@ -53,8 +56,8 @@ pub struct Behaviour {
     connack: Arc<ConnectAnswer>,
     reply: Arc<PublishAnswer>,
     suback: Option<Arc<SubscribeAnswer>>,
-    after_subscribe: Vec<Publish>,
-    leave: Option<(Duration, Disconnect)>,
+    after_subscribe: Vec<RawPublish>,
+    leave: Option<(Duration, RawDisconnect)>,
     pings: bool,
     takeover: bool,
 }
@@ -69,8 +72,8 @@ impl Behaviour {
     /// A behaviour that accepts everything.
     pub fn new() -> Self {
         Self {
-            connack: Arc::new(|_| ConnAck::default()),
-            reply: Arc::new(|_| Reply::Accept),
+            connack: Arc::new(|_| RawConnAck::default()),
+            reply: Arc::new(|_| PublishReply::Accept),
             suback: None,
             after_subscribe: Vec::new(),
             leave: None,
@@ -80,17 +83,20 @@ impl Behaviour {
     }
 
     /// Sends these properties in CONNACK.
-    pub fn connack(self, properties: impl Into<Vec<Property>>) -> Self {
+    pub fn connack(self, properties: impl Into<Vec<RawProperty>>) -> Self {
         let properties = properties.into();
-        self.connacks(move |_| ConnAck {
+        self.connacks(move |_| RawConnAck {
             properties: properties.clone(),
-            ..ConnAck::default()
+            ..RawConnAck::default()
         })
     }
 
     /// Answers the CONNECT of each connection with the result of `answer`. Connections are numbered
     /// from 0.
-    pub fn connacks(mut self, answer: impl Fn(usize) -> ConnAck + Send + Sync + 'static) -> Self {
+    pub fn connacks(
+        mut self,
+        answer: impl Fn(usize) -> RawConnAck + Send + Sync + 'static,
+    ) -> Self {
         self.connack = Arc::new(answer);
         self
     }
@@ -98,7 +104,7 @@ impl Behaviour {
     /// Answers each PUBLISH with the result of `reply`.
     pub fn reply(
         mut self,
-        reply: impl Fn(&ReceivedPublish) -> Reply + Send + Sync + 'static,
+        reply: impl Fn(&ReceivedPublish) -> PublishReply + Send + Sync + 'static,
     ) -> Self {
         self.reply = Arc::new(reply);
         self
@@ -112,13 +118,13 @@ impl Behaviour {
     }
 
     /// Sends these messages after each SUBACK. Messages above QoS 0 need a packet identifier.
-    pub fn after_subscribe(mut self, messages: impl Into<Vec<Publish>>) -> Self {
+    pub fn after_subscribe(mut self, messages: impl Into<Vec<RawPublish>>) -> Self {
         self.after_subscribe = messages.into();
         self
     }
 
     /// Sends `disconnect` to each client and closes the connection, `delay` after its CONNACK.
-    pub fn leave_after(mut self, delay: Duration, disconnect: Disconnect) -> Self {
+    pub fn leave_after(mut self, delay: Duration, disconnect: RawDisconnect) -> Self {
         self.leave = Some((delay, disconnect));
         self
     }
@@ -156,7 +162,7 @@ impl BrokerConnection {
                 }
             };
             let Some(packet) = packet else { return };
-            let connect = matches!(packet, Packet::Connect(_));
+            let connect = matches!(packet, RawPacket::Connect(_));
             if !self.serve(behaviour, packet).await {
                 return;
             }
@@ -167,58 +173,60 @@ impl BrokerConnection {
     }
 
     /// Answers one packet. Returns false if the connection has to end.
-    async fn serve(&self, behaviour: &Behaviour, packet: Packet) -> bool {
+    async fn serve(&self, behaviour: &Behaviour, packet: RawPacket) -> bool {
         match packet {
-            Packet::Connect(connect) => {
+            RawPacket::Connect(connect) => {
                 if behaviour.takeover {
                     self.take_over(&connect.client_id).await;
                 }
                 let answer = (behaviour.connack)(self.number());
                 let refused = answer.code != 0;
-                self.send_packet(&Packet::ConnAck(answer)).await;
+                self.send_packet(&RawPacket::ConnAck(answer)).await;
                 return !refused;
             }
-            Packet::Publish(publish) => {
+            RawPacket::Publish(publish) => {
                 let received = self.latest_publish(publish);
                 let reply = (behaviour.reply)(&received);
-                let Publish { qos, id, .. } = received.publish;
+                let RawPublish { qos, id, .. } = received.publish;
                 let answer = match qos {
                     0 => None,
-                    1 => Some((AckKind::PubAck, id)),
-                    _ => Some((AckKind::PubRec, id)),
+                    1 => Some((RawAckKind::PubAck, id)),
+                    _ => Some((RawAckKind::PubRec, id)),
                 };
                 return self.answer(answer, reply).await;
             }
-            Packet::Ack(ack) => match ack.kind {
-                AckKind::PubRel => self.ack(AckKind::PubComp, ack.id, 0).await,
-                AckKind::PubRec if ack.code < 0x80 => self.ack(AckKind::PubRel, ack.id, 0).await,
+            RawPacket::Ack(ack) => match ack.kind {
+                RawAckKind::PubRel => self.ack(RawAckKind::PubComp, ack.id, 0).await,
+                RawAckKind::PubRec if ack.code < 0x80 => {
+                    self.ack(RawAckKind::PubRel, ack.id, 0).await;
+                }
                 _ => {}
             },
-            Packet::Subscribe(subscribe) => self.grant(behaviour, &subscribe).await,
-            Packet::Unsubscribe(unsubscribe) => {
-                self.send_packet(&Packet::UnsubAck(SubAck {
+            RawPacket::Subscribe(subscribe) => self.grant(behaviour, &subscribe).await,
+            RawPacket::Unsubscribe(unsubscribe) => {
+                self.send_packet(&RawPacket::UnsubAck(RawSubAck {
                     id: unsubscribe.id,
                     properties: Vec::new(),
                     codes: vec![0; unsubscribe.filters.len()],
                 }))
                 .await;
             }
-            Packet::PingReq => {
+            RawPacket::PingReq => {
                 if behaviour.pings {
-                    self.send_packet(&Packet::PingResp).await;
+                    self.send_packet(&RawPacket::PingResp).await;
                 }
             }
-            Packet::Disconnect(_) => return false,
-            other @ (Packet::ConnAck(_)
-            | Packet::SubAck(_)
-            | Packet::UnsubAck(_)
-            | Packet::PingResp
-            | Packet::Auth(_)) => panic!("no client sends {other:?}"),
+            RawPacket::Disconnect(_) => return false,
+            other @ (RawPacket::ConnAck(_)
+            | RawPacket::SubAck(_)
+            | RawPacket::UnsubAck(_)
+            | RawPacket::PingResp
+            | RawPacket::Auth(_)) => panic!("no client sends {other:?}"),
         }
         true
     }
 
-    async fn grant(&self, behaviour: &Behaviour, subscribe: &Subscribe) {
+    async fn grant(&self, behaviour: &Behaviour, subscribe: &RawSubscribe) {
         let codes: Vec<u8> = subscribe
             .filters
             .iter()
@@ -235,24 +243,24 @@ impl BrokerConnection {
 
     /// Sends `reply`. `usual` is the kind and the identifier of the normal answer. Returns false if
     /// the connection has to end.
-    async fn answer(&self, usual: Option<(AckKind, u16)>, reply: Reply) -> bool {
+    async fn answer(&self, usual: Option<(RawAckKind, u16)>, reply: PublishReply) -> bool {
         let code = match reply {
-            Reply::Accept => 0,
-            Reply::Code(code) => code,
-            Reply::Silence => return true,
-            Reply::Bytes(bytes) => {
+            PublishReply::Accept => 0,
+            PublishReply::Code(code) => code,
+            PublishReply::Silence => return true,
+            PublishReply::Bytes(bytes) => {
                 self.send(&bytes).await;
                 return true;
             }
-            Reply::Packet(packet) => {
+            PublishReply::Packet(packet) => {
                 self.send_packet(&packet).await;
                 return true;
             }
-            Reply::Disconnect(code) => {
+            PublishReply::Disconnect(code) => {
                 self.disconnect(code).await;
                 return false;
             }
-            Reply::Close => return false,
+            PublishReply::Close => return false,
         };
         if let Some((kind, id)) = usual {
             self.ack(kind, id, code).await;
@@ -262,7 +270,7 @@ impl BrokerConnection {
 }
 
 /// Waits until it is time to disconnect, and returns the packet for it.
-async fn until(leave: Option<&(Instant, Disconnect)>) -> Disconnect {
+async fn until(leave: Option<&(Instant, RawDisconnect)>) -> RawDisconnect {
     match leave {
         Some((at, disconnect)) => {
             sleep_until(*at).await;

@@ -10,8 +10,8 @@ use tokio::time::timeout;
 use super::behaviour::ReceivedPublish;
 use super::{OpenConnection, ScriptedBrokerShared, lock};
 use crate::codec::{
-    Ack, AckKind, ConnAck, Connect, Disconnect, Packet, Property, Protocol, Publish, SubAck,
-    Subscribe,
+    ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawConnect, RawDisconnect, RawPacket,
+    RawProperty, RawPublish, RawSubAck, RawSubscribe,
 };
 use crate::frames::FrameReader;
 use crate::socket::SharedSocket;
@@ -23,7 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Debug)]
 pub struct BrokerConnection {
     number: usize,
-    protocol: Protocol,
+    protocol: ProtocolLevel,
     reader: FrameReader<SharedSocket>,
     socket: SharedSocket,
     shared: Arc<ScriptedBrokerShared>,
@@ -38,13 +38,13 @@ impl BrokerConnection {
         lock(&shared.sockets).push(OpenConnection {
             number,
             socket: socket.clone(),
-            protocol: Protocol::default(),
+            protocol: ProtocolLevel::default(),
             client_id: None,
         });
         shared.open.fetch_add(1, Ordering::SeqCst);
         Self {
             number,
-            protocol: Protocol::default(),
+            protocol: ProtocolLevel::default(),
             reader: FrameReader::new(socket.clone()),
             socket,
             shared,
@@ -57,7 +57,7 @@ impl BrokerConnection {
     }
 
     /// The version in the client's CONNECT.
-    pub const fn protocol(&self) -> Protocol {
+    pub const fn protocol(&self) -> ProtocolLevel {
         self.protocol
     }
 
@@ -65,7 +65,7 @@ impl BrokerConnection {
     ///
     /// # Panics
     /// If the client sends an invalid packet.
-    pub async fn read_packet(&mut self) -> Option<Packet> {
+    pub async fn read_packet(&mut self) -> Option<RawPacket> {
         let next = tokio::select! {
             next = self.reader.next() => next,
             () = self.socket.ended() => return None,
@@ -77,9 +77,9 @@ impl BrokerConnection {
             }
             Err(_) => return None,
         };
-        let packet = Packet::decode_as(frame, self.protocol)
+        let packet = RawPacket::decode_as(frame, self.protocol)
             .unwrap_or_else(|error| panic!("connection {}: {error}", self.number));
-        if let Packet::Connect(connect) = &packet {
+        if let RawPacket::Connect(connect) = &packet {
             self.introduce(connect);
         }
         self.record(&packet);
@@ -90,7 +90,7 @@ impl BrokerConnection {
     ///
     /// # Panics
     /// If the client closes the connection, or sends nothing for 20 s.
-    pub async fn expect_packet(&mut self) -> Packet {
+    pub async fn expect_packet(&mut self) -> RawPacket {
         let number = self.number;
         timeout(TIMEOUT, self.read_packet())
             .await
@@ -102,9 +102,9 @@ impl BrokerConnection {
     ///
     /// # Panics
     /// If it is another packet.
-    pub async fn expect_connect(&mut self) -> Connect {
+    pub async fn expect_connect(&mut self) -> RawConnect {
         match self.expect_packet().await {
-            Packet::Connect(connect) => connect,
+            RawPacket::Connect(connect) => connect,
             other => panic!("CONNECT was expected, not {other:?}"),
         }
     }
@@ -113,9 +113,9 @@ impl BrokerConnection {
     ///
     /// # Panics
     /// If it is another packet.
-    pub async fn expect_publish(&mut self) -> Publish {
+    pub async fn expect_publish(&mut self) -> RawPublish {
         match self.expect_unless_ping().await {
-            Packet::Publish(publish) => publish,
+            RawPacket::Publish(publish) => publish,
             other => panic!("PUBLISH was expected, not {other:?}"),
         }
     }
@@ -124,9 +124,9 @@ impl BrokerConnection {
     ///
     /// # Panics
     /// If it is another packet.
-    pub async fn expect_subscribe(&mut self) -> Subscribe {
+    pub async fn expect_subscribe(&mut self) -> RawSubscribe {
         match self.expect_unless_ping().await {
-            Packet::Subscribe(subscribe) => subscribe,
+            RawPacket::Subscribe(subscribe) => subscribe,
             other => panic!("SUBSCRIBE was expected, not {other:?}"),
         }
     }
@@ -135,17 +135,17 @@ impl BrokerConnection {
     ///
     /// # Panics
     /// If it is another packet.
-    pub async fn expect_ack(&mut self, kind: AckKind) -> Ack {
+    pub async fn expect_ack(&mut self, kind: RawAckKind) -> RawAck {
         match self.expect_unless_ping().await {
-            Packet::Ack(ack) if ack.kind == kind => ack,
+            RawPacket::Ack(ack) if ack.kind == kind => ack,
             other => panic!("{kind:?} was expected, not {other:?}"),
         }
     }
 
-    async fn expect_unless_ping(&mut self) -> Packet {
+    async fn expect_unless_ping(&mut self) -> RawPacket {
         loop {
             match self.expect_packet().await {
-                Packet::PingReq => self.send_packet(&Packet::PingResp).await,
+                RawPacket::PingReq => self.send_packet(&RawPacket::PingResp).await,
                 other => return other,
             }
         }
@@ -172,21 +172,21 @@ impl BrokerConnection {
     }
 
     /// Sends a packet.
-    pub async fn send_packet(&self, packet: &Packet) {
+    pub async fn send_packet(&self, packet: &RawPacket) {
         self.send(&packet.encode_as(self.protocol)).await;
     }
 
     /// Accepts the client with these properties and without a session.
-    pub async fn connack(&self, properties: &[Property]) {
-        self.send_packet(&Packet::ConnAck(ConnAck {
+    pub async fn connack(&self, properties: &[RawProperty]) {
+        self.send_packet(&RawPacket::ConnAck(RawConnAck {
             properties: properties.to_vec(),
-            ..ConnAck::default()
+            ..RawConnAck::default()
         }))
         .await;
     }
 
     /// Waits for CONNECT and accepts it with these properties.
-    pub async fn accept(&mut self, properties: &[Property]) -> Connect {
+    pub async fn accept(&mut self, properties: &[RawProperty]) -> RawConnect {
         let connect = self.expect_connect().await;
         self.connack(properties).await;
         connect
@@ -194,51 +194,52 @@ impl BrokerConnection {
 
     /// Answers a QoS 1 message.
     pub async fn puback(&self, id: u16, code: u8) {
-        self.ack(AckKind::PubAck, id, code).await;
+        self.ack(RawAckKind::PubAck, id, code).await;
     }
 
     /// Answers a QoS 2 message.
     pub async fn pubrec(&self, id: u16, code: u8) {
-        self.ack(AckKind::PubRec, id, code).await;
+        self.ack(RawAckKind::PubRec, id, code).await;
     }
 
     /// Completes a received QoS 2 message.
     pub async fn pubcomp(&self, id: u16, code: u8) {
-        self.ack(AckKind::PubComp, id, code).await;
+        self.ack(RawAckKind::PubComp, id, code).await;
     }
 
     /// Sends PUBACK, PUBREC, PUBREL or PUBCOMP.
-    pub async fn ack(&self, kind: AckKind, id: u16, code: u8) {
-        self.send_packet(&Packet::Ack(Ack::new(kind, id, code)))
+    pub async fn ack(&self, kind: RawAckKind, id: u16, code: u8) {
+        self.send_packet(&RawPacket::Ack(RawAck::new(kind, id, code)))
             .await;
     }
 
     /// Answers a SUBSCRIBE.
     pub async fn suback(&self, id: u16, codes: &[u8]) {
-        self.send_packet(&Packet::SubAck(SubAck {
+        self.send_packet(&RawPacket::SubAck(RawSubAck {
             id,
             codes: codes.to_vec(),
-            ..SubAck::default()
+            ..RawSubAck::default()
         }))
         .await;
     }
 
     /// Publishes to the client. The message has to contain its packet identifier.
-    pub async fn publish(&self, publish: Publish) {
-        self.send_packet(&Packet::Publish(publish)).await;
+    pub async fn publish(&self, publish: RawPublish) {
+        self.send_packet(&RawPacket::Publish(publish)).await;
     }
 
     /// Sends DISCONNECT. The socket stays open until this value is dropped. With MQTT 3.1.1 nothing
     /// is sent, because a broker cannot send DISCONNECT there.
     pub async fn disconnect(&self, code: u8) {
         let properties = Vec::new();
-        self.disconnect_with(Disconnect { code, properties }).await;
+        self.disconnect_with(RawDisconnect { code, properties })
+            .await;
     }
 
     /// Like [`BrokerConnection::disconnect`], with properties.
-    pub async fn disconnect_with(&self, disconnect: Disconnect) {
-        if self.protocol == Protocol::V5 {
-            self.send_packet(&Packet::Disconnect(disconnect)).await;
+    pub async fn disconnect_with(&self, disconnect: RawDisconnect) {
+        if self.protocol == ProtocolLevel::V5 {
+            self.send_packet(&RawPacket::Disconnect(disconnect)).await;
         }
     }
 
@@ -260,7 +261,7 @@ impl BrokerConnection {
     }
 
     /// Records the version and the client id.
-    fn introduce(&mut self, connect: &Connect) {
+    fn introduce(&mut self, connect: &RawConnect) {
         self.protocol = connect.protocol;
         let mut sockets = lock(&self.shared.sockets);
         if let Some(open) = sockets.iter_mut().find(|open| open.number == self.number) {
@@ -281,14 +282,14 @@ impl BrokerConnection {
             let properties = Vec::new();
             let code = 0x8E;
             other
-                .disconnect_taken_over(Disconnect { code, properties })
+                .disconnect_taken_over(RawDisconnect { code, properties })
                 .await;
         }
     }
 
-    fn record(&self, packet: &Packet) {
+    fn record(&self, packet: &RawPacket) {
         lock(&self.shared.packets).push((self.number, packet.clone()));
-        if let Packet::Publish(publish) = packet {
+        if let RawPacket::Publish(publish) = packet {
             let mut publishes = lock(&self.shared.publishes);
             let nth = publishes.len();
             publishes.push(ReceivedPublish {
@@ -300,7 +301,7 @@ impl BrokerConnection {
     }
 
     /// The record of the last PUBLISH on this connection, for a [`Behaviour`](super::Behaviour).
-    pub(super) fn latest_publish(&self, publish: Publish) -> ReceivedPublish {
+    pub(super) fn latest_publish(&self, publish: RawPublish) -> ReceivedPublish {
         let publishes = lock(&self.shared.publishes);
         let of_this = publishes.iter().rev().find(|p| p.connection == self.number);
         ReceivedPublish {

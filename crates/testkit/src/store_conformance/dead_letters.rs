@@ -1,8 +1,8 @@
 //! Tests for reading and counting dead letters by reason and time.
 
 use bridge_core::{
-    DeadLetterInfo, Destination, Durability, GivenUp, Move, Placement, ReadFrom, ReadLimit, Reason,
-    ReasonCode, Seq, Store, Timestamp,
+    DeadLetterInfo, DeadLetterSelector, Durability, Move, Placement, PutTarget, ReadFrom,
+    ReadLimit, Reason, ReasonCode, Seq, Store, Timestamp,
 };
 use futures_executor::block_on;
 
@@ -21,7 +21,12 @@ pub fn dead_letters_are_read_backwards_as_well(test: &mut dyn StoreUnderTest) {
     done(store, defer(all[1], 1));
     let page = |before, entries, bytes| {
         let limit = ReadLimit { entries, bytes };
-        let page = dead_letters(store, GivenUp::ALL, ReadFrom::Before(before), limit);
+        let page = dead_letters(
+            store,
+            DeadLetterSelector::ALL,
+            ReadFrom::Before(before),
+            limit,
+        );
         page.iter()
             .map(|stored_entry| stored_entry.seq)
             .collect::<Vec<_>>()
@@ -31,13 +36,18 @@ pub fn dead_letters_are_read_backwards_as_well(test: &mut dyn StoreUnderTest) {
     assert_eq!(page(Some(all[7]), 100, SIZE), [all[5]]);
     assert_eq!(page(Some(all[6]), 0, 0), [all[5]]);
     assert_eq!(page(Some(all[2]), 100, u64::MAX), []);
-    let entry = dead_letters(store, GivenUp::ALL, ReadFrom::Before(None), ALL).remove(0);
+    let entry = dead_letters(store, DeadLetterSelector::ALL, ReadFrom::Before(None), ALL).remove(0);
     assert_eq!(entry.message.unwrap().id, id(7));
     assert_eq!(entry.dead_letter, Some(given_up()));
     let unknown = key("unknown");
-    let none = store.read_dead_letters(&unknown, GivenUp::ALL, ReadFrom::Before(None), ALL);
+    let none = store.read_dead_letters(
+        &unknown,
+        DeadLetterSelector::ALL,
+        ReadFrom::Before(None),
+        ALL,
+    );
     assert!(block_on(none).unwrap().is_empty());
-    let none = store.count_dead_letters(&unknown, GivenUp::ALL);
+    let none = store.count_dead_letters(&unknown, DeadLetterSelector::ALL);
     assert_eq!(block_on(none), Ok(0));
 }
 
@@ -66,7 +76,7 @@ pub fn dead_letters_are_found_and_counted_by_reason_and_time(test: &mut dyn Stor
         let (binding, info) = (key("a"), info.clone());
         numbers.push(if number % 2 == 0 {
             let placement = Placement::DeadLetter(info);
-            let to = vec![Destination { binding, placement }];
+            let to = vec![PutTarget { binding, placement }];
             block_on(store.put(message(number), to)).unwrap()
         } else {
             let seq = put(store, number);
@@ -85,16 +95,16 @@ pub fn dead_letters_are_found_and_counted_by_reason_and_time(test: &mut dyn Stor
     let reasons = reasons.into_iter().chain([Some(Reason::Expired)]);
     let questions = reasons.flat_map(|reason| {
         let spans = bounds().flat_map(move |since| bounds().map(move |until| (since, until)));
-        spans.map(move |(since, until)| GivenUp {
+        spans.map(move |(since, until)| DeadLetterSelector {
             reason,
             since,
             until,
         })
     });
-    let questions: Vec<GivenUp> = questions.collect();
+    let questions: Vec<DeadLetterSelector> = questions.collect();
     let compare = |store: &dyn Store| {
         for which in &questions {
-            let taken = numbers.iter().zip(&infos).filter(|(_, i)| which.takes(i));
+            let taken = numbers.iter().zip(&infos).filter(|(_, i)| which.matches(i));
             let mut taken: Vec<Seq> = taken.map(|(seq, _)| *seq).collect();
             let count = block_on(store.count_dead_letters(&key("a"), *which));
             assert_eq!(count, Ok(taken.len() as u64), "{which:?}");
@@ -128,9 +138,9 @@ pub fn i21_what_leaves_the_dead_letters_is_counted_no_more(test: &mut dyn StoreU
     for seq in &all {
         done(store, dead(*seq));
     }
-    let which = GivenUp {
+    let which = DeadLetterSelector {
         reason: Some(given_up().reason),
-        ..GivenUp::ALL
+        ..DeadLetterSelector::ALL
     };
     let count = |store: &dyn Store| block_on(store.count_dead_letters(&key("a"), which)).unwrap();
     assert_eq!(count(store), 4);

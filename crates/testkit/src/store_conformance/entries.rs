@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, DeferInfo, Destination, GivenUp, Message, MessageId, Move, Moved,
-    Name, Placement, ReadFrom, ReadLimit, Reason, ReasonCode, Seated, Seq, Store, StoredMessage,
-    Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, DeadLetterSelector, DeferInfo, Message, MessageId, Move,
+    MoveResult, Name, Placement, PutTarget, ReadFrom, ReadLimit, Reason, ReasonCode, Seq, Store,
+    StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_executor::block_on;
 
@@ -35,8 +35,8 @@ pub(super) fn message(number: u8) -> Arc<StoredMessage> {
 /// The size of one of these messages.
 pub(super) const SIZE: u64 = 20;
 
-pub(super) fn queue(name: &str) -> Destination {
-    Destination {
+pub(super) fn queue(name: &str) -> PutTarget {
+    PutTarget {
         binding: key(name),
         placement: Placement::Queue,
     }
@@ -46,22 +46,22 @@ pub(super) fn put(store: &dyn Store, number: u8) -> Seq {
     block_on(store.put(message(number), vec![queue("a")])).unwrap()
 }
 
-pub(super) fn read(store: &dyn Store, name: &str, view: View) -> Vec<Seated> {
+pub(super) fn read(store: &dyn Store, name: &str, view: View) -> Vec<StoredEntry> {
     block_on(store.read(&key(name), view, None, ALL)).unwrap()
 }
 
 pub(super) fn dead_letters(
     store: &dyn Store,
-    which: GivenUp,
+    which: DeadLetterSelector,
     from: ReadFrom,
     limit: ReadLimit,
-) -> Vec<Seated> {
+) -> Vec<StoredEntry> {
     block_on(store.read_dead_letters(&key("a"), which, from, limit)).unwrap()
 }
 
 pub(super) fn ids(store: &dyn Store, name: &str, view: View) -> Vec<MessageId> {
     let page = read(store, name, view);
-    let id = |stored_entry: &Seated| stored_entry.message.as_ref().unwrap().id;
+    let id = |stored_entry: &StoredEntry| stored_entry.message.as_ref().unwrap().id;
     page.iter().map(id).collect()
 }
 
@@ -121,14 +121,14 @@ pub(super) fn delete(seq: Seq) -> Move {
     }
 }
 
-pub(super) fn apply(store: &dyn Store, change: Move) -> Moved {
+pub(super) fn apply(store: &dyn Store, change: Move) -> MoveResult {
     block_on(store.apply(change)).unwrap()
 }
 
 pub(super) fn done(store: &dyn Store, change: Move) -> Seq {
     let asked = format!("{change:?}");
     match apply(store, change) {
-        Moved::Done { seq } => seq,
-        Moved::NotThere => panic!("not there: {asked}"),
+        MoveResult::Done { seq } => seq,
+        MoveResult::NotFound => panic!("not there: {asked}"),
     }
 }

@@ -11,10 +11,10 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 use tokio::task::JoinSet;
 
-use super::{Arrival, System};
+use super::{ServerMessage, SystemUnderTest};
 use crate::acceptor::Acceptor;
 use crate::program::{Server, installed};
-use crate::{PortLease, Proxy, Publish, RequestHead, http, port};
+use crate::{PortLease, Proxy, RawPublish, RequestHead, http, port};
 
 type Handler = Box<dyn FnMut(&RequestHead, &str) -> String + Send>;
 
@@ -122,7 +122,7 @@ impl Nginx {
     }
 }
 
-impl System for Nginx {
+impl SystemUnderTest for Nginx {
     const BINDING: &str = "path: '{topic}'";
     const UNACKNOWLEDGED: u64 = 1;
     const REFUSAL: (&str, &str) = ("too_large", "413 Request Entity Too Large");
@@ -180,8 +180,8 @@ impl System for Nginx {
         )
     }
 
-    fn bad_message() -> Publish {
-        Publish::new("numbers", "bad".repeat(2_000))
+    fn bad_message() -> RawPublish {
+        RawPublish::new("numbers", "bad".repeat(2_000))
     }
 
     async fn kill(&mut self) {
@@ -208,10 +208,10 @@ impl System for Nginx {
         });
     }
 
-    async fn arrivals(&self) -> Vec<Arrival> {
+    async fn arrivals(&self) -> Vec<ServerMessage> {
         let accepted = self.app.accepted().into_iter();
         accepted
-            .map(|(head, payload)| Arrival {
+            .map(|(head, payload)| ServerMessage {
                 payload,
                 headers: head.headers.into_iter().collect(),
             })

@@ -11,9 +11,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{Arrival, System};
+use super::{ServerMessage, SystemUnderTest};
 use crate::program::{Server, run_client};
-use crate::{PortLease, Proxy, Publish, http};
+use crate::{PortLease, Proxy, RawPublish, http};
 
 /// The Python packages with Tansu, the client and the S3 server.
 pub const KAFKA_PACKAGES: [&str; 5] = [
@@ -151,7 +151,7 @@ impl Tansu {
     }
 }
 
-impl System for Tansu {
+impl SystemUnderTest for Tansu {
     const BINDING: &str = "topic: '{topic}'";
     /// Without its storage, Tansu may not answer at all.
     const WHEN_FULL: &[&str] = &["overloaded", "link_down"];
@@ -187,8 +187,8 @@ impl System for Tansu {
         )
     }
 
-    fn bad_message() -> Publish {
-        Publish::new("numbers", "\"bad\"")
+    fn bad_message() -> RawPublish {
+        RawPublish::new("numbers", "\"bad\"")
     }
 
     async fn kill(&mut self) {
@@ -214,8 +214,8 @@ impl System for Tansu {
         }
     }
 
-    async fn arrivals(&self) -> Vec<Arrival> {
-        let arrival = |record: &Value| Arrival {
+    async fn arrivals(&self) -> Vec<ServerMessage> {
+        let arrival = |record: &Value| ServerMessage {
             payload: record["payload"].as_str().unwrap().to_owned(),
             headers: serde_json::from_value(record["headers"].clone()).unwrap(),
         };

@@ -8,9 +8,9 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::{Arrival, System};
+use super::{ServerMessage, SystemUnderTest};
 use crate::program::{Server, installed, run_client};
-use crate::{PortLease, Proxy, Publish, wait_for};
+use crate::{PortLease, Proxy, RawPublish, wait_for};
 
 /// A running Redis with an append-only file. It is killed on drop.
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl RedisServer {
     }
 }
 
-impl System for RedisServer {
+impl SystemUnderTest for RedisServer {
     const BINDING: &str = "stream: '{topic}'";
     const UNACKNOWLEDGED: u64 = 40;
     const REFUSAL: (&str, &str) = ("rejected", "WRONGTYPE");
@@ -88,8 +88,8 @@ impl System for RedisServer {
         )
     }
 
-    fn bad_message() -> Publish {
-        Publish::new("text", "bad")
+    fn bad_message() -> RawPublish {
+        RawPublish::new("text", "bad")
     }
 
     async fn kill(&mut self) {
@@ -114,11 +114,11 @@ impl System for RedisServer {
         );
     }
 
-    async fn arrivals(&self) -> Vec<Arrival> {
+    async fn arrivals(&self) -> Vec<ServerMessage> {
         let entries = self.call("XRANGE numbers - +").await;
         let arrival = |entry: &Value| {
             let mut headers = pairs(&entry[1]);
-            Arrival {
+            ServerMessage {
                 payload: headers.remove("payload").unwrap(),
                 headers,
             }

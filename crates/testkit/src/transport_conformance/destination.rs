@@ -4,41 +4,52 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::{CUTS, PATIENCE, Site, judge};
-use crate::systems::{Arrival, System};
-use crate::{Property, Publish, wait_for};
+use super::{CUTS, ConformanceSetup, TIMEOUT, judge};
+use crate::systems::{ServerMessage, SystemUnderTest};
+use crate::{RawProperty, RawPublish, wait_for};
 
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
 
-async fn start<S: System>(program: &str, session: &str, binding: &str) -> (S, Site) {
+async fn start<S: SystemUnderTest>(
+    program: &str,
+    session: &str,
+    binding: &str,
+) -> (S, ConformanceSetup) {
     let system = S::start().await;
     let session = format!("url: '{}', {session}", system.destination().0);
-    let site = Site::sending(program, &session, &format!("{}, {binding}", S::BINDING)).await;
+    let site =
+        ConformanceSetup::sending(program, &session, &format!("{}, {binding}", S::BINDING)).await;
     site.is_in(&["live"]).await;
     (system, site)
 }
 
-fn numbers(numbers: Range<u64>) -> impl Iterator<Item = Publish> {
-    numbers
-        .map(|number| Publish::new("numbers", number.to_string()).with(Property::user("unit", "K")))
+fn numbers(numbers: Range<u64>) -> impl Iterator<Item = RawPublish> {
+    numbers.map(|number| {
+        RawPublish::new("numbers", number.to_string()).with(RawProperty::user("unit", "K"))
+    })
 }
 
 /// Publishes one round, and returns when the server has stored a message whose answer the bridge
 /// does not have. That is the worst moment for a fault.
-async fn send_without_answers(system: &impl System, site: &Site, round: u64) {
+async fn send_without_answers(system: &impl SystemUnderTest, site: &ConformanceSetup, round: u64) {
     let before = system.stored().await;
     system.destination().1.stall_answers();
     site.publish(numbers(round * ROUND..(round + 1) * ROUND))
         .await;
-    wait_for("the server stores a message", PATIENCE, async || {
+    wait_for("the server stores a message", TIMEOUT, async || {
         (system.stored().await > before).then_some(())
     })
     .await;
 }
 
 /// Waits for all messages and judges them. Duplicates have the same id, so receivers can drop them.
-async fn finish(system: &impl System, site: &Site, count: u64, allowed: u64) -> Vec<Arrival> {
+async fn finish(
+    system: &impl SystemUnderTest,
+    site: &ConformanceSetup,
+    count: u64,
+    allowed: u64,
+) -> Vec<ServerMessage> {
     site.until(|ledger| ledger.delivered == count).await;
     let arrivals = system.arrivals().await;
     judge(&arrivals, count, allowed);
@@ -50,7 +61,7 @@ async fn finish(system: &impl System, site: &Site, count: u64, allowed: u64) -> 
     arrivals
 }
 
-pub async fn i08_messages_are_sent_in_order_with_their_headers<S: System>(program: &str) {
+pub async fn i08_messages_are_sent_in_order_with_their_headers<S: SystemUnderTest>(program: &str) {
     let (system, site) = start::<S>(program, "", "headers: { origin: '{session}/{topic}' }").await;
     site.publish(numbers(0..200)).await;
     site.pause(true).await;
@@ -61,13 +72,13 @@ pub async fn i08_messages_are_sent_in_order_with_their_headers<S: System>(progra
     let arrivals = finish(&system, &site, 600, 0).await;
     assert_eq!(arrivals[0].headers["origin"], "mqtt/numbers");
     let path = format!("messages?id={}", arrivals[0].headers["bridge-message-id"]);
-    wait_for("the trail knows the id", PATIENCE, async || {
+    wait_for("the trail knows the id", TIMEOUT, async || {
         (site.api("GET", &path).await["items"][0]["state"] == "delivered").then_some(())
     })
     .await;
 }
 
-pub async fn i02_a_refused_message_of_a_batch_costs_one_message<S: System>(program: &str) {
+pub async fn i02_a_refused_message_of_a_batch_costs_one_message<S: SystemUnderTest>(program: &str) {
     let (system, site) = start::<S>(program, "", "").await;
     site.pause(true).await;
     site.publish(
@@ -89,13 +100,13 @@ pub async fn i02_a_refused_message_of_a_batch_costs_one_message<S: System>(progr
     );
 }
 
-pub async fn i07_a_destination_that_is_killed_loses_nothing<S: System>(program: &str) {
+pub async fn i07_a_destination_that_is_killed_loses_nothing<S: SystemUnderTest>(program: &str) {
     let (mut system, site) = start::<S>(program, "connect_timeout: 3s", "max_attempts: 1").await;
     site.publish(numbers(0..ROUND)).await;
     site.until(|ledger| ledger.delivered == ROUND).await;
     send_without_answers(&system, &site, 1).await;
     system.kill().await;
-    system.destination().1.cut(crate::Cut::Reset);
+    system.destination().1.cut(crate::CutMode::Reset);
     system.destination().1.resume();
     site.publish(numbers(2 * ROUND..3 * ROUND)).await;
     site.is_in(&["link_down"]).await;
@@ -104,7 +115,7 @@ pub async fn i07_a_destination_that_is_killed_loses_nothing<S: System>(program: 
     finish(&system, &site, 4 * ROUND, ROUND).await;
 }
 
-pub async fn i19_a_full_destination_spends_no_attempt<S: System>(program: &str) {
+pub async fn i19_a_full_destination_spends_no_attempt<S: SystemUnderTest>(program: &str) {
     let (system, site) = start::<S>(
         program,
         "connect_timeout: 3s, answer_timeout: 3s",
@@ -120,7 +131,9 @@ pub async fn i19_a_full_destination_spends_no_attempt<S: System>(program: &str) 
     finish(&system, &site, 2 * ROUND, ROUND).await;
 }
 
-pub async fn i07_a_cut_at_any_byte_to_the_destination_loses_nothing<S: System>(program: &str) {
+pub async fn i07_a_cut_at_any_byte_to_the_destination_loses_nothing<S: SystemUnderTest>(
+    program: &str,
+) {
     let (system, site) = start::<S>(program, "", "").await;
     let (proxy, mut count) = (system.destination().1, 0);
     for bytes in CUTS {
@@ -134,14 +147,16 @@ pub async fn i07_a_cut_at_any_byte_to_the_destination_loses_nothing<S: System>(p
     finish(&system, &site, count, 2 * CUTS.len() as u64).await;
 }
 
-pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: System>(program: &str) {
+pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: SystemUnderTest>(
+    program: &str,
+) {
     let (system, mut site) = start::<S>(program, "", "").await;
     site.publish(numbers(0..ROUND)).await;
     site.until(|ledger| ledger.delivered == ROUND).await;
     send_without_answers(&system, &site, 1).await;
     site.kill_and_start().await;
     system.destination().1.resume();
-    let arrivals = wait_for("all messages arrive", PATIENCE, async || {
+    let arrivals = wait_for("all messages arrive", TIMEOUT, async || {
         site.until(|ledger| ledger.is_drained() && ledger.delivered >= ROUND)
             .await;
         let last = (2 * ROUND - 1).to_string();

@@ -2,9 +2,9 @@
 //! the server.
 #![expect(missing_docs, reason = "the name of a test says what it checks")]
 
-use super::{CUTS, PATIENCE, Site, judge};
-use crate::systems::{Arrival, System};
-use crate::{Property, RawClient, wait_for};
+use super::{CUTS, ConformanceSetup, TIMEOUT, judge};
+use crate::systems::{ServerMessage, SystemUnderTest};
+use crate::{RawClient, RawProperty, wait_for};
 
 /// The number of messages around each fault.
 const ROUND: u64 = 100;
@@ -12,17 +12,17 @@ const ROUND: u64 = 100;
 const ROUTE: &str = "from: { session: other, topics: [numbers] }, delivery: direct_hold, bindings: { out: { session: mqtt } }";
 
 struct SourceRun<S> {
-    site: Site,
+    site: ConformanceSetup,
     system: S,
     subscriber: RawClient,
     fed: u64,
-    arrivals: Vec<Arrival>,
+    arrivals: Vec<ServerMessage>,
 }
 
-impl<S: System> SourceRun<S> {
+impl<S: SystemUnderTest> SourceRun<S> {
     async fn start(program: &str) -> Self {
         let system = S::start().await;
-        let site = Site::start(
+        let site = ConformanceSetup::start(
             program,
             &format!("url: '{}', receive_maximum: 20", system.source().0),
             ROUTE,
@@ -51,8 +51,9 @@ impl<S: System> SourceRun<S> {
         let before = self.site.until(|_| true).await.received;
         self.site.pause(true).await;
         self.feed(ROUND).await;
-        wait_for("the bridge holds a message", PATIENCE, async || {
-            (crate::Ledger::of(&self.site.bridge.metrics().await, "route", "out").received > before)
+        wait_for("the bridge holds a message", TIMEOUT, async || {
+            (crate::BindingLedger::of(&self.site.bridge.metrics().await, "route", "out").received
+                > before)
                 .then_some(())
         })
         .await;
@@ -63,7 +64,7 @@ impl<S: System> SourceRun<S> {
         self.site.pause(false).await;
         self.arrivals.push(
             self.subscriber
-                .recv(PATIENCE)
+                .recv(TIMEOUT)
                 .await
                 .expect("a message")
                 .into(),
@@ -80,7 +81,7 @@ impl<S: System> SourceRun<S> {
         {
             let message = self
                 .subscriber
-                .recv(PATIENCE)
+                .recv(TIMEOUT)
                 .await
                 .expect("the next message");
             self.arrivals.push(message.into());
@@ -96,13 +97,13 @@ impl<S: System> SourceRun<S> {
     }
 }
 
-impl From<crate::Publish> for Arrival {
-    fn from(message: crate::Publish) -> Self {
+impl From<crate::RawPublish> for ServerMessage {
+    fn from(message: crate::RawPublish) -> Self {
         let headers = message
             .properties
             .into_iter()
             .filter_map(|property| match property {
-                Property::User(pair) => Some(pair),
+                RawProperty::User(pair) => Some(pair),
                 _ => None,
             });
         Self {
@@ -112,7 +113,9 @@ impl From<crate::Publish> for Arrival {
     }
 }
 
-pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System>(program: &str) {
+pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: SystemUnderTest>(
+    program: &str,
+) {
     let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.site.bridge.sigterm();
@@ -121,7 +124,7 @@ pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System
     run.finish(0).await;
 }
 
-pub async fn i07_a_source_that_is_killed_loses_nothing<S: System>(program: &str) {
+pub async fn i07_a_source_that_is_killed_loses_nothing<S: SystemUnderTest>(program: &str) {
     let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.let_it_flow().await;
@@ -130,18 +133,22 @@ pub async fn i07_a_source_that_is_killed_loses_nothing<S: System>(program: &str)
     run.finish(S::UNACKNOWLEDGED).await;
 }
 
-pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: System>(program: &str) {
+pub async fn i07_a_cut_at_any_byte_from_the_source_loses_nothing<S: SystemUnderTest>(
+    program: &str,
+) {
     let mut run = SourceRun::<S>::start(program).await;
     for bytes in CUTS {
         run.feed(25).await;
         run.system.source().1.cut_after(bytes);
         run.receive_all().await;
-        crate::wait_until("the cut", PATIENCE, || !run.system.source().1.will_cut()).await;
+        crate::wait_until("the cut", TIMEOUT, || !run.system.source().1.will_cut()).await;
     }
     run.finish(S::UNACKNOWLEDGED).await;
 }
 
-pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: System>(program: &str) {
+pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: SystemUnderTest>(
+    program: &str,
+) {
     let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.site.kill_and_start().await;

@@ -4,9 +4,9 @@ use proptest::prelude::*;
 use super::*;
 use crate::record::DropPolicy;
 
-fn way(topic: u8) -> Way {
+fn message_path(topic: u8) -> MessagePath {
     let name = |text: &str| Name::parse(text).unwrap();
-    Way {
+    MessagePath {
         binding: BindingKey::new(name("telemetry"), name("cloud")),
         session: name("plant"),
         topic: Topic::parse(&format!("sensors/{topic}")).unwrap(),
@@ -19,17 +19,17 @@ prop_compose! {
         id in any::<[u8; 16]>(), cause in any::<Option<[u8; 16]>>(), topic in 0..4_u8,
         ended in any::<u64>(), took in 0..u64::MAX / 1_000, size in any::<u64>(),
         digest in any::<[u8; 8]>(), outcome in 0..5_u8, entry in any::<Option<u64>>(),
-    ) -> Record {
+    ) -> TrailRecord {
         let outcome = match outcome {
-            0 => Outcome::DeadLetter(Reason::Broker(ReasonCode::NOT_AUTHORIZED)),
-            1 => Outcome::Dropped(DropPolicy::Oldest),
-            2 => Outcome::Sent,
-            _ => Outcome::Delivered,
+            0 => MessageOutcome::DeadLetter(Reason::Broker(ReasonCode::NOT_AUTHORIZED)),
+            1 => MessageOutcome::Dropped(DropPolicy::Oldest),
+            2 => MessageOutcome::Sent,
+            _ => MessageOutcome::Delivered,
         };
-        Record {
-            id: MessageId::from_bytes(id), cause: cause.map(MessageId::from_bytes), way: way(topic),
+        TrailRecord {
+            id: MessageId::from_bytes(id), cause: cause.map(MessageId::from_bytes), message_path: message_path(topic),
             ended: Timestamp::from_millis(ended), took: Duration::from_micros(took), outcome, size,
-            digest: Digest(digest), entry: entry.map(Seq::new),
+            digest: PayloadDigest(digest), entry: entry.map(Seq::new),
         }
     }
 }
@@ -45,7 +45,7 @@ proptest! {
             let block = TrailBlock::read(&bytes).unwrap();
             prop_assert_eq!(block.summary.lost, 7);
             block.add_paths(&mut known, |_| true).unwrap();
-            let read: Vec<Record> =
+            let read: Vec<TrailRecord> =
                 block.records(&known).unwrap().into_iter().map(|(_, record)| record).collect();
             prop_assert_eq!(read, records);
         }

@@ -9,12 +9,12 @@ const SECOND: Duration = Duration::from_secs(1);
 const WALL: Timestamp = Timestamp::from_millis(1_000_000);
 const ME: ConsumerId = ConsumerId(7);
 
-fn options() -> Options {
-    Options {
+fn options() -> MemoryBrokerOptions {
+    MemoryBrokerOptions {
         redelivery_delay: SECOND,
         stale_after: 30 * SECOND,
         max_deliveries: NonZeroU32::new(3).unwrap(),
-        ..Options::default()
+        ..MemoryBrokerOptions::default()
     }
 }
 
@@ -147,7 +147,7 @@ fn i19_once_owned_a_stale_message_is_held_for_who_has_it() {
 
 #[test]
 fn a_sweep_ends_even_if_messages_are_stale_at_once() {
-    let at_once = Options {
+    let at_once = MemoryBrokerOptions {
         stale_after: Duration::ZERO,
         ..options()
     };
@@ -180,7 +180,7 @@ fn closing_a_source_does_not_count_as_a_failed_delivery() {
 
 #[test]
 fn i13_native_dead_letters_have_a_bound() {
-    let narrow = Options {
+    let narrow = MemoryBrokerOptions {
         max_deliveries: NonZeroU32::MIN,
         dead_letters: MemoryLimits {
             max_entries: 2,

@@ -6,9 +6,9 @@ use std::time::Duration;
 use bridge_core::{Message, ReasonCode};
 use tokio::time::timeout;
 
-use super::{Connection, DISCONNECT_TIMEOUT, DisconnectReason, Receive, WITH_WILL};
+use super::{DISCONNECT_TIMEOUT, DisconnectReason, MessageHandler, MqttConnection, WITH_WILL};
 
-impl<R: Receive> Connection<R> {
+impl<R: MessageHandler> MqttConnection<R> {
     /// Publishes `offline_status`, sends a DISCONNECT, and waits until the broker has read
     /// everything.
     pub(crate) async fn disconnect(mut self, offline_status: Option<Message>, code: ReasonCode) {
@@ -21,8 +21,8 @@ impl<R: Receive> Connection<R> {
         }
     }
 
-    /// Like [`Connection::disconnect`], but within the time that the pass allows. If there is no
-    /// time left, the connection is cut.
+    /// Like [`MqttConnection::disconnect`], but within the time that the pass allows. If there is
+    /// no time left, the connection is cut.
     pub(crate) async fn step_down(mut self, offline_status: Option<Message>) {
         // There are three steps, and closing takes some time as well.
         let each = (self.pass.time_left() / 5).min(DISCONNECT_TIMEOUT);

@@ -3,7 +3,7 @@
 use std::io;
 use std::time::Duration;
 
-use bridge_core::{Closing, ReasonCode};
+use bridge_core::{DisconnectClass, ReasonCode};
 use bridge_mqtt::{ConnAck, Disconnect, ProtocolViolation};
 use bridge_net::dial::is_closed;
 
@@ -132,7 +132,7 @@ impl DisconnectReason {
 
     /// Whether the broker said that another client has taken over the session.
     pub(crate) fn is_takeover(&self) -> bool {
-        matches!(self, Self::Disconnected((code, _)) if code.rule().closing == Closing::TakenOver)
+        matches!(self, Self::Disconnected((code, _)) if code.rule().closing == DisconnectClass::TakenOver)
     }
 }
 

@@ -5,17 +5,19 @@ use std::pin::Pin;
 use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
-use bridge_core::Limits;
-use bridge_mqtt::{ClientEvent, ProtocolViolation, Welcome};
+use bridge_core::ConnectionLimits;
+use bridge_mqtt::{ClientEvent, ConnectionParams, ProtocolViolation};
 use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
 use tracing::warn;
 
 use super::shared_client::{ResponseSlot, SubscribeResponse, answer_of};
-use super::{ConnAckInfo, Connection, DECODE_BATCH, DisconnectReason, READ_BUFFER_BYTES, Receive};
+use super::{
+    ConnAckInfo, DECODE_BATCH, DisconnectReason, MessageHandler, MqttConnection, READ_BUFFER_BYTES,
+};
 
-impl<R: Receive> Connection<R> {
+impl<R: MessageHandler> MqttConnection<R> {
     /// Reads the available bytes, unless there is no room for more messages. Returns whether
     /// anything arrived.
     pub(super) fn read(&mut self, cx: &mut Context<'_>) -> Result<bool, DisconnectReason> {
@@ -181,7 +183,7 @@ impl<R: Receive> Connection<R> {
         Ok(())
     }
 
-    pub(super) fn connected(&mut self, params: Welcome) {
+    pub(super) fn connected(&mut self, params: ConnectionParams) {
         let (limits, mut birth) = (limits(&params), None);
         self.window_permits.add_permits(usize::from(limits.window));
         // Count the connection before anything is sent that others can see.
@@ -227,9 +229,9 @@ impl<R: Receive> Connection<R> {
 }
 
 /// The limits from the CONNACK.
-fn limits(params: &Welcome) -> Limits {
+fn limits(params: &ConnectionParams) -> ConnectionLimits {
     let connack = &params.connack;
-    Limits {
+    ConnectionLimits {
         window: params.window,
         maximum_packet_size: connack.maximum_packet_size,
         maximum_qos: connack.maximum_qos,

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{Acknowledgement, Answer, Clock, Message, ReasonCode, Subscription};
+use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Subscription};
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, SubAck, Timeouts};
 use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
@@ -19,7 +19,7 @@ const READER_WINDOW: u16 = 16;
 
 /// The client of one side of a session, over all of its connections.
 #[derive(Debug)]
-pub(crate) struct Line {
+pub(crate) struct SharedClient {
     client: Mutex<Client<ResponseSlot>>,
     clock: Arc<dyn Clock>,
     /// Wakes the task that transfers the bytes.
@@ -66,7 +66,7 @@ pub(crate) enum SubscribeError {
     Unanswered,
 }
 
-impl Line {
+impl SharedClient {
     /// For a connection that publishes.
     pub(crate) fn writing(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
         Self::new(config, clock, config.max_in_flight.get())
@@ -261,7 +261,7 @@ impl ResponseSlot {
 
 /// The answer for a QoS 0 message that was written completely.
 pub(super) const WRITTEN: Answer = Answer::Answered {
-    by: Acknowledgement::Written,
+    by: AckPacket::Written,
     code: ReasonCode::SUCCESS,
     reason_string: None,
 };
@@ -270,9 +270,9 @@ pub(super) const WRITTEN: Answer = Answer::Answered {
 pub(crate) fn answer_of(ack: Ack) -> Answer {
     Answer::Answered {
         by: match ack.kind {
-            AckKind::PubRec => Acknowledgement::PubRec,
-            AckKind::PubComp => Acknowledgement::PubComp,
-            AckKind::PubAck | AckKind::PubRel => Acknowledgement::PubAck,
+            AckKind::PubRec => AckPacket::PubRec,
+            AckKind::PubComp => AckPacket::PubComp,
+            AckKind::PubAck | AckKind::PubRel => AckPacket::PubAck,
         },
         code: ack.code,
         reason_string: ack.reason_string,

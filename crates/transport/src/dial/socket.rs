@@ -15,7 +15,7 @@ use tokio::time::timeout;
 
 use super::Fault;
 use crate::Duplex;
-use crate::session::gate::Pass;
+use crate::session::gate::ConnectionPermit;
 
 /// A connected socket that counts the bytes that arrive. TLS and WebSocket show nothing of a record
 /// or frame until it is complete.
@@ -25,7 +25,7 @@ use crate::session::gate::Pass;
 #[derive(Debug)]
 pub(crate) struct Socket {
     io: Io,
-    pass: Pass,
+    pass: ConnectionPermit,
     received: u64,
 }
 
@@ -46,7 +46,7 @@ impl fmt::Debug for Io {
 }
 
 impl Socket {
-    pub(super) const fn tcp(stream: TcpStream, pass: Pass) -> Self {
+    pub(super) const fn tcp(stream: TcpStream, pass: ConnectionPermit) -> Self {
         Self {
             io: Io::Tcp(stream),
             pass,
@@ -54,7 +54,7 @@ impl Socket {
         }
     }
 
-    pub(super) const fn embedded(line: Box<dyn Duplex>, pass: Pass) -> Self {
+    pub(super) const fn embedded(line: Box<dyn Duplex>, pass: ConnectionPermit) -> Self {
         Self {
             io: Io::Embedded(line),
             pass,
@@ -62,7 +62,7 @@ impl Socket {
         }
     }
 
-    pub(super) async fn unix(path: &Path, pass: Pass) -> Result<Self, Fault> {
+    pub(super) async fn unix(path: &Path, pass: ConnectionPermit) -> Result<Self, Fault> {
         let stream = UnixStream::connect(path).await;
         let stream = stream.map_err(|source| Fault::Unix {
             path: path.to_owned(),
@@ -170,7 +170,7 @@ pub(crate) enum SocketHandle {
 
 impl SocketHandle {
     /// Closes the connection without waiting until the broker has read everything.
-    pub(crate) fn close_unread(self, pass: &Pass) {
+    pub(crate) fn close_unread(self, pass: &ConnectionPermit) {
         // The operating system would continue to send its buffer. If this contains a CONNECT that
         // arrives when another replica is connected, the broker would disconnect that replica
         // (I18).
@@ -180,7 +180,7 @@ impl SocketHandle {
     }
 
     /// Closes the connection when the broker has read everything, or after the time `within`.
-    pub(crate) async fn close_when_read(self, within: Duration, pass: &Pass) {
+    pub(crate) async fn close_when_read(self, within: Duration, pass: &ConnectionPermit) {
         // An error also means that the connection is over. The timeout ends a broker that never
         // stops sending.
         if timeout(within, self.closed_by_broker()).await.is_err() {

@@ -6,15 +6,15 @@ use std::time::Duration;
 
 use bridge_core::{Name, SystemClock};
 use bridge_testkit::{
-    Authority, HttpProxy, Identity, Mosquitto, ScriptedBroker, ScriptedPermit, TlsFront,
-    WebSocketFront, wait_until,
+    CertificateAuthority, CertifiedKeyFiles, Mosquitto, ScriptedBroker, ScriptedPermit, TlsFront,
+    TunnelProxy, WebSocketFront, wait_until,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::*;
 use crate::keys::{KeyRing, Origin};
-use crate::session::gate::Gate;
+use crate::session::gate::PermitGate;
 use crate::{
     Address, ClientCertificate, Network, Password, Secret, Tls, TlsVersion, Trust, WebSocket,
 };
@@ -46,14 +46,14 @@ fn websocket(port: u16, path: &str) -> Endpoint {
     }
 }
 
-fn trusting(authority: &Authority) -> Tls {
+fn trusting(authority: &CertificateAuthority) -> Tls {
     Tls {
         trust: Trust::File(authority.certificate()),
         ..Tls::default()
     }
 }
 
-fn proving(authority: &Authority, client: &Identity) -> Tls {
+fn proving(authority: &CertificateAuthority, client: &CertifiedKeyFiles) -> Tls {
     Tls {
         client: Some(ClientCertificate {
             certificate: client.certificate.clone(),
@@ -64,10 +64,10 @@ fn proving(authority: &Authority, client: &Identity) -> Tls {
 }
 
 async fn dial(endpoint: &Endpoint) -> Result<Stream, EndpointError> {
-    dial_with(Pass::default(), endpoint).await
+    dial_with(ConnectionPermit::default(), endpoint).await
 }
 
-async fn dial_with(pass: Pass, endpoint: &Endpoint) -> Result<Stream, EndpointError> {
+async fn dial_with(pass: ConnectionPermit, endpoint: &Endpoint) -> Result<Stream, EndpointError> {
     let keys = KeyRing::new(Origin::new(endpoint, None))
         .take(|_| ())
         .await
@@ -115,7 +115,7 @@ fn assert_says(said: &str, words: &str) {
 
 #[tokio::test]
 async fn i18_the_fence_is_below_tls_and_websocket() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let in_tls = TlsFront::start(authority.server(), broker.port()).await;
     let in_both = WebSocketFront::builder().start(broker.port()).await;
@@ -132,7 +132,7 @@ async fn i18_the_fence_is_below_tls_and_websocket() {
         let permit = Arc::<ScriptedPermit>::default();
         permit.grant(1, Duration::MAX, Duration::ZERO);
         let session = Name::parse("s").unwrap();
-        let gate = Gate::new(
+        let gate = PermitGate::new(
             session,
             "w",
             Some(permit.clone()),
@@ -173,7 +173,7 @@ async fn i18_the_fence_is_below_tls_and_websocket() {
 
 #[tokio::test]
 async fn a_broker_is_trusted_if_its_certificate_comes_from_a_trusted_authority() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder().tls(&authority.server()).start().await;
     for host in ["127.0.0.1", "localhost"] {
         welcome(&tls(host, broker.tls_port(), trusting(&authority))).await;
@@ -182,7 +182,7 @@ async fn a_broker_is_trusted_if_its_certificate_comes_from_a_trusted_authority()
 
 #[tokio::test]
 async fn case_23_a_trailing_dot_is_not_a_part_of_the_server_name() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let front = TlsFront::start(authority.server(), broker.port()).await;
     welcome(&tls("localhost.", front.port(), trusting(&authority))).await;
@@ -192,13 +192,13 @@ async fn case_23_a_trailing_dot_is_not_a_part_of_the_server_name() {
 
 #[tokio::test]
 async fn what_is_wrong_with_a_brokers_certificate_is_told_with_a_remedy() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let mut front = TlsFront::start(authority.server(), broker.port()).await;
     let here = |tls_of| tls("127.0.0.1", front.port(), tls_of);
     let endpoint = here(trusting(&authority));
 
-    let stranger = Authority::new();
+    let stranger = CertificateAuthority::new();
     assert_says(&no_way(&here(trusting(&stranger))).await, "tls.ca_file");
     front.present(authority.expired_server());
     assert_says(&no_way(&endpoint).await, "expired");
@@ -221,7 +221,7 @@ async fn what_is_wrong_with_a_brokers_certificate_is_told_with_a_remedy() {
 
 #[tokio::test]
 async fn versions_and_protocols_are_agreed_on_or_their_lack_is_told() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let old = TlsFront::builder(authority.server()).only_1_2();
     let old = old.start(broker.port()).await;
@@ -249,7 +249,7 @@ async fn versions_and_protocols_are_agreed_on_or_their_lack_is_told() {
 
 #[tokio::test]
 async fn a_client_certificate_is_shown_where_it_is_asked_for() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let client = authority.client("plant-7");
     let broker = ScriptedBroker::accepting().await;
     let asking = || TlsFront::builder(authority.server()).clients_of(authority.certificate());
@@ -264,7 +264,7 @@ async fn a_client_certificate_is_shown_where_it_is_asked_for() {
 
         let said = no_way(&here(trusting(&authority))).await;
         assert_says(&said, "tls.certificate_file");
-        let stranger = Authority::new().client("plant-7");
+        let stranger = CertificateAuthority::new().client("plant-7");
         assert_ne!(stranger.certificate, client.certificate);
         let expired = authority.expired_client("plant-7");
         let said = no_way(&here(proving(&authority, &expired))).await;
@@ -274,7 +274,7 @@ async fn a_client_certificate_is_shown_where_it_is_asked_for() {
 
 #[tokio::test]
 async fn mosquitto_says_whether_it_wants_another_client_certificate() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let builder = Mosquitto::builder().mutual_tls(&authority.server(), authority.certificate());
     let broker = builder.start().await;
     let here = |tls_of| tls("127.0.0.1", broker.mutual_tls_port(), tls_of);
@@ -282,7 +282,7 @@ async fn mosquitto_says_whether_it_wants_another_client_certificate() {
     welcome(&here(proving(&authority, &client))).await;
     let said = no_way(&here(trusting(&authority))).await;
     assert_says(&said, "tls.certificate_file");
-    let strangers = Authority::new();
+    let strangers = CertificateAuthority::new();
     let stranger = strangers.client("plant-7");
     let said = no_way(&here(proving(&authority, &stranger))).await;
     assert_says(&said, "does not accept our client certificate");
@@ -290,7 +290,7 @@ async fn mosquitto_says_whether_it_wants_another_client_certificate() {
 
 #[tokio::test]
 async fn a_port_that_speaks_something_else_is_told() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder().tls(&authority.server()).start().await;
     let said = no_way(&tls("127.0.0.1", broker.port(), trusting(&authority))).await;
     assert_says(&said, "use mqtt://");
@@ -335,7 +335,7 @@ async fn a_port_that_speaks_something_else_is_told() {
 
 #[tokio::test]
 async fn a_broker_is_reached_by_websocket_plain_and_in_tls() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let builder = Mosquitto::builder().websocket();
     let broker = builder.secure_websocket(&authority.server()).start().await;
     welcome(&websocket(broker.websocket_port(), "/mqtt")).await;
@@ -394,7 +394,7 @@ async fn an_answer_that_opens_no_websocket_is_told() {
 
 // === the proxy ===
 
-fn by_proxy(endpoint: Endpoint, proxy: &HttpProxy, password: Option<&str>) -> Endpoint {
+fn by_proxy(endpoint: Endpoint, proxy: &TunnelProxy, password: Option<&str>) -> Endpoint {
     Endpoint {
         proxy: Some(crate::HttpProxy {
             address: Address {
@@ -412,12 +412,12 @@ fn by_proxy(endpoint: Endpoint, proxy: &HttpProxy, password: Option<&str>) -> En
 
 #[tokio::test]
 async fn a_proxy_leads_to_names_that_only_it_knows_and_everything_else_is_inside() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let websockets = WebSocketFront::builder().start(broker.port()).await;
     let server = authority.server_named(&["broker.plant.example"]);
     let front = TlsFront::start(server, websockets.port()).await;
-    let proxy = HttpProxy::start().await;
+    let proxy = TunnelProxy::start().await;
     proxy.lead("broker.plant.example:443", front.port());
     proxy.require("Basic dTpw");
     let inside = Endpoint {
@@ -478,7 +478,7 @@ async fn case_23_a_broker_is_reached_by_ipv6_and_by_unix_socket() {
 async fn a_server_that_never_answers_causes_a_timeout() {
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = silent.local_addr().unwrap().port();
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     for endpoint in [
         tls("127.0.0.1", port, trusting(&authority)),
         websocket(port, "/"),
@@ -500,7 +500,7 @@ async fn a_server_that_never_answers_causes_a_timeout() {
         let terms = DialOptions {
             within: Duration::from_millis(100),
             max_packet_size: 1 << 20,
-            pass: Pass::default(),
+            pass: ConnectionPermit::default(),
             network: Network::System,
             steps: Steps::default(),
         };

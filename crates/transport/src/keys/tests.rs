@@ -1,7 +1,7 @@
 use std::fs;
 use std::path::Path;
 
-use bridge_testkit::{Authority, Identity};
+use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles};
 use data_encoding::BASE64_MIME;
 use tempfile::TempDir;
 use tokio_rustls::rustls::pki_types::PrivatePkcs8KeyDer;
@@ -32,7 +32,7 @@ async fn load(origin: &Origin) -> Result<Keys, KeyError> {
     KeyRing::new(origin.clone()).take(told).await
 }
 
-pub(super) fn proving(authority: &Authority, client: &Identity) -> Tls {
+pub(super) fn proving(authority: &CertificateAuthority, client: &CertifiedKeyFiles) -> Tls {
     Tls {
         trust: Trust::File(authority.certificate()),
         client: Some(ClientCertificate {
@@ -85,7 +85,7 @@ async fn a_file_that_holds_no_password_is_told_by_its_name() {
 
 #[tokio::test]
 async fn case_24_a_certificate_and_a_key_that_do_not_belong_together_are_told() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let (old, new) = (authority.client("plant-7"), authority.client("plant-7"));
     let origin = origin(Some(proving(&authority, &old)), None);
     load(&origin).await.unwrap();
@@ -98,7 +98,7 @@ async fn case_24_a_certificate_and_a_key_that_do_not_belong_together_are_told() 
 
 #[tokio::test]
 async fn case_24_the_end_of_a_certificate_is_known() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     for (year, expected) in [
         (2031, "2031-02-03T00:00:00.000Z"),
         // From 2050 on, certificates use another format for the time.
@@ -119,9 +119,9 @@ async fn case_24_the_end_of_a_certificate_is_known() {
 
 #[tokio::test]
 async fn files_that_are_none_of_certificates_and_keys_are_told() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let client = authority.client("plant-7");
-    let swapped = Identity {
+    let swapped = CertifiedKeyFiles {
         certificate: client.key.clone(),
         key: client.certificate.clone(),
     };
@@ -130,7 +130,7 @@ async fn files_that_are_none_of_certificates_and_keys_are_told() {
         error.unwrap_err(),
         KeyError::NoCertificate { path } if path == client.key
     ));
-    let no_key = Identity {
+    let no_key = CertifiedKeyFiles {
         key: client.certificate.clone(),
         ..client.clone()
     };
@@ -158,7 +158,7 @@ fn der(kind: u8, content: &[u8]) -> Vec<u8> {
 
 #[tokio::test]
 async fn a_key_may_be_in_the_older_form_of_sec_1() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let client = authority.client("plant-7");
     let origin = origin(Some(proving(&authority, &client)), None);
     let key = PrivatePkcs8KeyDer::from_pem_file(&client.key).unwrap();

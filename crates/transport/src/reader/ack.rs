@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use bridge_core::Acknowledge;
-use bridge_mqtt::{AckDecision, AckScope, Ticket};
+use bridge_mqtt::{AckDecision, AckScope, AckTicket};
 use tokio::sync::Notify;
 
-use crate::connection::Line;
+use crate::connection::SharedClient;
 use crate::stats::Counters;
 
 /// Sends acknowledgements to the broker.
@@ -16,14 +16,14 @@ use crate::stats::Counters;
 /// sent there.
 #[derive(Debug)]
 pub(super) struct AckSender {
-    pub(super) line: Arc<Line>,
+    pub(super) line: Arc<SharedClient>,
     pub(super) counters: Arc<Counters>,
     /// Notified when a message of the current connection is left with the broker.
     pub(super) left: Notify,
 }
 
 impl AckSender {
-    fn settle(&self, ticket: Ticket, given: AckDecision) {
+    fn settle(&self, ticket: AckTicket, given: AckDecision) {
         let concern = self
             .line
             .with_client(|client, now| client.settle(ticket, given, now));
@@ -44,10 +44,10 @@ impl AckSender {
 
 /// The right to acknowledge one message; empty for a QoS 0 message.
 #[derive(Debug)]
-pub(super) struct AckHandle(Option<(Arc<AckSender>, Ticket)>);
+pub(super) struct AckHandle(Option<(Arc<AckSender>, AckTicket)>);
 
 impl AckHandle {
-    pub(super) fn new(acks: &Arc<AckSender>, ticket: Option<Ticket>) -> Self {
+    pub(super) fn new(acks: &Arc<AckSender>, ticket: Option<AckTicket>) -> Self {
         Self(ticket.map(|ticket| (Arc::clone(acks), ticket)))
     }
 

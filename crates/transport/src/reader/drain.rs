@@ -39,7 +39,7 @@ pub(super) async fn before_reconnect(shared: &ReaderShared, connack: &ConnAck) {
     shared.reconnecting.notify_waiters();
     let emptied = timeout(
         RECONNECT_DRAIN_TIMEOUT,
-        wind_down(shared, connack, STALL_TIMEOUT),
+        drain_session(shared, connack, STALL_TIMEOUT),
     );
     if !emptied.await.unwrap_or(false) {
         warn!(
@@ -54,7 +54,7 @@ pub(super) async fn before_reconnect(shared: &ReaderShared, connack: &ConnAck) {
 /// Ends the subscriptions of a connection. Completes when all received messages are settled and no
 /// more can arrive. The connection stays open until it is closed. Returns `false` if no message
 /// settles for the time `stall_timeout`.
-pub(super) async fn wind_down(
+pub(super) async fn drain_session(
     shared: &ReaderShared,
     connack: &ConnAck,
     stall_timeout: Duration,

@@ -6,7 +6,7 @@
 //! least the filters that a broker may have.
 //!
 //! Each filter has an audience: the receivers of its messages, as in
-//! [`Wanted::audiences`](crate::Wanted::audiences).
+//! [`DesiredSubscriptions::audiences`](crate::DesiredSubscriptions::audiences).
 //!
 //! ```text
 //!   magic \0 { client id \0 broker \0 { filter \0 audience \0 } \0 } end \0

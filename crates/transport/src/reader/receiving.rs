@@ -5,13 +5,13 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 
 use bridge_core::{Acknowledge as _, Delivery, SourceState};
-use bridge_mqtt::{Publish, Ticket, UnusableMessage, Welcome};
+use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tracing::{error, warn};
 
 use super::ReaderShared;
 use super::ack::AckHandle;
-use crate::connection::Receive;
+use crate::connection::MessageHandler;
 
 /// The receiver of one connection. It is dropped when the connection has ended.
 pub(super) struct DeliveryHandler {
@@ -80,10 +80,10 @@ impl DeliveryHandler {
     }
 }
 
-impl Receive for DeliveryHandler {
+impl MessageHandler for DeliveryHandler {
     const READS: bool = true;
 
-    fn connected(&mut self, params: &Welcome) {
+    fn connected(&mut self, params: &ConnectionParams) {
         // A message that was left on an earlier connection is no reason to end this one.
         let _ = self.shared.acks.left.notified().now_or_never();
         self.shared.leaving.store(false, Ordering::Relaxed);
@@ -101,7 +101,7 @@ impl Receive for DeliveryHandler {
         shared.inbox.has_room(cx, shared.clock.monotonic(), timeout)
     }
 
-    fn message(&mut self, publish: Publish, ticket: Option<Ticket>) {
+    fn message(&mut self, publish: Publish, ticket: Option<AckTicket>) {
         let owed = ticket.is_some();
         let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
         if owed && self.shared.leaving.load(Ordering::Relaxed) {

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use bridge_core::{ReasonCode, TopicFilter};
 use tracing::{info, warn};
 
+use super::DesiredSubscriptions;
 use super::ReaderShared;
-use super::Wanted;
 use super::known_filters::{FilterAudiences, KnownFilters};
 use super::planner::MAX_FILTERS_PER_REQUEST;
 use crate::connection::SubscribeError;
@@ -24,7 +24,7 @@ pub(super) struct StaleSubscriptions<'a> {
     broker: String,
     /// The broker has resumed the session.
     resumed: bool,
-    wanted: Arc<Wanted>,
+    wanted: Arc<DesiredSubscriptions>,
     /// The filters that the broker may have, as saved on this connection.
     saved: Option<FilterAudiences>,
     filters: Vec<String>,
@@ -57,7 +57,7 @@ impl<'a> StaleSubscriptions<'a> {
     /// Finds the subscriptions that are no longer wanted, and saves the filters that the broker
     /// will have. This happens before the reader subscribes, so that a crash in between loses no
     /// filter.
-    pub(super) async fn find(&mut self, shared: &ReaderShared, wanted: Arc<Wanted>) {
+    pub(super) async fn find(&mut self, shared: &ReaderShared, wanted: Arc<DesiredSubscriptions>) {
         self.wanted = wanted;
         let known_filters = match self.saved.take() {
             Some(saved) => saved,

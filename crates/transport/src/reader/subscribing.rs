@@ -8,8 +8,8 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
+use super::DesiredSubscriptions;
 use super::ReaderShared;
-use super::Wanted;
 use super::planner::SubscribePlanner;
 use super::stale::StaleSubscriptions;
 use crate::connection::{DisconnectReason, SubscribeError};
@@ -67,9 +67,9 @@ async fn serve(
     shared: &ReaderShared,
     connack: &ConnAck,
     stale: &mut StaleSubscriptions<'_>,
-    wanted: &Arc<Wanted>,
+    wanted: &Arc<DesiredSubscriptions>,
     granted: &mut Vec<Subscription>,
-    changes: &mut watch::Receiver<Arc<Wanted>>,
+    changes: &mut watch::Receiver<Arc<DesiredSubscriptions>>,
 ) -> Option<DisconnectReason> {
     // A subscription type that the broker does not support stays unsupported for the whole
     // connection.

@@ -23,7 +23,7 @@ const RECHECK_DELAY: Duration = Duration::from_secs(1);
 
 /// Admits a session before it connects.
 #[derive(Debug)]
-pub(crate) struct Gate {
+pub(crate) struct PermitGate {
     session: Name,
     role: &'static str,
     permit: Option<Arc<dyn Permit>>,
@@ -32,7 +32,7 @@ pub(crate) struct Gate {
     suspect_permission: Option<Permission>,
 }
 
-impl Gate {
+impl PermitGate {
     pub(crate) const fn new(
         session: Name,
         role: &'static str,
@@ -59,9 +59,9 @@ impl Gate {
 
     /// Waits until the session may connect. If it has to wait, this is logged, and `told` is
     /// called.
-    pub(crate) async fn admitted(&self, told: impl Fn()) -> Pass {
+    pub(crate) async fn admitted(&self, told: impl Fn()) -> ConnectionPermit {
         let Some(permit) = &self.permit else {
-            return Pass::default();
+            return ConnectionPermit::default();
         };
         let mut waits = false;
         loop {
@@ -78,7 +78,7 @@ impl Gate {
                         "this replica holds the lease: connecting"
                     );
                 }
-                return Pass(Some(Arc::new(PermitGrant {
+                return ConnectionPermit(Some(Arc::new(PermitGrant {
                     permit: Arc::clone(permit),
                     clock: Arc::clone(&self.clock),
                     token,
@@ -106,7 +106,7 @@ impl Gate {
 
 /// The permission of one connection.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Pass(Option<Arc<PermitGrant>>);
+pub(crate) struct ConnectionPermit(Option<Arc<PermitGrant>>);
 
 struct PermitGrant {
     permit: Arc<dyn Permit>,
@@ -116,7 +116,7 @@ struct PermitGrant {
     stepping_down: AtomicBool,
 }
 
-impl Pass {
+impl ConnectionPermit {
     /// Whether the connection may write at this moment.
     pub(crate) fn may_write(&self) -> bool {
         let Self(held) = self;
@@ -219,11 +219,11 @@ mod tests {
         }
     }
 
-    fn gate() -> (Gate, Arc<ScriptedPermit>, Arc<ManualClock>) {
+    fn gate() -> (PermitGate, Arc<ScriptedPermit>, Arc<ManualClock>) {
         let permit = Arc::new(ScriptedPermit::new(granted(1, 10)));
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         let session = Name::parse("s").unwrap();
-        let gate = Gate::new(session, "reader", Some(permit.clone()), clock.clone());
+        let gate = PermitGate::new(session, "reader", Some(permit.clone()), clock.clone());
         (gate, permit, clock)
     }
 
@@ -319,7 +319,7 @@ mod tests {
     async fn a_takeover_raises_no_doubt_about_a_session_that_is_not_exclusive() {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         let session = Name::parse("s").unwrap();
-        let mut gate = Gate::new(session, "writer", Some(Arc::new(Ordinary)), clock);
+        let mut gate = PermitGate::new(session, "writer", Some(Arc::new(Ordinary)), clock);
         gate.on_takeover();
         let next = tokio::time::timeout(SECOND, gate.admitted(|| {})).await;
         assert!(next.unwrap().may_write());
@@ -347,7 +347,7 @@ mod tests {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         clock.advance(SECOND * 10);
         let session = Name::parse("s").unwrap();
-        let gate = Gate::new(session, "reader", Some(permit.clone()), clock);
+        let gate = PermitGate::new(session, "reader", Some(permit.clone()), clock);
         let never = tokio::time::timeout(RECHECK_DELAY / 4, gate.admitted(|| {})).await;
         assert!(never.is_err(), "an expired permission stays expired");
         let asked = permit.0.load(Ordering::Relaxed);
@@ -356,7 +356,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_session_without_a_permit_is_let_through() {
-        let pass = Pass::default();
+        let pass = ConnectionPermit::default();
         assert!(pass.may_write() && !pass.is_revoked());
         assert_eq!(pass.time_left(), Duration::MAX);
     }

@@ -489,7 +489,7 @@ fn millis(delay: Duration) -> u64 {
 }
 
 fn log_protocol(config: &SessionConfig, client_id: &str, role: &'static str) {
-    let unsaid = config.protocol.unsaid().iter();
+    let unsaid = config.protocol.unsupported_features().iter();
     let unsaid: Vec<_> = unsaid
         .filter(|unsaid| match role {
             "writer" => unsaid.writing,

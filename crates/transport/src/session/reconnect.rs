@@ -255,7 +255,7 @@ impl ReconnectPolicy {
             (
                 SUSPICIOUS_CLOSES,
                 short_delay(random),
-                self.backoff.longest(),
+                self.backoff.max_delay(),
             )
         };
         if self.unexplained < enough {

@@ -15,13 +15,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Answer, Limits, Message, QoS, ReasonCode, Verdict};
+use bridge_core::{Answer, ConnectionLimits, Message, QoS, ReasonCode, Verdict};
 use bridge_mqtt::Will;
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::sleep;
 use tracing::warn;
 
-use crate::connection::{IMMEDIATE_CLOSE, Line};
+use crate::connection::{IMMEDIATE_CLOSE, SharedClient};
 use crate::{Protocol, SessionConfig, StatusTopic};
 
 /// How long a broker waits before it publishes the will. If the session reconnects within this
@@ -102,18 +102,18 @@ impl StatusPublisher {
     }
 
     /// The birth message, adapted to the limits of the broker.
-    pub(crate) fn online(&self, limits: &Limits) -> Message {
+    pub(crate) fn online(&self, limits: &ConnectionLimits) -> Message {
         self.adapted(&self.topic.online, limits)
     }
 
     /// The offline message, adapted to the limits of the broker.
-    pub(crate) fn offline(&self, limits: &Limits) -> Message {
+    pub(crate) fn offline(&self, limits: &ConnectionLimits) -> Message {
         self.adapted(&self.topic.offline, limits)
     }
 
     /// Lowers the QoS and drops the retain flag if the broker does not support them: a reduced
     /// status is better than none.
-    fn adapted(&self, payload: &str, limits: &Limits) -> Message {
+    fn adapted(&self, payload: &str, limits: &ConnectionLimits) -> Message {
         let mut message = self.message(payload);
         message.retain &= limits.retain_available;
         message.qos = message.qos.min(limits.maximum_qos);
@@ -162,9 +162,9 @@ impl StatusPublisher {
     pub(crate) async fn repeat_birth(
         &self,
         config: &SessionConfig,
-        line: &Line,
+        line: &SharedClient,
         window_permits: &Arc<Semaphore>,
-        limits: &Limits,
+        limits: &ConnectionLimits,
     ) {
         sleep(BIRTH_REPEAT_DELAY).await;
         if self.is_enabled(line.now())
@@ -248,7 +248,7 @@ mod tests {
         StatusPublisher::new(&config).unwrap()
     }
 
-    const EVERYTHING: Limits = Limits {
+    const EVERYTHING: ConnectionLimits = ConnectionLimits {
         window: 1,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,

@@ -1,7 +1,7 @@
 //! Checks whether a message can be sent to a broker at all (I05), and adapts it to the limits of
 //! the broker.
 
-use bridge_core::{Limits, LocalRefusal, Message};
+use bridge_core::{ConnectionLimits, LocalRefusal, Message};
 use bridge_mqtt::{Protocol, fits, publish_size};
 
 use crate::{QosUnavailable, RetainUnavailable};
@@ -29,7 +29,7 @@ pub(crate) struct Downgrades {
 /// the policies allow it.
 pub(crate) fn adapt(
     message: &mut Message,
-    limits: &Limits,
+    limits: &ConnectionLimits,
     policies: DowngradePolicies,
 ) -> Downgrades {
     let given_up = Downgrades {
@@ -49,7 +49,7 @@ pub(crate) fn adapt(
 pub(crate) fn check(
     protocol: Protocol,
     message: &Message,
-    limits: &Limits,
+    limits: &ConnectionLimits,
 ) -> Result<(), LocalRefusal> {
     if !fits(&message.properties) {
         return Err(LocalRefusal::PropertyInvalid);
@@ -80,7 +80,7 @@ mod tests {
 
     #[test]
     fn a_message_is_only_adapted_as_the_policies_allow() {
-        let limits = Limits {
+        let limits = ConnectionLimits {
             window: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::AtLeastOnce,
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn a_message_within_the_limits_is_not_changed() {
-        let limits = Limits {
+        let limits = ConnectionLimits {
             window: 1,
             maximum_packet_size: None,
             maximum_qos: QoS::AtLeastOnce,

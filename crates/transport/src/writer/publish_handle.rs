@@ -4,7 +4,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use bridge_core::{Admitted, Answer, Limits, Message, NotAdmitted, Properties, QoS, Unanswered};
+use bridge_core::{
+    AdmissionError, Answer, AnswerFuture, ConnectionLimits, Message, Properties, QoS, Unanswered,
+};
 use bridge_mqtt::PublishResult;
 use tokio::sync::{Semaphore, oneshot};
 use tracing::warn;
@@ -12,12 +14,12 @@ use tracing::warn;
 use super::WriterShared;
 use super::packet::{self, DowngradePolicies, Downgrades};
 use crate::Protocol;
-use crate::connection::{Line, ResponseSlot, answer_of};
+use crate::connection::{ResponseSlot, SharedClient, answer_of};
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
 pub(super) struct PublishHandle {
-    limits: Limits,
+    limits: ConnectionLimits,
     /// The free places in the window, given out in the order of the calls. Closed when the
     /// connection has ended.
     window_permits: Arc<Semaphore>,
@@ -30,7 +32,7 @@ pub(super) struct PublishHandle {
 }
 
 impl PublishHandle {
-    pub(super) fn new(limits: Limits, window_permits: Arc<Semaphore>) -> Self {
+    pub(super) fn new(limits: ConnectionLimits, window_permits: Arc<Semaphore>) -> Self {
         Self {
             limits,
             window_permits,
@@ -45,7 +47,7 @@ impl PublishHandle {
         &self,
         shared: &WriterShared,
         mut message: Message,
-    ) -> Result<Admitted, NotAdmitted> {
+    ) -> Result<AnswerFuture, AdmissionError> {
         let config = &shared.config;
         let properties_lost =
             config.protocol == Protocol::V311 && message.properties != Properties::default();
@@ -57,7 +59,7 @@ impl PublishHandle {
             retain: config.retain_unavailable,
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
-        packet::check(config.protocol, &message, &self.limits).map_err(NotAdmitted::Refused)?;
+        packet::check(config.protocol, &message, &self.limits).map_err(AdmissionError::Refused)?;
         let is_qos0 = message.qos == QoS::AtMostOnce;
         let must_wait =
             self.qos0_order.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
@@ -73,9 +75,9 @@ impl PublishHandle {
                 .await;
         }
         let place = Arc::clone(&self.window_permits).acquire_owned().await;
-        let place = place.map_err(|_| NotAdmitted::LinkDown)?;
+        let place = place.map_err(|_| AdmissionError::LinkDown)?;
         if self.closed.load(Ordering::Acquire) {
-            return Err(NotAdmitted::LinkDown);
+            return Err(AdmissionError::LinkDown);
         }
         let (claim, answer) = oneshot::channel();
         let claim = ResponseSlot::Message(claim, place);
@@ -90,7 +92,7 @@ impl PublishHandle {
         match published {
             PublishResult::Sent => {}
             PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), &shared.counters),
-            PublishResult::NotNow(_) => return Err(NotAdmitted::LinkDown),
+            PublishResult::NotNow(_) => return Err(AdmissionError::LinkDown),
         }
         shared.counters.admitted.add(1);
         shared.counters.properties_lost.add(properties_lost.into());
@@ -140,7 +142,7 @@ impl PublishHandle {
 
     /// Completes when all accepted messages are answered or confirmed, or when the connection has
     /// ended. Messages that a stop has left in the queue are not awaited.
-    pub(super) async fn answered(&self, line: &Line) {
+    pub(super) async fn answered(&self, line: &SharedClient) {
         if line.is_abandoned() {
             return;
         }

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_testkit::{
-    Ack, AckKind, BrokerConnection, ConnAck, Disconnect, Packet, Property, Protocol, Publish,
-    ScriptedBroker,
+    BrokerConnection, ProtocolLevel, RawAck, RawAckKind, RawConnAck, RawDisconnect, RawPacket,
+    RawProperty, RawPublish, ScriptedBroker,
 };
 
 use crate::rng::ScheduleRng;
@@ -136,7 +136,7 @@ pub(crate) async fn start(mood: &Arc<Mood>) -> ScriptedBroker {
     ScriptedBroker::start(move |connection| serve(connection, Arc::clone(&mood))).await
 }
 
-pub(crate) fn attempt_of(publish: &Publish) -> Attempt {
+pub(crate) fn attempt_of(publish: &RawPublish) -> Attempt {
     u32::from_be_bytes(
         *publish
             .payload
@@ -147,7 +147,7 @@ pub(crate) fn attempt_of(publish: &Publish) -> Attempt {
 
 async fn serve(mut connection: BrokerConnection, mood: Arc<Mood>) {
     let mut chance = mood.chance.branch(connection.number() as u64);
-    let Some(Packet::Connect(_)) = connection.read_packet().await else {
+    let Some(RawPacket::Connect(_)) = connection.read_packet().await else {
         return;
     };
     if mood.mischief(&mut chance, 20) {
@@ -155,14 +155,14 @@ async fn serve(mut connection: BrokerConnection, mood: Arc<Mood>) {
             0 => connection.until_closed().await,
             1 => {
                 let code = match connection.protocol() {
-                    Protocol::V5 => 0x88,
-                    Protocol::V311 => 3,
+                    ProtocolLevel::V5 => 0x88,
+                    ProtocolLevel::V311 => 3,
                 };
-                let connack = ConnAck {
+                let connack = RawConnAck {
                     code,
-                    ..ConnAck::default()
+                    ..RawConnAck::default()
                 };
-                connection.send_packet(&Packet::ConnAck(connack)).await;
+                connection.send_packet(&RawPacket::ConnAck(connack)).await;
                 connection.finish().await;
             }
             _ => connection.finish().await,
@@ -176,15 +176,15 @@ async fn serve(mut connection: BrokerConnection, mood: Arc<Mood>) {
         _ => u16::MAX,
     };
     connection
-        .connack(&[Property::ReceiveMaximum(receive_maximum)])
+        .connack(&[RawProperty::ReceiveMaximum(receive_maximum)])
         .await;
     if let Some(leave) = converse(&mut connection, &mood, &mut chance).await {
         match leave {
             Leave::Finish => connection.finish().await,
             Leave::Disconnect(code) => {
-                let properties = vec![Property::ReasonString("by chance".to_owned())];
+                let properties = vec![RawProperty::ReasonString("by chance".to_owned())];
                 connection
-                    .disconnect_with(Disconnect { code, properties })
+                    .disconnect_with(RawDisconnect { code, properties })
                     .await;
                 connection.finish().await;
             }
@@ -200,7 +200,7 @@ async fn converse(
     chance: &mut ScheduleRng,
 ) -> Option<Leave> {
     // Delayed answers, so that messages arrive in between and the order of the answers changes.
-    let mut waiting: Vec<(Ack, Option<Attempt>)> = Vec::new();
+    let mut waiting: Vec<(RawAck, Option<Attempt>)> = Vec::new();
     let mut released: HashMap<u16, Attempt> = HashMap::new();
     loop {
         let dawdled = tokio::time::sleep(Duration::from_millis(2));
@@ -210,12 +210,12 @@ async fn converse(
         };
         let answer = match packet {
             None => None,
-            Some(Packet::Publish(publish)) => {
+            Some(RawPacket::Publish(publish)) => {
                 let attempt = attempt_of(&publish);
                 let (kind, last) = match publish.qos {
                     0 => continue,
-                    1 => (AckKind::PubAck, true),
-                    _ => (AckKind::PubRec, false),
+                    1 => (RawAckKind::PubAck, true),
+                    _ => (RawAckKind::PubRec, false),
                 };
                 let mut fate = mood.fate(chance);
                 if let Fate::Stall(stall, leave) = fate {
@@ -225,33 +225,37 @@ async fn converse(
                 match fate {
                     Fate::Accept | Fate::Stall(..) => {
                         released.insert(publish.id, attempt);
-                        Some((Ack::new(kind, publish.id, 0), last.then_some(attempt)))
+                        Some((RawAck::new(kind, publish.id, 0), last.then_some(attempt)))
                     }
-                    Fate::Refuse(_) if connection.protocol() == Protocol::V311 => {
+                    Fate::Refuse(_) if connection.protocol() == ProtocolLevel::V311 => {
                         return Some(mood.leave(Leave::Finish));
                     }
-                    Fate::Refuse(code) => Some((Ack::new(kind, publish.id, code), Some(attempt))),
+                    Fate::Refuse(code) => {
+                        Some((RawAck::new(kind, publish.id, code), Some(attempt)))
+                    }
                     Fate::Silence => continue,
                     Fate::Leave(leave) => return Some(mood.leave(leave)),
                 }
             }
-            Some(Packet::Ack(ack)) if ack.kind == AckKind::PubRel => match mood.fate(chance) {
-                Fate::Silence => continue,
-                Fate::Leave(leave) => return Some(mood.leave(leave)),
-                Fate::Refuse(code) if connection.protocol() == Protocol::V5 => Some((
-                    Ack::new(AckKind::PubComp, ack.id, code),
-                    released.remove(&ack.id),
-                )),
-                Fate::Accept | Fate::Refuse(_) | Fate::Stall(..) => Some((
-                    Ack::new(AckKind::PubComp, ack.id, 0),
-                    released.remove(&ack.id),
-                )),
-            },
-            Some(Packet::PingReq) => {
-                connection.send_packet(&Packet::PingResp).await;
+            Some(RawPacket::Ack(ack)) if ack.kind == RawAckKind::PubRel => {
+                match mood.fate(chance) {
+                    Fate::Silence => continue,
+                    Fate::Leave(leave) => return Some(mood.leave(leave)),
+                    Fate::Refuse(code) if connection.protocol() == ProtocolLevel::V5 => Some((
+                        RawAck::new(RawAckKind::PubComp, ack.id, code),
+                        released.remove(&ack.id),
+                    )),
+                    Fate::Accept | Fate::Refuse(_) | Fate::Stall(..) => Some((
+                        RawAck::new(RawAckKind::PubComp, ack.id, 0),
+                        released.remove(&ack.id),
+                    )),
+                }
+            }
+            Some(RawPacket::PingReq) => {
+                connection.send_packet(&RawPacket::PingResp).await;
                 continue;
             }
-            Some(Packet::Disconnect(_)) => return Some(Leave::Finish),
+            Some(RawPacket::Disconnect(_)) => return Some(Leave::Finish),
             Some(other) => panic!("no writer sends {other:?}"),
         };
         let dawdle = answer.is_some() && chance.percent(30);
@@ -264,7 +268,7 @@ async fn converse(
             if let Some(attempt) = last_of {
                 mood.says(attempt, ack.code);
             }
-            connection.send_packet(&Packet::Ack(ack)).await;
+            connection.send_packet(&RawPacket::Ack(ack)).await;
         }
     }
 }

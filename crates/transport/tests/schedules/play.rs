@@ -6,12 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Backoff, Message, Name, NotAdmitted, QoS, ReasonCode, Sink, SystemClock, Topic,
+    AdmissionError, Answer, Backoff, Message, Name, QoS, ReasonCode, Sink, SystemClock, Topic,
     Unanswered,
 };
-use bridge_testkit::{Cut, Proxy, ScriptedBroker, wait_until};
+use bridge_testkit::{CutMode, Proxy, ScriptedBroker, wait_until};
 use bridge_transport::{
-    Address, Brokers, Endpoint, Protocol, SessionConfig, Writer, WriterIdentity,
+    Address, Brokers, Endpoint, MqttWriter, Protocol, SessionConfig, WriterIdentity,
 };
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -144,7 +144,7 @@ pub(crate) async fn play(seed: u64) -> Tally {
         Some(Proxy::start(broker.port()).await)
     };
     let port = proxy.as_ref().map_or(broker.port(), Proxy::port);
-    let writer = Arc::new(Writer::start(
+    let writer = Arc::new(MqttWriter::start(
         plan.config(port),
         WriterIdentity::ClientId,
         Arc::new(SystemClock::new()),
@@ -188,13 +188,13 @@ async fn disturb(proxy: &mut Proxy, mut chance: ScheduleRng) {
     for _ in 0..chance.between(0, 5) {
         sleep(ms(chance.between(1, 25))).await;
         match chance.below(6) {
-            0 => proxy.cut(Cut::Finish),
-            1 | 2 => proxy.cut(Cut::Reset),
+            0 => proxy.cut(CutMode::Finish),
+            1 | 2 => proxy.cut(CutMode::Reset),
             3 => {
                 proxy.stall();
                 sleep(ms(chance.between(1, 250))).await;
                 if chance.percent(50) {
-                    proxy.cut(Cut::Reset);
+                    proxy.cut(CutMode::Reset);
                 }
                 proxy.resume();
             }
@@ -206,7 +206,7 @@ async fn disturb(proxy: &mut Proxy, mut chance: ScheduleRng) {
             _ => {
                 // Like a broker that restarts: it accepts no connections for a while.
                 proxy.refuse().await;
-                proxy.cut(Cut::Reset);
+                proxy.cut(CutMode::Reset);
                 sleep(ms(chance.between(1, 40))).await;
                 proxy.accept().await;
             }
@@ -216,7 +216,7 @@ async fn disturb(proxy: &mut Proxy, mut chance: ScheduleRng) {
 
 /// Publishes each message until it is answered, or until the plan gives up. Returns the result of
 /// each attempt, by its number.
-async fn publish_all(plan: &Plan, writer: &Arc<Writer>) -> HashMap<Attempt, (QoS, Answer)> {
+async fn publish_all(plan: &Plan, writer: &Arc<MqttWriter>) -> HashMap<Attempt, (QoS, Answer)> {
     let mut open: VecDeque<(QoS, usize)> = plan.messages.iter().copied().collect();
     let mut answers = HashMap::new();
     let mut running: JoinSet<(Attempt, (QoS, usize), Answer)> = JoinSet::new();
@@ -236,8 +236,8 @@ async fn publish_all(plan: &Plan, writer: &Arc<Writer>) -> HashMap<Attempt, (QoS
                             attempts += 1;
                             running.spawn(async move { (attempt, message, admitted.await) });
                         }
-                        Err(NotAdmitted::LinkDown) => sleep(Duration::from_millis(1)).await,
-                        Err(NotAdmitted::Refused(why)) => panic!("refused: {why}"),
+                        Err(AdmissionError::LinkDown) => sleep(Duration::from_millis(1)).await,
+                        Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
                     }
                 }
                 _ if given_up => break,

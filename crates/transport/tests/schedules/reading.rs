@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use bridge_core::{QoS, Source, Subscription, SystemClock, TopicFilter};
 use bridge_testkit::{
-    AckKind, BrokerConnection, ConnAck, Packet, Property, Publish, ScriptedBroker, wait_until,
+    BrokerConnection, RawAckKind, RawConnAck, RawPacket, RawProperty, RawPublish, ScriptedBroker,
+    wait_until,
 };
-use bridge_transport::{Reader, ReaderTuning, SessionConfig};
+use bridge_transport::{MqttReader, ReaderTuning, SessionConfig};
 use tokio::time::timeout;
 
 use crate::play::{DEADLINE, session};
@@ -51,8 +52,8 @@ impl Session {
         Some(number)
     }
 
-    fn publish(number: u16, again: bool) -> Publish {
-        let mut publish = Publish::new("t", number.to_be_bytes().to_vec());
+    fn publish(number: u16, again: bool) -> RawPublish {
+        let mut publish = RawPublish::new("t", number.to_be_bytes().to_vec());
         publish.qos = Self::qos(number);
         publish.id = number + 1;
         publish.dup = again;
@@ -96,7 +97,7 @@ pub(crate) async fn play(seed: u64) {
         ..ReaderTuning::default()
     };
     let clock = Arc::new(SystemClock::new());
-    let reader = Reader::start_tuned(config, vec![subscription], clock, tuning);
+    let reader = MqttReader::start_tuned(config, vec![subscription], clock, tuning);
     let taken = timeout(DEADLINE, take_all(&reader, &session, &mut chance)).await;
     assert!(taken.is_ok(), "not all is acknowledged: {session:?}");
     if chance.percent(60) {
@@ -110,7 +111,7 @@ pub(crate) async fn play(seed: u64) {
 }
 
 /// Takes messages and settles them in any order, until the broker has every acknowledgement.
-async fn take_all(reader: &Reader, session: &Mutex<Session>, chance: &mut ScheduleRng) {
+async fn take_all(reader: &MqttReader, session: &Mutex<Session>, chance: &mut ScheduleRng) {
     let mut held = BTreeMap::new();
     let mut key = 0_u64;
     let mut leaves = chance.below(4);
@@ -151,11 +152,11 @@ async fn take_all(reader: &Reader, session: &Mutex<Session>, chance: &mut Schedu
 }
 
 async fn serve(mut connection: BrokerConnection, session: Arc<Mutex<Session>>) {
-    let Some(Packet::Connect(connect)) = connection.read_packet().await else {
+    let Some(RawPacket::Connect(connect)) = connection.read_packet().await else {
         return;
     };
     let window = connect.property(|property| match property {
-        Property::ReceiveMaximum(maximum) => Some(usize::from(*maximum)),
+        RawProperty::ReceiveMaximum(maximum) => Some(usize::from(*maximum)),
         _ => None,
     });
     let window = window.expect("the client says how much it takes");
@@ -165,22 +166,22 @@ async fn serve(mut connection: BrokerConnection, session: Arc<Mutex<Session>>) {
         let chance = session.chance.branch(connection.number() as u64);
         let mut again = Vec::new();
         for number in &session.released {
-            again.push(Packet::Ack(bridge_testkit::Ack::new(
-                AckKind::PubRel,
+            again.push(RawPacket::Ack(bridge_testkit::RawAck::new(
+                RawAckKind::PubRel,
                 number + 1,
                 0,
             )));
         }
         for number in &session.open {
-            again.push(Packet::Publish(Session::publish(*number, true)));
+            again.push(RawPacket::Publish(Session::publish(*number, true)));
         }
         (present, chance, again)
     };
-    let connack = ConnAck {
+    let connack = RawConnAck {
         session_present: present,
-        ..ConnAck::default()
+        ..RawConnAck::default()
     };
-    connection.send_packet(&Packet::ConnAck(connack)).await;
+    connection.send_packet(&RawPacket::ConnAck(connack)).await;
     // If the broker has not read a PUBREC, the client repeats it as soon as the broker repeats the
     // message, even if older messages are not settled yet.
     let mut repeated: BTreeSet<u16> = {
@@ -190,7 +191,7 @@ async fn serve(mut connection: BrokerConnection, session: Arc<Mutex<Session>>) {
     // The messages to acknowledge with PUBACK and with PUBREC, in order.
     let mut order = [VecDeque::new(), VecDeque::new()];
     for packet in again {
-        if let Packet::Publish(publish) = &packet {
+        if let RawPacket::Publish(publish) = &packet {
             order[usize::from(publish.qos == 2)].push_back(publish.id);
         }
         connection.send_packet(&packet).await;
@@ -209,17 +210,17 @@ async fn serve(mut connection: BrokerConnection, session: Arc<Mutex<Session>>) {
             return;
         };
         match packet {
-            Packet::Subscribe(subscribe) => {
+            RawPacket::Subscribe(subscribe) => {
                 connection.suback(subscribe.id, &[2]).await;
                 subscribed = true;
             }
-            Packet::Ack(ack) => {
+            RawPacket::Ack(ack) => {
                 let number = ack.id - 1;
                 match ack.kind {
-                    AckKind::PubAck | AckKind::PubRec => {
+                    RawAckKind::PubAck | RawAckKind::PubRec => {
                         // The standard requires an order among PUBACKs, and an order among PUBRECs
                         // (§4.6).
-                        let received = ack.kind == AckKind::PubRec;
+                        let received = ack.kind == RawAckKind::PubRec;
                         let order = &mut order[usize::from(received)];
                         let place = order.iter().position(|id| *id == ack.id);
                         let place = place.unwrap_or_else(|| panic!("{} out of order", ack.id));
@@ -234,25 +235,25 @@ async fn serve(mut connection: BrokerConnection, session: Arc<Mutex<Session>>) {
                         let settled = session.settled.contains(&number);
                         assert!(settled, "{number} was acknowledged and not settled");
                         assert!(session.open.remove(&number), "{number} is not open");
-                        if ack.kind == AckKind::PubRec {
+                        if ack.kind == RawAckKind::PubRec {
                             session.released.insert(number);
                         } else {
                             session.done.insert(number);
                         }
                     }
-                    AckKind::PubComp => {
+                    RawAckKind::PubComp => {
                         let mut session = session.lock().unwrap();
                         session.released.remove(&number);
                         session.done.insert(number);
                     }
-                    AckKind::PubRel => panic!("no reader sends PUBREL"),
+                    RawAckKind::PubRel => panic!("no reader sends PUBREL"),
                 }
-                if ack.kind == AckKind::PubRec {
-                    connection.ack(AckKind::PubRel, ack.id, 0).await;
+                if ack.kind == RawAckKind::PubRec {
+                    connection.ack(RawAckKind::PubRel, ack.id, 0).await;
                 }
             }
-            Packet::PingReq => connection.send_packet(&Packet::PingResp).await,
-            Packet::Disconnect(_) => return,
+            RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+            RawPacket::Disconnect(_) => return,
             other => panic!("no reader sends {other:?}"),
         }
         let mischief = {

@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use bridge_core::{LocalRefusal, NotAdmitted, QoS, ReasonCode, Sink, Source, SourceState};
+use bridge_core::{AdmissionError, LocalRefusal, QoS, ReasonCode, Sink, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, ConnAck, Cut, Disconnect, Packet, Property, Proxy, ScriptedBroker, wait_until,
+    Behaviour, CutMode, Proxy, RawConnAck, RawDisconnect, RawPacket, RawProperty, ScriptedBroker,
+    wait_until,
 };
-use bridge_transport::{QosUnavailable, Reader, RetainUnavailable};
+use bridge_transport::{MqttReader, QosUnavailable, RetainUnavailable};
 
 use crate::common::{
     DEADLINE, admit, clock, code, config, message, publish, reader, subscribed, subscription, up,
@@ -18,7 +19,7 @@ use crate::logs::Lines;
 async fn case_15_a_retained_message_loses_its_flag_by_policy_and_is_counted() {
     let lines = Lines::listen();
     let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([Property::RetainAvailable(0)])).await;
+        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)])).await;
     let mut settings = config(broker.port(), "w");
     settings.retain_unavailable = RetainUnavailable::Strip;
     let writer = writer(settings);
@@ -40,14 +41,14 @@ async fn case_15_a_retained_message_loses_its_flag_by_policy_and_is_counted() {
 #[tokio::test]
 async fn case_15_by_default_it_is_refused_here_and_never_a_reconnect_loop() {
     let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([Property::RetainAvailable(0)])).await;
+        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::RetainAvailable(0)])).await;
     let writer = writer(config(broker.port(), "w"));
     up(&writer, 0).await;
     for _ in 0..20 {
         let mut retained = message("t", "x", QoS::AtLeastOnce);
         retained.retain = true;
         match writer.publish(retained.into()).await {
-            Err(NotAdmitted::Refused(LocalRefusal::RetainUnavailable)) => {}
+            Err(AdmissionError::Refused(LocalRefusal::RetainUnavailable)) => {}
             Err(other) => panic!("{other:?}"),
             Ok(_) => panic!("it was admitted"),
         }
@@ -60,7 +61,7 @@ async fn case_15_by_default_it_is_refused_here_and_never_a_reconnect_loop() {
 async fn a_qos_that_the_broker_does_not_take_is_lowered_by_policy_and_counted() {
     for maximum in [0, 1] {
         let broker =
-            ScriptedBroker::behaving(Behaviour::new().connack([Property::MaximumQos(maximum)]))
+            ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::MaximumQos(maximum)]))
                 .await;
         let mut settings = config(broker.port(), "w");
         settings.qos_unavailable = QosUnavailable::Downgrade;
@@ -79,12 +80,12 @@ async fn a_qos_that_the_broker_does_not_take_is_lowered_by_policy_and_counted() 
 
 #[tokio::test]
 async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_next_connection() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| ConnAck {
+    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {
         properties: vec![
-            Property::MaximumPacketSize(if connection == 0 { 10_000 } else { 500 }),
-            Property::ReceiveMaximum(1),
+            RawProperty::MaximumPacketSize(if connection == 0 { 10_000 } else { 500 }),
+            RawProperty::ReceiveMaximum(1),
         ],
-        ..ConnAck::default()
+        ..RawConnAck::default()
     }))
     .await;
     let proxy = Proxy::start(broker.port()).await;
@@ -96,14 +97,14 @@ async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_ne
     proxy.stall();
     let first = admit(&writer, large()).await;
     let waiting = writer.publish(large().into());
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     proxy.resume();
-    assert!(matches!(waiting.await, Err(NotAdmitted::LinkDown)));
+    assert!(matches!(waiting.await, Err(AdmissionError::LinkDown)));
     within("told", first).await;
     up(&writer, 1).await;
     assert!(matches!(
         writer.publish(large().into()).await,
-        Err(NotAdmitted::Refused(LocalRefusal::PacketTooLarge {
+        Err(AdmissionError::Refused(LocalRefusal::PacketTooLarge {
             maximum: 500,
             ..
         }))
@@ -117,14 +118,16 @@ async fn a_large_message_that_waited_is_refused_by_the_smaller_maximum_of_the_ne
 async fn the_keep_alive_that_the_broker_wants_counts_and_is_told() {
     let lines = Lines::listen();
     let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([Property::ServerKeepAlive(1)])).await;
+        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::ServerKeepAlive(1)])).await;
     let mut settings = config(broker.port(), "w");
     settings.keep_alive = Duration::from_secs(600);
     let writer = writer(settings);
     up(&writer, 0).await;
     wait_until("it pings as the broker wants", DEADLINE, || {
         let packets = broker.packets();
-        packets.iter().any(|(_, packet)| *packet == Packet::PingReq)
+        packets
+            .iter()
+            .any(|(_, packet)| *packet == RawPacket::PingReq)
     })
     .await;
     assert_eq!(lines.names(), ["session_connected", "session_terms"]);
@@ -133,12 +136,12 @@ async fn the_keep_alive_that_the_broker_wants_counts_and_is_told() {
 #[tokio::test]
 async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
     let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| {
-        ConnAck {
+        RawConnAck {
             properties: (connection == 0)
-                .then(|| Property::AssignedClientId("auto-17".to_owned()))
+                .then(|| RawProperty::AssignedClientId("auto-17".to_owned()))
                 .into_iter()
                 .collect(),
-            ..ConnAck::default()
+            ..RawConnAck::default()
         }
     }))
     .await;
@@ -149,7 +152,7 @@ async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
         writer.client_id() == "auto-17"
     })
     .await;
-    proxy.cut(Cut::Finish);
+    proxy.cut(CutMode::Finish);
     up(&writer, 1).await;
     let ids = broker.connects().into_iter().map(|c| c.client_id);
     assert_eq!(ids.collect::<Vec<_>>(), ["", "auto-17"]);
@@ -159,9 +162,9 @@ async fn a_client_id_of_the_brokers_making_is_known_and_asked_for_again() {
 async fn case_45_a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays() {
     let lines = Lines::listen();
     // The broker assigns another client id to each connection.
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| ConnAck {
-        properties: vec![Property::AssignedClientId(format!("auto-{connection}"))],
-        ..ConnAck::default()
+    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {
+        properties: vec![RawProperty::AssignedClientId(format!("auto-{connection}"))],
+        ..RawConnAck::default()
     }))
     .await;
     let proxy = Proxy::start(broker.port()).await;
@@ -170,7 +173,7 @@ async fn case_45_a_client_id_that_nobody_asked_for_is_told_once_and_ours_stays()
         up(&writer, epoch).await;
         let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
         assert_eq!(code(&answer), ReasonCode::SUCCESS);
-        proxy.cut(Cut::Finish);
+        proxy.cut(CutMode::Finish);
     }
     up(&writer, 3).await;
     let ids = broker.connects().into_iter().map(|c| c.client_id);
@@ -188,29 +191,29 @@ async fn a_server_that_is_pointed_to_is_told_and_not_followed() {
         let reference = reference.clone();
         move |mut connection| {
             let properties = vec![
-                Property::ServerReference(reference.clone()),
-                Property::ReasonString("moving house".to_owned()),
+                RawProperty::ServerReference(reference.clone()),
+                RawProperty::ReasonString("moving house".to_owned()),
             ];
             async move {
                 connection.expect_connect().await;
                 match connection.number() {
                     0 => {
                         connection.connack(&[]).await;
-                        let disconnect = Disconnect {
+                        let disconnect = RawDisconnect {
                             code: 0x9C,
                             properties,
                         };
                         connection
-                            .send_packet(&Packet::Disconnect(disconnect))
+                            .send_packet(&RawPacket::Disconnect(disconnect))
                             .await;
                     }
                     1..4 => {
-                        let connack = ConnAck {
+                        let connack = RawConnAck {
                             code: 0x9D,
                             properties,
-                            ..ConnAck::default()
+                            ..RawConnAck::default()
                         };
-                        connection.send_packet(&Packet::ConnAck(connack)).await;
+                        connection.send_packet(&RawPacket::ConnAck(connack)).await;
                     }
                     _ => {
                         connection.connack(&[]).await;
@@ -245,12 +248,13 @@ async fn a_server_that_is_pointed_to_is_told_and_not_followed() {
 
 #[tokio::test]
 async fn a_filter_that_the_broker_does_not_serve_is_refused_and_not_sent() {
-    let broker = ScriptedBroker::behaving(
-        Behaviour::new().connack([Property::WildcardAvailable(0), Property::SharedAvailable(0)]),
-    )
+    let broker = ScriptedBroker::behaving(Behaviour::new().connack([
+        RawProperty::WildcardAvailable(0),
+        RawProperty::SharedAvailable(0),
+    ]))
     .await;
     let filters = ["a/#", "$share/g/b", "c"].map(|f| subscription(f, QoS::AtLeastOnce));
-    let reader = Reader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     wait_until("it is known", DEADLINE, || {
         reader.stats().refused_subscriptions == 2
     })
@@ -275,7 +279,7 @@ async fn a_filter_that_is_granted_at_a_lower_qos_is_told_and_counted() {
     }))
     .await;
     let filters = ["low", "high"].map(|f| subscription(f, QoS::ExactlyOnce));
-    let reader = Reader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     subscribed(&reader).await;
     let [downgraded] = &reader.downgraded_subscriptions()[..] else {
         panic!("one is: {:?}", reader.downgraded_subscriptions());
@@ -293,7 +297,7 @@ async fn no_local_is_asked_for_where_it_may_be() {
         subscription.no_local = true;
         subscription
     });
-    let reader = Reader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     subscribed(&reader).await;
     assert_eq!(
         asked_for(&broker),
@@ -309,7 +313,7 @@ async fn no_local_is_asked_for_where_it_may_be() {
 async fn a_broker_that_keeps_the_session_for_less_is_told() {
     let lines = Lines::listen();
     let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([Property::SessionExpiry(60)])).await;
+        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::SessionExpiry(60)])).await;
     let reader = reader(config(broker.port(), "r"), "t");
     subscribed(&reader).await;
     assert_eq!(lines.names(), ["session_connected", "session_terms"]);
@@ -320,7 +324,7 @@ fn asked_for(broker: &ScriptedBroker) -> Vec<(String, u8)> {
     let packets = broker.packets().into_iter();
     packets
         .filter_map(|(_, packet)| match packet {
-            Packet::Subscribe(subscribe) => Some(subscribe.filters),
+            RawPacket::Subscribe(subscribe) => Some(subscribe.filters),
             _ => None,
         })
         .flatten()

@@ -9,11 +9,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Admitted, Answer, Backoff, Clock, Delivery, Link, Message, Name, NotAdmitted, QoS, ReasonCode,
-    Sink, Source, SourceState, Subscription, SystemClock, Topic, TopicFilter,
+    AdmissionError, Answer, AnswerFuture, Backoff, Clock, Delivery, LinkState, Message, Name, QoS,
+    ReasonCode, Sink, Source, SourceState, Subscription, SystemClock, Topic, TopicFilter,
 };
-use bridge_testkit::{ClientOptions, Mosquitto, Publish, wait_until};
-use bridge_transport::{Address, Brokers, Endpoint, Reader, SessionConfig, Writer, WriterIdentity};
+use bridge_testkit::{ClientOptions, Mosquitto, RawPublish, wait_until};
+use bridge_transport::{
+    Address, Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, WriterIdentity,
+};
 
 /// The time limit for each step. After it, a test fails.
 pub(crate) const DEADLINE: Duration = Duration::from_secs(30);
@@ -49,8 +51,8 @@ pub(crate) fn clock() -> Arc<dyn Clock> {
     Arc::new(SystemClock::new())
 }
 
-pub(crate) fn writer(config: SessionConfig) -> Writer {
-    Writer::start(config, WriterIdentity::ClientId, clock())
+pub(crate) fn writer(config: SessionConfig) -> MqttWriter {
+    MqttWriter::start(config, WriterIdentity::ClientId, clock())
 }
 
 pub(crate) fn subscription(filter: &str, qos: QoS) -> Subscription {
@@ -61,8 +63,8 @@ pub(crate) fn subscription(filter: &str, qos: QoS) -> Subscription {
     }
 }
 
-pub(crate) fn reader(config: SessionConfig, filter: &str) -> Reader {
-    Reader::start(
+pub(crate) fn reader(config: SessionConfig, filter: &str) -> MqttReader {
+    MqttReader::start(
         config,
         vec![subscription(filter, QoS::ExactlyOnce)],
         clock(),
@@ -84,12 +86,12 @@ pub(crate) async fn within<T>(what: &str, future: impl Future<Output = T>) -> T 
 }
 
 /// Waits until the link is up, with a higher epoch than `after`.
-pub(crate) async fn up(writer: &Writer, after: u64) -> u64 {
+pub(crate) async fn up(writer: &MqttWriter, after: u64) -> u64 {
     within("the link comes up", async {
         let mut link = writer.link();
         loop {
             match link {
-                Link::Up { epoch, .. } if epoch > after => return epoch,
+                LinkState::Up { epoch, .. } if epoch > after => return epoch,
                 seen => link = writer.changed(seen).await,
             }
         }
@@ -97,7 +99,7 @@ pub(crate) async fn up(writer: &Writer, after: u64) -> u64 {
     .await
 }
 
-pub(crate) async fn subscribed(reader: &Reader) {
+pub(crate) async fn subscribed(reader: &MqttReader) {
     within("the reader is subscribed", async {
         let mut state = reader.state();
         while state != SourceState::Subscribed {
@@ -119,7 +121,7 @@ pub(crate) async fn gone(broker: &Mosquitto, client_id: &str, times: usize) {
 }
 
 /// The messages that the broker has kept for a client that is no longer connected.
-pub(crate) async fn kept_for(broker: &Mosquitto, client_id: &str) -> Vec<Publish> {
+pub(crate) async fn kept_for(broker: &Mosquitto, client_id: &str) -> Vec<RawPublish> {
     let mut after = ClientOptions::new(client_id)
         .resumed(Duration::from_secs(60))
         .connect(broker.port())
@@ -132,22 +134,22 @@ pub(crate) async fn kept_for(broker: &Mosquitto, client_id: &str) -> Vec<Publish
 }
 
 /// Publishes as soon as the link is up.
-pub(crate) async fn admit(writer: &Writer, message: Message) -> Admitted {
+pub(crate) async fn admit(writer: &MqttWriter, message: Message) -> AnswerFuture {
     within("the message is admitted", async {
         loop {
             match writer.publish(message.clone().into()).await {
                 Ok(admitted) => return admitted,
-                Err(NotAdmitted::LinkDown) => {
+                Err(AdmissionError::LinkDown) => {
                     up(writer, 0).await;
                 }
-                Err(NotAdmitted::Refused(why)) => panic!("refused: {why}"),
+                Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
             }
         }
     })
     .await
 }
 
-pub(crate) async fn publish(writer: &Writer, message: Message) -> Answer {
+pub(crate) async fn publish(writer: &MqttWriter, message: Message) -> Answer {
     let admitted = admit(writer, message).await;
     within("the answer comes", admitted).await
 }
@@ -160,14 +162,14 @@ pub(crate) fn code(answer: &Answer) -> ReasonCode {
     }
 }
 
-pub(crate) async fn next(reader: &Reader) -> Delivery {
+pub(crate) async fn next(reader: &MqttReader) -> Delivery {
     within("a message comes", reader.next())
         .await
         .unwrap_or_else(|| panic!("the reader is closed"))
 }
 
 /// Takes the next messages without settling them.
-pub(crate) async fn receive(reader: &Reader, count: usize) -> Vec<Delivery> {
+pub(crate) async fn receive(reader: &MqttReader, count: usize) -> Vec<Delivery> {
     let mut deliveries = Vec::new();
     for _ in 0..count {
         deliveries.push(next(reader).await);
@@ -176,7 +178,7 @@ pub(crate) async fn receive(reader: &Reader, count: usize) -> Vec<Delivery> {
 }
 
 /// Takes and settles the next message.
-pub(crate) async fn take(reader: &Reader) -> Message {
+pub(crate) async fn take(reader: &MqttReader) -> Message {
     let delivery = next(reader).await;
     delivery.acknowledge.settled();
     delivery.message

@@ -7,7 +7,7 @@ use crate::common::{
     DEADLINE, admit, code, config, message, publish, reader, subscribed, take, up, writer,
 };
 use bridge_core::{Answer, PayloadFormat, Properties, QoS, Sink, Source};
-use bridge_testkit::{Cut, Mosquitto, Proxy, wait_until};
+use bridge_testkit::{CutMode, Mosquitto, Proxy, wait_until};
 use bytes::Bytes;
 use futures_util::future::join_all;
 
@@ -79,9 +79,9 @@ async fn nothing_is_lost_though_both_lines_are_cut_again_and_again() {
             subscribed(&reader).await;
             tokio::time::sleep(Duration::from_millis(30)).await;
             let how = if round % 2 == 0 {
-                Cut::Reset
+                CutMode::Reset
             } else {
-                Cut::Finish
+                CutMode::Finish
             };
             outward.cut(how);
             inward.cut(how);

@@ -3,12 +3,12 @@
 use std::num::NonZeroU16;
 use std::time::Duration;
 
-use bridge_core::{QoS, Remainder, Source};
+use bridge_core::{QoS, Source, UnsettledMessages};
 use bridge_testkit::{
-    BrokerConnection, Mosquitto, Packet, Publish, RawClient, ScriptedBroker, SubAck, Unsubscribe,
-    wait_until,
+    BrokerConnection, Mosquitto, RawClient, RawPacket, RawPublish, RawSubAck, RawUnsubscribe,
+    ScriptedBroker, wait_until,
 };
-use bridge_transport::{Protocol, Reader, SessionConfig, SessionKind};
+use bridge_transport::{MqttReader, Protocol, SessionConfig, SessionKind};
 
 use crate::common::{
     DEADLINE, clock, config, next, reader, receive, subscribed, subscription, take, within,
@@ -25,7 +25,7 @@ fn ephemeral(port: u16) -> SessionConfig {
 }
 
 /// Takes and settles all messages until the source is closed.
-async fn take_the_rest(reader: &Reader) -> Vec<String> {
+async fn take_the_rest(reader: &MqttReader) -> Vec<String> {
     let mut texts = Vec::new();
     while let Some(delivery) = within("it comes to an end", reader.next()).await {
         texts.push(String::from_utf8(delivery.message.payload.to_vec()).unwrap());
@@ -34,17 +34,17 @@ async fn take_the_rest(reader: &Reader) -> Vec<String> {
     texts
 }
 
-fn numbered(id: u16) -> Publish {
-    Publish::new("t", id.to_string()).id(id)
+fn numbered(id: u16) -> RawPublish {
+    RawPublish::new("t", id.to_string()).id(id)
 }
 
-async fn unsuback(connection: &BrokerConnection, unsubscribe: &Unsubscribe, code: u8) {
-    let answer = SubAck {
+async fn unsuback(connection: &BrokerConnection, unsubscribe: &RawUnsubscribe, code: u8) {
+    let answer = RawSubAck {
         id: unsubscribe.id,
         properties: Vec::new(),
         codes: vec![code; unsubscribe.filters.len()],
     };
-    connection.send_packet(&Packet::UnsubAck(answer)).await;
+    connection.send_packet(&RawPacket::UnsubAck(answer)).await;
 }
 
 /// Grants one subscription and sends messages for it.
@@ -61,11 +61,11 @@ async fn granted(connection: &mut BrokerConnection, messages: &[u16]) {
 fn said(broker: &ScriptedBroker) -> Vec<String> {
     let packets = broker.packets().into_iter();
     let said = packets.filter_map(|(_, packet)| match packet {
-        Packet::Unsubscribe(unsubscribe) => {
+        RawPacket::Unsubscribe(unsubscribe) => {
             Some(format!("no more {}", unsubscribe.filters.join(" ")))
         }
-        Packet::Ack(ack) => Some(format!("{:?} {}", ack.kind, ack.id)),
-        Packet::Disconnect(_) => Some("goodbye".to_owned()),
+        RawPacket::Ack(ack) => Some(format!("{:?} {}", ack.kind, ack.id)),
+        RawPacket::Disconnect(_) => Some("goodbye".to_owned()),
         _ => None,
     });
     said.collect()
@@ -88,14 +88,14 @@ async fn case_35_a_session_that_is_not_kept_unsubscribes_settles_and_says_goodby
         let mut asked = 0;
         while let Some(packet) = connection.read_packet().await {
             match packet {
-                Packet::Unsubscribe(unsubscribe) => {
+                RawPacket::Unsubscribe(unsubscribe) => {
                     if asked == 0 {
                         connection.publish(numbered(4)).await;
                     }
                     asked += 1;
                     unsuback(&connection, &unsubscribe, 0).await;
                 }
-                Packet::Ack(_) => {
+                RawPacket::Ack(_) => {
                     acknowledged += 1;
                     match acknowledged {
                         4 => connection.publish(numbered(5)).await,
@@ -110,7 +110,7 @@ async fn case_35_a_session_that_is_not_kept_unsubscribes_settles_and_says_goodby
     .await;
     let reader = reader(ephemeral(broker.port()), SHARED);
     let held = receive(&reader, 3).await;
-    assert_eq!(reader.wind_down(), Remainder::Lost);
+    assert_eq!(reader.begin_drain(), UnsettledMessages::Lost);
     assert_eq!(take(&reader).await.payload, "4".as_bytes());
     let before = said(&broker);
     assert_eq!(before, [format!("no more {SHARED}")], "before all else");
@@ -140,7 +140,7 @@ async fn a_session_that_the_broker_keeps_is_not_unsubscribed() {
     .await;
     let reader = reader(config(broker.port(), "r"), "t");
     let held = receive(&reader, 1).await;
-    assert_eq!(reader.wind_down(), Remainder::Kept);
+    assert_eq!(reader.begin_drain(), UnsettledMessages::Kept);
     within("it closes", reader.close()).await;
     assert!(reader.next().await.is_none(), "the broker keeps it");
     drop(held);
@@ -159,7 +159,7 @@ async fn a_broker_that_never_answers_the_unsubscribe_is_left_after_its_time() {
     settings.answer_timeout = Duration::from_secs(2);
     let reader = reader(settings, "t");
     subscribed(&reader).await;
-    reader.wind_down();
+    reader.begin_drain();
     assert_eq!(take_the_rest(&reader).await, ["1", "2", "3"]);
     within("it closes", reader.close()).await;
     goodbye(&broker).await;
@@ -176,8 +176,8 @@ async fn a_broker_that_goes_on_sending_is_listened_to_until_the_session_is_close
         granted(&mut connection, &[1]).await;
         while let Some(packet) = connection.read_packet().await {
             match packet {
-                Packet::Ack(ack) => connection.publish(numbered(ack.id + 1)).await,
-                Packet::Unsubscribe(asked) => unsuback(&connection, &asked, 0x87).await,
+                RawPacket::Ack(ack) => connection.publish(numbered(ack.id + 1)).await,
+                RawPacket::Unsubscribe(asked) => unsuback(&connection, &asked, 0x87).await,
                 _ => {}
             }
         }
@@ -185,7 +185,7 @@ async fn a_broker_that_goes_on_sending_is_listened_to_until_the_session_is_close
     .await;
     let reader = reader(ephemeral(broker.port()), "t");
     subscribed(&reader).await;
-    reader.wind_down();
+    reader.begin_drain();
     for number in 1..=200 {
         assert_eq!(take(&reader).await.payload, number.to_string().as_bytes());
     }
@@ -204,7 +204,7 @@ async fn a_session_that_drains_does_not_reconnect() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         granted(&mut connection, &[1, 2]).await;
         while let Some(packet) = connection.read_packet().await {
-            if matches!(packet, Packet::Unsubscribe(_)) {
+            if matches!(packet, RawPacket::Unsubscribe(_)) {
                 return;
             }
         }
@@ -212,13 +212,13 @@ async fn a_session_that_drains_does_not_reconnect() {
     .await;
     let lost = reader(ephemeral(broker.port()), "t");
     let held = receive(&lost, 1).await;
-    lost.wind_down();
+    lost.begin_drain();
     assert_eq!(take_the_rest(&lost).await, ["2"], "what has come is there");
     assert_eq!(broker.connections(), 1);
     drop(held);
 
     let nowhere = reader(ephemeral(1), "t");
-    nowhere.wind_down();
+    nowhere.begin_drain();
     assert!(take_the_rest(&nowhere).await.is_empty(), "nor begins to");
 }
 
@@ -227,7 +227,7 @@ async fn what_is_left_with_the_broker_is_not_waited_for() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         granted(&mut connection, &[1, 2]).await;
         while let Some(packet) = connection.read_packet().await {
-            if let Packet::Unsubscribe(asked) = packet {
+            if let RawPacket::Unsubscribe(asked) = packet {
                 unsuback(&connection, &asked, 0).await;
             }
         }
@@ -235,7 +235,7 @@ async fn what_is_left_with_the_broker_is_not_waited_for() {
     .await;
     let reader = reader(ephemeral(broker.port()), "t");
     let mut held = receive(&reader, 2).await;
-    reader.wind_down();
+    reader.begin_drain();
     held.remove(0).acknowledge.leave();
     drop(held);
     assert!(take_the_rest(&reader).await.is_empty());
@@ -253,14 +253,14 @@ async fn all_that_was_queued_comes(filter: &str, qos: u8, adjust: impl FnOnce(&m
     settings.receive_maximum = NonZeroU16::new(5).unwrap();
     adjust(&mut settings);
     let wanted = vec![subscription(filter, QoS::from_u8(qos).unwrap())];
-    let reader = Reader::start(settings, wanted, clock());
+    let reader = MqttReader::start(settings, wanted, clock());
     subscribed(&reader).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let message = |number: usize| Publish::new("t", number.to_string()).qos(qos);
+    let message = |number: usize| RawPublish::new("t", number.to_string()).qos(qos);
     let report = source.publish_all((0..COUNT).map(message), 50).await;
     report.expect_all_accepted();
     let first = next(&reader).await;
-    reader.wind_down();
+    reader.begin_drain();
     wait_until("it has unsubscribed", DEADLINE, || {
         broker.log().contains("Received UNSUBSCRIBE from r")
     })

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Backoff, Clock, Link, ManualClock, NotAdmitted, Permit, QoS, Sink, Source, SourceState,
-    SystemClock, Timestamp, Unanswered,
+    AdmissionError, Answer, Backoff, Clock, LinkState, ManualClock, Permit, QoS, Sink, Source,
+    SourceState, SystemClock, Timestamp, Unanswered,
 };
 use bridge_testkit::{
-    AckKind, Behaviour, ConnAck, Packet, Publish, Reply, ScriptedBroker, ScriptedPermit, wait_until,
+    Behaviour, PublishReply, RawAckKind, RawConnAck, RawPacket, RawPublish, ScriptedBroker,
+    ScriptedPermit, wait_until,
 };
-use bridge_transport::{Reader, SessionConfig, Writer, WriterIdentity};
+use bridge_transport::{MqttReader, MqttWriter, SessionConfig, WriterIdentity};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -39,8 +40,8 @@ impl Stage {
         }
     }
 
-    fn writer(&self) -> Writer {
-        Writer::start_with_permit(
+    fn writer(&self) -> MqttWriter {
+        MqttWriter::start_with_permit(
             config(self.broker.port(), "w"),
             WriterIdentity::ClientId,
             self.clock.clone(),
@@ -48,8 +49,8 @@ impl Stage {
         )
     }
 
-    fn reader(&self) -> Reader {
-        Reader::start_with_permit(
+    fn reader(&self) -> MqttReader {
+        MqttReader::start_with_permit(
             config(self.broker.port(), "r"),
             vec![subscription("t", QoS::ExactlyOnce)],
             self.clock.clone(),
@@ -72,7 +73,7 @@ impl Stage {
         let packets = self.broker.packets();
         let goodbyes = packets
             .iter()
-            .filter(|(_, packet)| matches!(packet, Packet::Disconnect(_)));
+            .filter(|(_, packet)| matches!(packet, RawPacket::Disconnect(_)));
         goodbyes.count()
     }
 
@@ -83,11 +84,11 @@ impl Stage {
         .await;
     }
 
-    fn acks(&self) -> Vec<(usize, AckKind, u16)> {
+    fn acks(&self) -> Vec<(usize, RawAckKind, u16)> {
         let packets = self.broker.packets().into_iter();
         packets
             .filter_map(|(connection, packet)| match packet {
-                Packet::Ack(ack) => Some((connection, ack.kind, ack.id)),
+                RawPacket::Ack(ack) => Some((connection, ack.kind, ack.id)),
                 _ => None,
             })
             .collect()
@@ -102,17 +103,17 @@ fn stopped(stage: &mut Stage) -> Arc<ManualClock> {
     clock
 }
 
-async fn down(writer: &Writer) {
+async fn down(writer: &MqttWriter) {
     within("the link goes down", async {
         let mut link = writer.link();
-        while link != Link::Down {
+        while link != LinkState::Down {
             link = writer.changed(link).await;
         }
     })
     .await;
 }
 
-async fn state(reader: &Reader, wanted: SourceState) {
+async fn state(reader: &MqttReader, wanted: SourceState) {
     within("the state is reached", async {
         let mut state = reader.state();
         while state != wanted {
@@ -142,7 +143,7 @@ async fn i18_it_connects_when_it_is_permitted_and_not_before() {
         writer
             .publish(message("t", "early", QoS::AtLeastOnce).into())
             .await,
-        Err(NotAdmitted::LinkDown)
+        Err(AdmissionError::LinkDown)
     ));
     stage.grant(1);
     up(&writer, 0).await;
@@ -198,7 +199,7 @@ async fn i18_it_steps_down_with_last_answers_and_a_goodbye_and_comes_back_in_the
 
 #[tokio::test]
 async fn i18_what_is_not_answered_when_it_steps_down_is_no_fault_of_the_message() {
-    let stage = Stage::new(Behaviour::new().reply(|_| Reply::Silence)).await;
+    let stage = Stage::new(Behaviour::new().reply(|_| PublishReply::Silence)).await;
     stage.grant(1);
     let writer = stage.writer();
     up(&writer, 0).await;
@@ -228,8 +229,8 @@ async fn i18_without_time_for_a_goodbye_the_connection_is_cut() {
 }
 
 /// A broker that accepts one connection and does not close it.
-async fn one_peer(stage: &Stage, listener: TcpListener) -> (Writer, TcpStream) {
-    let writer = Writer::start_with_permit(
+async fn one_peer(stage: &Stage, listener: TcpListener) -> (MqttWriter, TcpStream) {
+    let writer = MqttWriter::start_with_permit(
         config(listener.local_addr().unwrap().port(), "w"),
         WriterIdentity::ClientId,
         stage.clock.clone(),
@@ -337,7 +338,7 @@ async fn i18_behind_the_fence_nothing_is_published() {
 
 #[tokio::test]
 async fn i18_behind_the_fence_nothing_is_acknowledged() {
-    let messages = [1, 2].map(|id| Publish::new("t", id.to_string()).id(id));
+    let messages = [1, 2].map(|id| RawPublish::new("t", id.to_string()).id(id));
     let mut stage = Stage::new(Behaviour::new().after_subscribe(messages)).await;
     let clock = stopped(&mut stage);
     stage.grant(1);
@@ -352,7 +353,7 @@ async fn i18_behind_the_fence_nothing_is_acknowledged() {
     second.acknowledge.settled();
     state(&reader, SourceState::Down).await;
     stage.no_connection_is_open().await;
-    assert_eq!(stage.acks(), [(0, AckKind::PubAck, 1)]);
+    assert_eq!(stage.acks(), [(0, RawAckKind::PubAck, 1)]);
     assert_eq!((stage.broker.connections(), stage.goodbyes()), (1, 0));
     reader.close().await;
 }
@@ -382,14 +383,14 @@ async fn reusing_a_packet_id() -> Stage {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let number = connection.number();
         connection.expect_connect().await;
-        let connack = ConnAck::with_session(number > 0);
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        let connack = RawConnAck::with_session(number > 0);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
-        let mut message = Publish::new("t", number.to_string()).qos(2).id(5);
+        let mut message = RawPublish::new("t", number.to_string()).qos(2).id(5);
         message.dup = number > 0;
         connection.publish(message).await;
-        assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 5);
+        assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 5);
         connection.behave(&Behaviour::new()).await;
     })
     .await;
@@ -401,7 +402,7 @@ async fn reusing_a_packet_id() -> Stage {
 }
 
 /// Takes and settles the next message, which must be that of this connection.
-async fn settle(stage: &Stage, reader: &Reader, connection: usize) {
+async fn settle(stage: &Stage, reader: &MqttReader, connection: usize) {
     let delivery = next(reader).await;
     assert_eq!(delivery.message.payload, connection.to_string());
     delivery.acknowledge.settled();
@@ -438,7 +439,7 @@ async fn packet_ids_are_forgotten_if_another_replica_had_the_lease() {
         backoff: Backoff::try_new(second, second).unwrap(),
         ..config(stage.broker.port(), "r")
     };
-    let reader = Reader::start_with_permit(
+    let reader = MqttReader::start_with_permit(
         patient,
         vec![subscription("t", QoS::ExactlyOnce)],
         stage.clock.clone(),

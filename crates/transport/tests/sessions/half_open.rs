@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use bridge_core::{QoS, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, Cut, Mosquitto, Proxy, Publish, RawClient, ScriptedBroker, wait_until,
+    Behaviour, CutMode, Mosquitto, Proxy, RawClient, RawPublish, ScriptedBroker, wait_until,
 };
-use bridge_transport::{Reader, SessionConfig};
+use bridge_transport::{MqttReader, SessionConfig};
 
 use crate::common::{DEADLINE, config, message, reader, subscribed, take, up, within, writer};
 
@@ -18,7 +18,7 @@ fn watchful(port: u16, client_id: &str) -> SessionConfig {
     }
 }
 
-async fn notices(reader: &Reader) {
+async fn notices(reader: &MqttReader) {
     wait_until("it is noticed", DEADLINE, || {
         reader.state() == SourceState::Down
     })
@@ -36,7 +36,10 @@ async fn case_11_a_reader_that_hears_nothing_any_more_notices_and_comes_back() {
     proxy.resume();
     subscribed(&reader).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    source.publish(Publish::new("t", "x").qos(1)).await.unwrap();
+    source
+        .publish(RawPublish::new("t", "x").qos(1))
+        .await
+        .unwrap();
     assert_eq!(take(&reader).await.payload, "x");
 }
 
@@ -47,13 +50,16 @@ async fn a_reader_whose_acknowledgements_arrive_nowhere_gets_the_messages_again(
     let reader = reader(watchful(proxy.port(), "r"), "t");
     subscribed(&reader).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    source.publish(Publish::new("t", "x").qos(1)).await.unwrap();
+    source
+        .publish(RawPublish::new("t", "x").qos(1))
+        .await
+        .unwrap();
     let delivery = crate::common::next(&reader).await;
     proxy.stall();
     delivery.acknowledge.settled();
     notices(&reader).await;
     // Bytes that are stuck in the proxy never arrive.
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     proxy.resume();
     let again = crate::common::next(&reader).await;
     assert_eq!(again.message.payload, "x");
@@ -87,7 +93,7 @@ async fn a_writer_of_qos_0_alone_notices_that_nobody_listens() {
 
 #[tokio::test]
 async fn a_keep_alive_that_the_broker_switched_off_does_not_blind_us() {
-    let behaviour = Behaviour::new().connack([bridge_testkit::Property::ServerKeepAlive(0)]);
+    let behaviour = Behaviour::new().connack([bridge_testkit::RawProperty::ServerKeepAlive(0)]);
     let broker = ScriptedBroker::behaving(behaviour).await;
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(watchful(proxy.port(), "r"), "t");

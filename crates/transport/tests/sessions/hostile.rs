@@ -8,7 +8,7 @@ mod conversation;
 use std::time::Duration;
 
 use bridge_core::{QoS, ReasonCode};
-use bridge_testkit::{Ack, AckKind, Behaviour, Packet, ScriptedBroker, wait_until};
+use bridge_testkit::{Behaviour, RawAck, RawAckKind, RawPacket, ScriptedBroker, wait_until};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
@@ -185,7 +185,7 @@ async fn what_breaks_the_protocol_ends_the_connection_with_the_code_and_the_line
         }
         connection.send(bytes).await;
         match connection.expect_packet().await {
-            Packet::Disconnect(said) => assert_eq!(said.code, *code, "after {bytes:02x?}"),
+            RawPacket::Disconnect(said) => assert_eq!(said.code, *code, "after {bytes:02x?}"),
             other => panic!("no DISCONNECT after {bytes:02x?} but {other:?}"),
         }
     })
@@ -220,9 +220,9 @@ async fn unexpected_but_valid_packets_are_ignored() {
         }
         // A PUBREL with an unknown packet id, with and without a reason code.
         for code in [0x00, 0x92] {
-            connection.ack(AckKind::PubRel, 7, code).await;
-            let answer = connection.expect_ack(AckKind::PubComp).await;
-            assert_eq!(answer, Ack::new(AckKind::PubComp, 7, 0x92));
+            connection.ack(RawAckKind::PubRel, 7, code).await;
+            let answer = connection.expect_ack(RawAckKind::PubComp).await;
+            assert_eq!(answer, RawAck::new(RawAckKind::PubComp, 7, 0x92));
         }
         connection.behave(&Behaviour::new()).await;
     })
@@ -230,7 +230,9 @@ async fn unexpected_but_valid_packets_are_ignored() {
     let writer = writer(config(broker.port(), "w"));
     wait_until("the releases are answered", DEADLINE, || {
         let packets = broker.packets();
-        let answers = packets.iter().filter(|(_, p)| matches!(p, Packet::Ack(_)));
+        let answers = packets
+            .iter()
+            .filter(|(_, p)| matches!(p, RawPacket::Ack(_)));
         answers.count() == 2
     })
     .await;

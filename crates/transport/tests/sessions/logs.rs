@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, Once};
 use std::time::Duration;
 
 use bridge_core::{QoS, Sink, Source};
-use bridge_testkit::{Behaviour, ConnAck, Cut, Proxy, ScriptedBroker, wait_until};
+use bridge_testkit::{Behaviour, CutMode, Proxy, RawConnAck, ScriptedBroker, wait_until};
 use bridge_transport::{Credentials, Password, Secret, Tls, Trust};
 use tokio::net::TcpListener;
 use tracing::field::{Field, Visit};
@@ -113,7 +113,7 @@ async fn an_outage_is_one_line_however_many_attempts_it_takes() {
     let writer = writer(config(proxy.port(), "w"));
     up(&writer, 0).await;
     proxy.refuse().await;
-    proxy.cut(Cut::Finish);
+    proxy.cut(CutMode::Finish);
     wait_until("many attempts fail", DEADLINE, || {
         writer.stats().connect_failures > 5
     })
@@ -191,13 +191,13 @@ async fn a_broker_that_is_not_verified_is_warned_of_at_each_start() {
 #[tokio::test]
 async fn another_reason_is_another_line_and_no_line_holds_a_password() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| ConnAck {
+    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|connection| RawConnAck {
         code: match connection {
             0..4 => 0x86,
             4..8 => 0x89,
             _ => 0x00,
         },
-        ..ConnAck::default()
+        ..RawConnAck::default()
     }))
     .await;
     let mut settings = config(broker.port(), "w");
@@ -227,9 +227,10 @@ async fn another_reason_is_another_line_and_no_line_holds_a_password() {
 #[tokio::test]
 async fn i26_a_thousand_refusals_are_no_line_of_the_session() {
     let lines = Lines::listen();
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().reply(|_| bridge_testkit::Reply::Code(0x87)))
-            .await;
+    let broker = ScriptedBroker::behaving(
+        Behaviour::new().reply(|_| bridge_testkit::PublishReply::Code(0x87)),
+    )
+    .await;
     let writer = writer(config(broker.port(), "w"));
     for _ in 0..1000 {
         publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
@@ -253,7 +254,7 @@ async fn a_refused_subscription_is_one_line_however_often_it_is_asked_for() {
         resubscribe: bridge_core::Backoff::try_new(short, short).unwrap(),
         ..bridge_transport::ReaderTuning::default()
     };
-    let reader = bridge_transport::Reader::start_tuned(
+    let reader = bridge_transport::MqttReader::start_tuned(
         config(broker.port(), "r"),
         vec![crate::common::subscription("t", QoS::AtLeastOnce)],
         crate::common::clock(),
@@ -306,9 +307,9 @@ async fn a_broker_that_closes_before_it_answers_and_one_that_refuses_are_told_wi
             drop(silent.accept().await.unwrap());
         }
     });
-    let refusing = Behaviour::new().connacks(|_| ConnAck {
+    let refusing = Behaviour::new().connacks(|_| RawConnAck {
         code: 0x87,
-        ..ConnAck::default()
+        ..RawConnAck::default()
     });
     let refusing = ScriptedBroker::behaving(refusing).await;
     for port in [port, refusing.port()] {

@@ -11,6 +11,7 @@
 
 mod broker_overrides;
 mod common;
+mod connectivity;
 mod crossing;
 mod drain;
 mod exclusive;
@@ -37,4 +38,3 @@ mod status;
 mod subscriptions;
 mod takeovers;
 mod version_311;
-mod ways;

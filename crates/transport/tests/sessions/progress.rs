@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bridge_core::{Answer, QoS, Sink, Unanswered};
-use bridge_testkit::{Behaviour, Cut, Proxy, Publish, ScriptedBroker, wait_until};
+use bridge_testkit::{Behaviour, CutMode, Proxy, RawPublish, ScriptedBroker, wait_until};
 use futures_util::future::join_all;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -42,7 +42,7 @@ async fn case_74_a_message_may_take_longer_than_all_timeouts_to_come_from_the_br
             connection.accept(&[]).await;
             let subscribe = connection.expect_subscribe().await;
             connection
-                .publish(Publish::new("t", vec![0; 16_000]).id(1))
+                .publish(RawPublish::new("t", vec![0; 16_000]).id(1))
                 .await;
             connection.suback(subscribe.id, &[2]).await;
             connection.behave(&Behaviour::new()).await;
@@ -82,11 +82,11 @@ async fn case_75_the_half_open_line_of_a_busy_source_is_replaced_long_before_the
     let reader = reader(config(proxy.port(), "r"), "t");
     subscribed(&reader).await;
     for id in 1..=50 {
-        let packet = bridge_testkit::Packet::Publish(Publish::new("t", "x").id(id));
+        let packet = bridge_testkit::RawPacket::Publish(RawPublish::new("t", "x").id(id));
         broker.send_packet_to_all(&packet).await;
         take(&reader).await;
     }
-    proxy.cut(Cut::HalfOpen);
+    proxy.cut(CutMode::HalfOpen);
     let began = Instant::now();
     wait_until("it reconnects", DEADLINE, || reader.stats().connects == 2).await;
     // This allows for a busy machine. The tests of `bridge-mqtt` check the exact seven seconds.
@@ -101,7 +101,7 @@ async fn case_75_qos_0_that_is_lost_on_a_half_open_line_is_counted() {
     for qos in [QoS::AtMostOnce, QoS::AtLeastOnce] {
         publish(&writer, message("t", "confirmed", qos)).await;
     }
-    proxy.cut(Cut::HalfOpen);
+    proxy.cut(CutMode::HalfOpen);
     within("it reconnects", async {
         let mut pace = interval(SECOND / 100);
         pace.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -126,7 +126,7 @@ async fn a_half_open_destination_is_an_outage_and_no_fault_of_the_message() {
     settings.answer_timeout = SECOND / 2;
     let writer = writer(settings);
     up(&writer, 0).await;
-    proxy.cut(Cut::HalfOpen);
+    proxy.cut(CutMode::HalfOpen);
     let answer = admit(&writer, message("t", "x", QoS::AtLeastOnce)).await;
     assert_eq!(
         within("it ends", answer).await,

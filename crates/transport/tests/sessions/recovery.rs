@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Backoff, Link, QoS, Sink, Source, SourceState};
+use bridge_core::{Backoff, LinkState, QoS, Sink, Source, SourceState};
 use bridge_testkit::{
-    Behaviour, Disconnect, Mosquitto, Publish, RawClient, ScriptedBroker, wait_until,
+    Behaviour, Mosquitto, RawClient, RawDisconnect, RawPublish, ScriptedBroker, wait_until,
 };
-use bridge_transport::{Reader, SessionConfig};
+use bridge_transport::{MqttReader, SessionConfig};
 
 use crate::common::{
     DEADLINE, clock, code, config, message, publish, subscribed, subscription, take, up, within,
@@ -38,7 +38,7 @@ async fn hurry_connects_without_waiting_for_the_next_attempt() {
     .await;
     broker.restart().await;
     wait_until("it is connected", DEADLINE, || {
-        writer.hurry();
+        writer.reconnect_now();
         writer.link().is_up()
     })
     .await;
@@ -51,7 +51,7 @@ async fn a_connection_is_counted_by_the_time_at_which_it_can_be_used_and_as_long
     let waiting = Arc::clone(&writer);
     // Another task is the first to learn of the connection.
     let heard = tokio::spawn(async move {
-        let link = waiting.changed(Link::Down).await;
+        let link = waiting.changed(LinkState::Down).await;
         (link, waiting.stats())
     });
     let (link, stats) = within("a connection", heard).await.unwrap();
@@ -77,7 +77,10 @@ async fn case_19_a_source_without_memory_is_subscribed_to_again_and_ready_only_t
     // Ready means that the broker has granted the subscription, so a message that is published now
     // arrives.
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    source.publish(Publish::new("t", "x").qos(1)).await.unwrap();
+    source
+        .publish(RawPublish::new("t", "x").qos(1))
+        .await
+        .unwrap();
     assert_eq!(take(&reader).await.payload, "x");
     let stats = reader.stats();
     assert_eq!(
@@ -97,9 +100,11 @@ async fn case_19_a_reader_is_not_ready_before_the_suback_has_come() {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         // Another packet arrives first, and only then the SUBACK.
-        let early = Publish::new("t", "early").qos(1).id(1);
+        let early = RawPublish::new("t", "early").qos(1).id(1);
         connection.publish(early).await;
-        connection.expect_ack(bridge_testkit::AckKind::PubAck).await;
+        connection
+            .expect_ack(bridge_testkit::RawAckKind::PubAck)
+            .await;
         connection.suback(subscribe.id, &[1]).await;
         connection.behave(&Behaviour::new()).await;
     })
@@ -115,10 +120,10 @@ async fn case_19_a_reader_is_not_ready_before_the_suback_has_come() {
 async fn case_20_a_refused_filter_is_named_while_the_other_runs() {
     let behaviour = Behaviour::new()
         .suback(|filter| if filter == "closed/#" { 0x87 } else { 1 })
-        .after_subscribe([Publish::new("open/1", "x").qos(1).id(7)]);
+        .after_subscribe([RawPublish::new("open/1", "x").qos(1).id(7)]);
     let broker = ScriptedBroker::behaving(behaviour).await;
     let filters = ["open/#", "closed/#"].map(|f| subscription(f, QoS::AtLeastOnce));
-    let reader = Reader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");
     wait_until("it is known", DEADLINE, || !reader.refused().is_empty()).await;
     let refused: Vec<_> = reader.refused().iter().map(ToString::to_string).collect();
@@ -129,9 +134,9 @@ async fn case_20_a_refused_filter_is_named_while_the_other_runs() {
 
 #[tokio::test]
 async fn case_21_a_broker_that_throws_out_at_once_is_not_hammered_and_other_sessions_go_on() {
-    let taken_over = Disconnect {
+    let taken_over = RawDisconnect {
         code: 0x8E,
-        ..Disconnect::default()
+        ..RawDisconnect::default()
     };
     let rude = Behaviour::new().leave_after(Duration::from_millis(50), taken_over);
     let rude = ScriptedBroker::behaving(rude).await;

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bridge_core::{Delivery, QoS, Source, SourceState};
 use bridge_testkit::{
-    AckKind, Behaviour, ConnAck, Cut, Mosquitto, Packet, Proxy, Publish, RawClient, ScriptedBroker,
-    wait_until,
+    Behaviour, CutMode, Mosquitto, Proxy, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish,
+    ScriptedBroker, wait_until,
 };
-use bridge_transport::Reader;
+use bridge_transport::MqttReader;
 
 use crate::common::{
     DEADLINE, clock, config, next, reader, receive, subscribed, subscription, take,
@@ -20,22 +20,22 @@ type Resumes = fn(usize) -> bool;
 
 /// A broker that sends the nth list after the SUBACK of the nth connection, and resumes its session
 /// on those connections.
-async fn sending(lists: Vec<Vec<Publish>>, resumes: Resumes) -> ScriptedBroker {
+async fn sending(lists: Vec<Vec<RawPublish>>, resumes: Resumes) -> ScriptedBroker {
     ScriptedBroker::start(move |mut connection| {
         let messages = lists.get(connection.number()).cloned();
         let behaviour = Behaviour::new()
-            .connacks(move |number| ConnAck::with_session(number > 0 && resumes(number)))
+            .connacks(move |number| RawConnAck::with_session(number > 0 && resumes(number)))
             .after_subscribe(messages.unwrap_or_default());
         async move { connection.behave(&behaviour).await }
     })
     .await
 }
 
-fn publish(id: u16, content: &str, qos: u8) -> Publish {
-    Publish::new("t", content.to_owned()).qos(qos).id(id)
+fn publish(id: u16, content: &str, qos: u8) -> RawPublish {
+    RawPublish::new("t", content.to_owned()).qos(qos).id(id)
 }
 
-fn again(id: u16, content: &str, qos: u8) -> Publish {
+fn again(id: u16, content: &str, qos: u8) -> RawPublish {
     let mut publish = publish(id, content, qos);
     publish.dup = true;
     publish
@@ -47,7 +47,7 @@ fn acks(broker: &ScriptedBroker) -> Vec<(usize, u16)> {
     let acks = packets
         .into_iter()
         .filter_map(|(connection, packet)| match packet {
-            Packet::Ack(ack) if matches!(ack.kind, AckKind::PubAck | AckKind::PubRec) => {
+            RawPacket::Ack(ack) if matches!(ack.kind, RawAckKind::PubAck | RawAckKind::PubRec) => {
                 Some((connection, ack.id))
             }
             _ => None,
@@ -64,16 +64,16 @@ async fn acknowledged(broker: &ScriptedBroker, expected: &[(usize, u16)]) {
 }
 
 /// Cuts the connection and waits until the reader has noticed.
-async fn cut(proxy: &Proxy, reader: &Reader) {
+async fn cut(proxy: &Proxy, reader: &MqttReader) {
     let losses = reader.stats().connection_losses;
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     wait_until("the loss is noticed", DEADLINE, || {
         reader.stats().connection_losses > losses
     })
     .await;
 }
 
-async fn recognised(reader: &Reader, count: u64) {
+async fn recognised(reader: &MqttReader, count: u64) {
     wait_until("redeliveries are recognised", DEADLINE, || {
         reader.stats().redeliveries_recognised == count
     })
@@ -135,7 +135,7 @@ async fn what_settles_between_two_connections_is_acknowledged_when_it_comes_agai
         let reader = reader(config(proxy.port(), "r"), "t");
         let held = receive(&reader, 2).await;
         proxy.refuse().await;
-        proxy.cut(Cut::Reset);
+        proxy.cut(CutMode::Reset);
         wait_until("the loss is noticed", DEADLINE, || {
             reader.state() == SourceState::Down
         })
@@ -154,7 +154,7 @@ async fn what_settles_between_two_connections_is_acknowledged_when_it_comes_agai
 
 #[tokio::test]
 async fn what_was_left_comes_again_in_order_with_what_waits_behind_it() {
-    let messages = |make: fn(u16, &str, u8) -> Publish| {
+    let messages = |make: fn(u16, &str, u8) -> RawPublish| {
         vec![make(1, "a", 1), make(2, "b", 1), make(3, "c", 1)]
     };
     let broker = sending(vec![messages(publish), messages(again)], |_| true).await;
@@ -181,7 +181,7 @@ async fn what_was_left_comes_again_in_order_with_what_waits_behind_it() {
 #[tokio::test]
 async fn another_message_under_the_same_packet_id_is_handed_out() {
     // In turn: other content; no DUP flag; another session than before.
-    let cases: [(Publish, Resumes); 3] = [
+    let cases: [(RawPublish, Resumes); 3] = [
         (again(1, "b", 1), |_| true),
         (publish(1, "a", 1), |_| true),
         (again(1, "a", 1), |_| false),
@@ -211,15 +211,15 @@ async fn a_message_of_qos_2_under_an_id_that_another_client_seems_to_have_had_is
     let broker = ScriptedBroker::start(|mut connection| async move {
         let number = connection.number();
         connection.expect_connect().await;
-        let connack = ConnAck::with_session(number > 0);
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        let connack = RawConnAck::with_session(number > 0);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
         match number {
             2 => {
                 connection.publish(publish(1, "a", 2)).await;
                 // The connection is lost before the PUBREL.
-                connection.expect_ack(AckKind::PubRec).await;
+                connection.expect_ack(RawAckKind::PubRec).await;
             }
             3 => {
                 connection.publish(again(1, "b", 2)).await;
@@ -254,13 +254,13 @@ async fn a_message_of_qos_2_under_an_id_that_another_broker_has_not_released_is_
         connection.suback(subscribe.id, &[2]).await;
         connection.publish(publish(1, "a", 2)).await;
         // The connection is lost before the PUBREL.
-        connection.expect_ack(AckKind::PubRec).await;
+        connection.expect_ack(RawAckKind::PubRec).await;
     })
     .await;
     // The other broker also has an old session of this client.
-    let resuming = Behaviour::new().connacks(|_| ConnAck {
+    let resuming = Behaviour::new().connacks(|_| RawConnAck {
         session_present: true,
-        ..ConnAck::default()
+        ..RawConnAck::default()
     });
     let second = resuming.after_subscribe(vec![again(1, "b", 2)]);
     let second = ScriptedBroker::behaving(second).await;
@@ -301,14 +301,14 @@ async fn two_connections_lost_in_a_row_double_nothing() {
 async fn a_source_that_restarts_under_load_loses_nothing_and_doubles_next_to_nothing() {
     const COUNT: u32 = 20_000;
     let mut broker = Mosquitto::builder().persistence(true).start().await;
-    let reader = Reader::start(
+    let reader = MqttReader::start(
         config(broker.port(), "r"),
         vec![subscription("t/#", QoS::AtLeastOnce)],
         clock(),
     );
     subscribed(&reader).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let flood = (0..COUNT).map(|n| Publish::new(format!("t/{}", n % 16), n.to_string()).qos(1));
+    let flood = (0..COUNT).map(|n| RawPublish::new(format!("t/{}", n % 16), n.to_string()).qos(1));
     assert!(source.publish_all(flood, 1000).await.lost.is_none());
 
     let mut seen = HashMap::new();
@@ -352,7 +352,7 @@ async fn a_source_that_restarts_under_load_loses_nothing_and_doubles_next_to_not
             }
             subscribed(&reader).await;
             let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-            let last = Publish::new("t/0", "last").qos(1);
+            let last = RawPublish::new("t/0", "last").qos(1);
             source.publish(last).await.unwrap();
         }
     }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_core::{QoS, Source};
-use bridge_testkit::{Mosquitto, Publish, RawClient};
+use bridge_testkit::{Mosquitto, RawClient, RawPublish};
 use bridge_transport::{SessionConfig, SessionKind};
 
 use crate::common::{
@@ -54,13 +54,13 @@ pub(crate) async fn leaves_nothing_behind(session: fn(u16, &str) -> SessionConfi
     gone(&broker, "r", 1).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
     source
-        .publish(Publish::new("t", "missed").qos(1))
+        .publish(RawPublish::new("t", "missed").qos(1))
         .await
         .unwrap();
     let second = reader(settings, "t");
     subscribed(&second).await;
     source
-        .publish(Publish::new("t", "seen").qos(1))
+        .publish(RawPublish::new("t", "seen").qos(1))
         .await
         .unwrap();
     assert_eq!(take(&second).await.payload, "seen");
@@ -74,7 +74,7 @@ async fn retained_messages_come_with_a_new_subscription_and_keep_their_flag() {
     // The packet is larger than the default limit for received packets.
     let large = vec![7; 64 * 1024];
     source
-        .publish(Publish::new("t", large.clone()).qos(1).retained())
+        .publish(RawPublish::new("t", large.clone()).qos(1).retained())
         .await
         .unwrap();
     let first = reader(config(broker.port(), "r"), "t");
@@ -82,7 +82,7 @@ async fn retained_messages_come_with_a_new_subscription_and_keep_their_flag() {
     assert!(retained.retain);
     assert_eq!(retained.payload, large);
     source
-        .publish(Publish::new("t", "live").qos(1).retained())
+        .publish(RawPublish::new("t", "live").qos(1).retained())
         .await
         .unwrap();
     let live = take(&first).await;

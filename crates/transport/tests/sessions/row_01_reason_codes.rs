@@ -2,12 +2,12 @@
 
 use std::num::NonZeroU16;
 
-use bridge_core::{Acknowledgement, Answer, Message, QoS, ReasonCode, Sink, Source};
+use bridge_core::{AckPacket, Answer, Message, QoS, ReasonCode, Sink, Source};
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, ConnAck, Packet, Property, Publish, Reply, ScriptedBroker, SubAck,
-    wait_until,
+    Behaviour, PublishReply, RawAck, RawAckKind, RawConnAck, RawPacket, RawProperty, RawPublish,
+    RawSubAck, ScriptedBroker, wait_until,
 };
-use bridge_transport::Reader;
+use bridge_transport::MqttReader;
 use futures_util::future::join_all;
 
 use crate::common::{
@@ -23,7 +23,7 @@ pub(crate) fn asking_for(code: u8, qos: QoS) -> Message {
 pub(crate) fn as_asked() -> Behaviour {
     Behaviour::new().reply(|received| {
         let asked = received.publish.topic.strip_prefix("answer/").unwrap();
-        Reply::Code(u8::from_str_radix(asked, 16).unwrap())
+        PublishReply::Code(u8::from_str_radix(asked, 16).unwrap())
     })
 }
 
@@ -77,7 +77,7 @@ async fn i01_every_code_finds_its_message_in_a_full_window_whatever_the_order() 
             let mut waiting = Vec::new();
             while waiting.len() < WINDOW {
                 match connection.read_packet().await {
-                    Some(Packet::Publish(publish)) => waiting.push(publish),
+                    Some(RawPacket::Publish(publish)) => waiting.push(publish),
                     Some(_) => {}
                     None => return,
                 }
@@ -112,8 +112,8 @@ async fn every_code_of_a_pubcomp_reaches_its_own_message() {
         connection.accept(&[]).await;
         while let Some(packet) = connection.read_packet().await {
             match packet {
-                Packet::Publish(publish) => connection.pubrec(publish.id, 0).await,
-                Packet::Ack(ack) if ack.kind == AckKind::PubRel => {
+                RawPacket::Publish(publish) => connection.pubrec(publish.id, 0).await,
+                RawPacket::Ack(ack) if ack.kind == RawAckKind::PubRel => {
                     connection
                         .pubcomp(ack.id, u8::try_from(ack.id).unwrap())
                         .await;
@@ -142,22 +142,22 @@ async fn every_code_of_a_pubcomp_reaches_its_own_message() {
 async fn the_brokers_own_words_come_along_also_with_an_unknown_code() {
     for answered in [0x87, 0xE5] {
         let broker = ScriptedBroker::behaving(Behaviour::new().reply(move |received| {
-            let ack = Packet::Ack(Ack {
-                kind: AckKind::PubAck,
+            let ack = RawPacket::Ack(RawAck {
+                kind: RawAckKind::PubAck,
                 id: received.publish.id,
                 code: answered,
                 properties: vec![
-                    Property::user("detail", "x"),
-                    Property::ReasonString("not on a Sunday".to_owned()),
+                    RawProperty::user("detail", "x"),
+                    RawProperty::ReasonString("not on a Sunday".to_owned()),
                 ],
             });
-            Reply::Bytes(ack.encode())
+            PublishReply::Bytes(ack.encode())
         }))
         .await;
         let writer = writer(config(broker.port(), "w"));
         let answer = publish(&writer, message("t", "x", QoS::AtLeastOnce)).await;
         let expected = Answer::Answered {
-            by: Acknowledgement::PubAck,
+            by: AckPacket::PubAck,
             code: ReasonCode::new(answered),
             reason_string: Some("not on a Sunday".to_owned()),
         };
@@ -173,7 +173,7 @@ const BROKEN: &str = "not on a Sunday~";
 const SHOWN: &str = "not on a Sunday\u{FFFD}";
 
 /// The bytes of a packet. Each `~` in a text becomes half a character.
-fn encoded(packet: &Packet) -> Vec<u8> {
+fn encoded(packet: &RawPacket) -> Vec<u8> {
     let mut bytes = packet.encode();
     for byte in bytes.iter_mut().filter(|byte| **byte == b'~') {
         *byte = 0xC3;
@@ -182,16 +182,16 @@ fn encoded(packet: &Packet) -> Vec<u8> {
 }
 
 /// Refuses every third of many messages with these properties. Returns the reason strings.
-async fn refused_with(properties: Vec<Property>, qos: QoS) -> Vec<String> {
+async fn refused_with(properties: Vec<RawProperty>, qos: QoS) -> Vec<String> {
     let kind = match qos {
-        QoS::ExactlyOnce => AckKind::PubRec,
-        _ => AckKind::PubAck,
+        QoS::ExactlyOnce => RawAckKind::PubRec,
+        _ => RawAckKind::PubAck,
     };
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(move |received| {
         if received.publish.payload != "bad" {
-            return Reply::Accept;
+            return PublishReply::Accept;
         }
-        Reply::Bytes(encoded(&Packet::Ack(Ack {
+        PublishReply::Bytes(encoded(&RawPacket::Ack(RawAck {
             kind,
             id: received.publish.id,
             code: 0x87,
@@ -227,7 +227,7 @@ async fn refused_with(properties: Vec<Property>, qos: QoS) -> Vec<String> {
 #[tokio::test]
 async fn case_41_a_refusal_whose_reason_ends_in_half_a_character_costs_one_message() {
     for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
-        let reason = Property::ReasonString(BROKEN.to_owned());
+        let reason = RawProperty::ReasonString(BROKEN.to_owned());
         let reasons = refused_with(vec![reason], qos).await;
         assert!(reasons.iter().all(|reason| reason == SHOWN), "{reasons:?}");
     }
@@ -236,8 +236,8 @@ async fn case_41_a_refusal_whose_reason_ends_in_half_a_character_costs_one_messa
 #[tokio::test]
 async fn a_refusal_with_200_user_properties_and_a_reason_of_60_kb_costs_one_message() {
     for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce] {
-        let mut properties = vec![Property::user("detail", "x"); 200];
-        properties.push(Property::ReasonString("no ".repeat(20_000)));
+        let mut properties = vec![RawProperty::user("detail", "x"); 200];
+        properties.push(RawProperty::ReasonString("no ".repeat(20_000)));
         for reason in refused_with(properties, qos).await {
             assert!(reason.starts_with("no no ") && reason.len() < 1_000);
         }
@@ -247,11 +247,11 @@ async fn a_refusal_with_200_user_properties_and_a_reason_of_60_kb_costs_one_mess
 #[tokio::test]
 async fn case_41_half_a_character_in_a_connack_or_suback_costs_nothing() {
     let broker = ScriptedBroker::start(|mut connection| async move {
-        let reason = || vec![Property::ReasonString(BROKEN.to_owned())];
+        let reason = || vec![RawProperty::ReasonString(BROKEN.to_owned())];
         connection.expect_connect().await;
-        let params = Packet::ConnAck(ConnAck {
+        let params = RawPacket::ConnAck(RawConnAck {
             properties: reason(),
-            ..ConnAck::default()
+            ..RawConnAck::default()
         });
         connection.send(&encoded(&params)).await;
         let asked = connection.expect_subscribe().await;
@@ -259,18 +259,18 @@ async fn case_41_half_a_character_in_a_connack_or_suback_costs_nothing() {
             "closed" => 0x87,
             _ => qos & 3,
         });
-        let answer = Packet::SubAck(SubAck {
+        let answer = RawPacket::SubAck(RawSubAck {
             id: asked.id,
             codes: codes.collect(),
             properties: reason(),
         });
         connection.send(&encoded(&answer)).await;
-        connection.publish(Publish::new("open", "x").id(1)).await;
+        connection.publish(RawPublish::new("open", "x").id(1)).await;
         connection.behave(&Behaviour::new()).await;
     })
     .await;
     let filters = ["open", "closed"].map(|filter| subscription(filter, QoS::AtLeastOnce));
-    let reader = Reader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");
     wait_until("the refusal is known", DEADLINE, || {
         !reader.refused().is_empty()

@@ -3,7 +3,8 @@
 
 use bridge_core::{Answer, QoS, ReasonCode, Sink, Unanswered};
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, ClientOptions, Packet, Protocol, Reply, ScriptedBroker, wait_until,
+    Behaviour, ClientOptions, ProtocolLevel, PublishReply, RawAck, RawAckKind, RawPacket,
+    ScriptedBroker, wait_until,
 };
 use futures_util::future::join_all;
 
@@ -95,7 +96,7 @@ async fn an_answer_in_one_segment_with_a_disconnect_counts() {
         connection.accept(&[]).await;
         let first = connection.expect_publish().await;
         connection.expect_publish().await;
-        let mut bytes = Packet::Ack(Ack::new(AckKind::PubAck, first.id, 0x87)).encode();
+        let mut bytes = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, first.id, 0x87)).encode();
         bytes.extend([0xE0, 1, 0x8E]);
         connection.send(&bytes).await;
     })
@@ -115,7 +116,7 @@ async fn an_answer_in_one_segment_with_a_disconnect_counts() {
 /// both clients reconnect.
 #[tokio::test]
 async fn a_takeover_on_mqtt_3_1_1_is_a_lost_connection_and_every_message_on_it_is_told() {
-    let behaviour = Behaviour::new().takeover().reply(|_| Reply::Silence);
+    let behaviour = Behaviour::new().takeover().reply(|_| PublishReply::Silence);
     let broker = ScriptedBroker::behaving(behaviour).await;
     let mut settings = config(broker.port(), "w");
     settings.protocol = bridge_transport::Protocol::V311;
@@ -126,7 +127,7 @@ async fn a_takeover_on_mqtt_3_1_1_is_a_lost_connection_and_every_message_on_it_i
     }
     wait_until("all arrive", DEADLINE, || broker.publish_count() == 20).await;
     let mut other = ClientOptions::new("w")
-        .protocol(Protocol::V311)
+        .protocol(ProtocolLevel::V311)
         .connect(broker.port())
         .await
         .unwrap();

@@ -4,8 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Answer, Link, NotAdmitted, QoS, ReasonCode, Sink, Unanswered};
-use bridge_testkit::{AckKind, Behaviour, ConnAck, Cut, Packet, Proxy, Reply, ScriptedBroker};
+use bridge_core::{AdmissionError, Answer, LinkState, QoS, ReasonCode, Sink, Unanswered};
+use bridge_testkit::{
+    Behaviour, CutMode, Proxy, PublishReply, RawAckKind, RawConnAck, RawPacket, ScriptedBroker,
+};
 use futures_util::future::join_all;
 
 use crate::common::{admit, code, config, message, publish, up, within, writer};
@@ -17,8 +19,8 @@ async fn i01_a_lost_connection_is_never_counted_as_a_refusal() {
     let broker =
         ScriptedBroker::behaving(
             Behaviour::new().reply(|received| match received.connection {
-                0 => Reply::Close,
-                _ => Reply::Accept,
+                0 => PublishReply::Close,
+                _ => PublishReply::Accept,
             }),
         )
         .await;
@@ -37,7 +39,8 @@ async fn i01_a_lost_connection_is_never_counted_as_a_refusal() {
 
 #[tokio::test]
 async fn what_never_reached_the_socket_is_known_from_what_may_have() {
-    let proxy_to = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Silence)).await;
+    let proxy_to =
+        ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
     let proxy = Proxy::start(proxy_to.port()).await;
     let writer = writer(config(proxy.port(), "w"));
     let sent = admit(&writer, message("t", "sent", QoS::AtLeastOnce)).await;
@@ -52,7 +55,7 @@ async fn what_never_reached_the_socket_is_known_from_what_may_have() {
         let large = message("t", vec![0; 1024 * 1024], QoS::AtLeastOnce);
         stuck.push(admit(&writer, large).await);
     }
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     assert_eq!(within("sent", sent).await, MAY_HAVE_BEEN_SENT);
     let answers = within("stuck", join_all(stuck)).await;
     let first_never = answers
@@ -86,7 +89,7 @@ fn waits_to_be_sent_to(port: u16) -> u64 {
 /// While the client is busy writing, some messages are still waiting. When the connection ends,
 /// they must be reported too.
 async fn all_are_told_that_it_has_ended(cut: bool) {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Silence)).await;
+    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
     let proxy = Proxy::start(broker.port()).await;
     let mut settings = config(proxy.port(), "w");
     settings.write_timeout = Duration::from_millis(if cut { 60_000 } else { 400 });
@@ -109,7 +112,7 @@ async fn all_are_told_that_it_has_ended(cut: bool) {
         all.push(admit(&writer, message("t", "x", QoS::AtLeastOnce)).await);
     }
     if cut {
-        proxy.cut(Cut::Reset);
+        proxy.cut(CutMode::Reset);
     }
     let answers = within("all are told", join_all(all)).await;
     let sent = if cut {
@@ -141,8 +144,8 @@ async fn publishing_without_a_connection_says_so_at_once() {
     let refused = writer
         .publish(message("t", "x", QoS::AtLeastOnce).into())
         .await;
-    assert!(matches!(refused, Err(NotAdmitted::LinkDown)));
-    assert_eq!(writer.link(), Link::Down);
+    assert!(matches!(refused, Err(AdmissionError::LinkDown)));
+    assert_eq!(writer.link(), LinkState::Down);
     bridge_testkit::wait_until("attempts fail", crate::common::DEADLINE, || {
         writer.stats().connect_failures > 1
     })
@@ -153,7 +156,7 @@ async fn publishing_without_a_connection_says_so_at_once() {
 
 #[tokio::test]
 async fn who_waits_for_a_place_is_told_when_the_connection_ends() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Silence)).await;
+    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
     let proxy = Proxy::start(broker.port()).await;
     let mut config = config(proxy.port(), "w");
     config.max_in_flight = 1.try_into().unwrap();
@@ -172,9 +175,9 @@ async fn who_waits_for_a_place_is_told_when_the_connection_ends() {
         broker.publish_count() == 1
     })
     .await;
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     let told = within("the waiting one is told", waiting).await.unwrap();
-    assert_eq!(told, Some(NotAdmitted::LinkDown));
+    assert_eq!(told, Some(AdmissionError::LinkDown));
     assert_eq!(within("the first", first).await, MAY_HAVE_BEEN_SENT);
 }
 
@@ -229,7 +232,7 @@ async fn case_09_whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sen
         connection.pubrec(ids[2], 0).await;
         connection.pubrec(ids[3], 0).await;
         for _ in 0..2 {
-            connection.expect_ack(AckKind::PubRel).await;
+            connection.expect_ack(RawAckKind::PubRel).await;
         }
         connection.pubcomp(ids[3], 0).await;
         connection.close();
@@ -262,8 +265,8 @@ async fn case_09_whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sen
     let later = broker.packets().into_iter().filter(|(n, _)| *n > 0);
     for (connection, packet) in later {
         match packet {
-            Packet::Connect(_) | Packet::PingReq | Packet::Disconnect(_) => {}
-            Packet::Publish(publish) if publish.payload == "new" => {}
+            RawPacket::Connect(_) | RawPacket::PingReq | RawPacket::Disconnect(_) => {}
+            RawPacket::Publish(publish) if publish.payload == "new" => {}
             other => panic!("connection {connection} was sent {other:?}"),
         }
     }
@@ -276,20 +279,20 @@ async fn case_62_what_had_been_released_is_finished_on_the_next_connection_and_n
     let broker = ScriptedBroker::start(|mut connection| async move {
         let connect = connection.expect_connect().await;
         assert_eq!(connect.clean_start, connection.number() == 0);
-        let connack = ConnAck::with_session(!connect.clean_start);
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        let connack = RawConnAck::with_session(!connect.clean_start);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         if connection.number() == 0 {
             for id in 1..=3 {
                 assert_eq!(connection.expect_publish().await.id, id);
             }
             for id in [1, 2] {
                 connection.pubrec(id, 0).await;
-                assert_eq!(connection.expect_ack(AckKind::PubRel).await.id, id);
+                assert_eq!(connection.expect_ack(RawAckKind::PubRel).await.id, id);
             }
             return;
         }
         for id in [1, 2] {
-            assert_eq!(connection.expect_ack(AckKind::PubRel).await.id, id);
+            assert_eq!(connection.expect_ack(RawAckKind::PubRel).await.id, id);
             connection.pubcomp(id, 0).await;
         }
         connection.behave(&Behaviour::new()).await;

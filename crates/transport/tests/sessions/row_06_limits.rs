@@ -4,24 +4,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Link, LocalRefusal, Message, NotAdmitted, QoS, ReasonCode, Sink};
+use bridge_core::{AdmissionError, LinkState, LocalRefusal, Message, QoS, ReasonCode, Sink};
 use bridge_testkit::{
-    Behaviour, ConnAck, Cut, Packet, Property, Proxy, Reply, ScriptedBroker, wait_until,
+    Behaviour, CutMode, Proxy, PublishReply, RawConnAck, RawPacket, RawProperty, ScriptedBroker,
+    wait_until,
 };
-use bridge_transport::Writer;
+use bridge_transport::MqttWriter;
 use futures_util::future::join_all;
 
 use crate::common::{DEADLINE, admit, code, config, message, publish, up, within, writer};
 
 /// A broker that uses the next of these Receive Maximums for each connection.
 fn receive_maxima(maxima: &'static [u16]) -> Behaviour {
-    Behaviour::new().connacks(move |connection| ConnAck {
+    Behaviour::new().connacks(move |connection| RawConnAck {
         properties: maxima
             .get(connection)
-            .map(|maximum| Property::ReceiveMaximum(*maximum))
+            .map(|maximum| RawProperty::ReceiveMaximum(*maximum))
             .into_iter()
             .collect(),
-        ..ConnAck::default()
+        ..RawConnAck::default()
     })
 }
 
@@ -35,7 +36,7 @@ async fn no_more_is_open_than_the_receive_maximum_allows_in_the_first_burst_too(
             async move {
                 let maximum = connects[connection.number().min(2)];
                 connection
-                    .accept(&[Property::ReceiveMaximum(maximum)])
+                    .accept(&[RawProperty::ReceiveMaximum(maximum)])
                     .await;
                 // While nothing is answered, exactly as many messages are open as the limit allows.
                 let mut ids = Vec::new();
@@ -85,7 +86,7 @@ async fn the_window_follows_the_receive_maximum_down_and_up_and_to_its_absence()
     let writer = writer(settings);
     for (epoch, expected) in [(1, 20), (2, 3), (3, 100), (4, 100)] {
         up(&writer, epoch - 1).await;
-        let Link::Up { limits, .. } = writer.link() else {
+        let LinkState::Up { limits, .. } = writer.link() else {
             panic!("down");
         };
         assert_eq!(limits.window, expected, "connection {epoch}");
@@ -93,15 +94,15 @@ async fn the_window_follows_the_receive_maximum_down_and_up_and_to_its_absence()
             let answer = publish(&writer, message("t", vec![n], QoS::AtLeastOnce)).await;
             assert_eq!(code(&answer), ReasonCode::SUCCESS);
         }
-        proxy.cut(Cut::Finish);
+        proxy.cut(CutMode::Finish);
     }
 }
 
-async fn refusal(writer: &Writer, message: Message) -> LocalRefusal {
+async fn refusal(writer: &MqttWriter, message: Message) -> LocalRefusal {
     up(writer, 0).await;
     match writer.publish(message.into()).await {
-        Err(NotAdmitted::Refused(why)) => why,
-        Err(NotAdmitted::LinkDown) => panic!("the link is down"),
+        Err(AdmissionError::Refused(why)) => why,
+        Err(AdmissionError::LinkDown) => panic!("the link is down"),
         Ok(_) => panic!("it was admitted"),
     }
 }
@@ -109,9 +110,9 @@ async fn refusal(writer: &Writer, message: Message) -> LocalRefusal {
 #[tokio::test]
 async fn i05_what_the_broker_cannot_take_is_refused_here_and_costs_nothing() {
     let broker = ScriptedBroker::behaving(Behaviour::new().connack([
-        Property::MaximumPacketSize(200),
-        Property::RetainAvailable(0),
-        Property::MaximumQos(1),
+        RawProperty::MaximumPacketSize(200),
+        RawProperty::RetainAvailable(0),
+        RawProperty::MaximumQos(1),
     ]))
     .await;
     let writer = writer(config(broker.port(), "w"));
@@ -154,9 +155,10 @@ async fn i05_what_the_broker_cannot_take_is_refused_here_and_costs_nothing() {
 #[tokio::test]
 async fn a_packet_of_exactly_the_maximum_size_goes_and_one_byte_more_does_not() {
     const MAXIMUM: u32 = 1000;
-    let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([Property::MaximumPacketSize(MAXIMUM)]))
-            .await;
+    let broker = ScriptedBroker::behaving(
+        Behaviour::new().connack([RawProperty::MaximumPacketSize(MAXIMUM)]),
+    )
+    .await;
     let writer = writer(config(broker.port(), "w"));
     let of_size = |payload: usize| {
         let mut message = message("topic", vec![1; payload], QoS::AtLeastOnce);
@@ -176,7 +178,7 @@ async fn a_packet_of_exactly_the_maximum_size_goes_and_one_byte_more_does_not() 
         }
     ));
     let sent = broker.packets().into_iter().find_map(|(_, packet)| {
-        matches!(packet, Packet::Publish(_)).then(|| packet.encode().len())
+        matches!(packet, RawPacket::Publish(_)).then(|| packet.encode().len())
     });
     assert_eq!(sent, Some(1000));
 }
@@ -194,16 +196,20 @@ async fn what_we_take_is_declared_in_the_connect() {
     })
     .await;
     let connect = broker.connects().remove(0);
-    assert!(connect.properties.contains(&Property::ReceiveMaximum(17)));
     assert!(
         connect
             .properties
-            .contains(&Property::MaximumPacketSize(70_000))
+            .contains(&RawProperty::ReceiveMaximum(17))
     );
     assert!(
         connect
             .properties
-            .contains(&Property::SessionExpiry(86_400))
+            .contains(&RawProperty::MaximumPacketSize(70_000))
+    );
+    assert!(
+        connect
+            .properties
+            .contains(&RawProperty::SessionExpiry(86_400))
     );
     assert!(!connect.clean_start);
 }
@@ -212,17 +218,17 @@ async fn what_we_take_is_declared_in_the_connect() {
 async fn i05_a_large_message_that_waited_is_refused_here_when_the_maximum_has_shrunk() {
     let broker = ScriptedBroker::behaving(
         Behaviour::new()
-            .connacks(|connection| ConnAck {
-                properties: vec![Property::MaximumPacketSize(if connection == 0 {
+            .connacks(|connection| RawConnAck {
+                properties: vec![RawProperty::MaximumPacketSize(if connection == 0 {
                     10_000
                 } else {
                     100
                 })],
-                ..ConnAck::default()
+                ..RawConnAck::default()
             })
             .reply(|received| match received.connection {
-                0 => Reply::Silence,
-                _ => Reply::Accept,
+                0 => PublishReply::Silence,
+                _ => PublishReply::Accept,
             }),
     )
     .await;
@@ -240,9 +246,9 @@ async fn i05_a_large_message_that_waited_is_refused_here_when_the_maximum_has_sh
         broker.publish_count() == 1
     })
     .await;
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     let told = within("the waiting one is told", waiting).await.unwrap();
-    assert_eq!(told, Some(NotAdmitted::LinkDown));
+    assert_eq!(told, Some(AdmissionError::LinkDown));
     let unanswered = within("the first is told", first).await;
     assert!(matches!(unanswered, bridge_core::Answer::Unanswered(_)));
     up(&writer, 1).await;

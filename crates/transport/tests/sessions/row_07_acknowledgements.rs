@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use bridge_core::{QoS, Source};
 use bridge_testkit::{
-    AckKind, Behaviour, ConnAck, Cut, Mosquitto, Packet, Proxy, Publish, RawClient, ScriptedBroker,
-    wait_until,
+    Behaviour, CutMode, Mosquitto, Proxy, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish,
+    ScriptedBroker, wait_until,
 };
-use bridge_transport::{Reader, ReaderTuning, SessionConfig};
+use bridge_transport::{MqttReader, ReaderTuning, SessionConfig};
 
 use crate::common::{
     DEADLINE, clock, config, gone, kept_for, message, next, publish, reader, receive, subscribed,
@@ -15,27 +15,27 @@ use crate::common::{
 };
 
 /// A broker that resumes the session, and sends these packets after each SUBACK.
-fn sending(messages: impl Into<Vec<Publish>>) -> Behaviour {
+fn sending(messages: impl Into<Vec<RawPublish>>) -> Behaviour {
     Behaviour::new()
-        .connacks(|connection| ConnAck::with_session(connection > 0))
+        .connacks(|connection| RawConnAck::with_session(connection > 0))
         .after_subscribe(messages)
 }
 
 /// The acknowledgements that a broker has received, with the number of their connection.
-fn acks(broker: &ScriptedBroker) -> Vec<(usize, AckKind, u16)> {
+fn acks(broker: &ScriptedBroker) -> Vec<(usize, RawAckKind, u16)> {
     let packets = broker.packets();
     let acks = packets
         .into_iter()
         .filter_map(|(connection, packet)| match packet {
-            Packet::Ack(ack) => Some((connection, ack.kind, ack.id)),
+            RawPacket::Ack(ack) => Some((connection, ack.kind, ack.id)),
             _ => None,
         });
     acks.collect()
 }
 
-fn numbered(count: u16, qos: u8) -> Vec<Publish> {
+fn numbered(count: u16, qos: u8) -> Vec<RawPublish> {
     (1..=count)
-        .map(|id| Publish::new("t", id.to_string()).qos(qos).id(id))
+        .map(|id| RawPublish::new("t", id.to_string()).qos(qos).id(id))
         .collect()
 }
 
@@ -62,7 +62,7 @@ async fn case_36_one_that_comes_after_a_reconnect_harms_neither_connection_nor_m
     let proxy = Proxy::start(broker.port()).await;
     let reader = reader(config(proxy.port(), "r"), "t");
     let old = receive(&reader, 3).await;
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     let new = receive(&reader, 3).await;
     for delivery in old {
         delivery.acknowledge.settled();
@@ -79,7 +79,7 @@ async fn case_36_one_that_comes_after_a_reconnect_harms_neither_connection_nor_m
         acks(&broker).len() == 3
     })
     .await;
-    let expected: Vec<_> = (1..=3).map(|id| (1, AckKind::PubAck, id)).collect();
+    let expected: Vec<_> = (1..=3).map(|id| (1, RawAckKind::PubAck, id)).collect();
     assert_eq!(acks(&broker), expected);
     let stats = reader.stats();
     assert_eq!((stats.late_acknowledgements, stats.connects), (3, 2));
@@ -89,33 +89,33 @@ async fn case_36_one_that_comes_after_a_reconnect_harms_neither_connection_nor_m
 async fn a_qos_2_message_is_released_on_the_next_connection() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.expect_connect().await;
-        let connack = ConnAck::with_session(connection.number() > 0);
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        let connack = RawConnAck::with_session(connection.number() > 0);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
         if connection.number() == 0 {
             for id in [1, 2] {
-                let publish = Publish::new("t", id.to_string()).qos(2).id(id);
+                let publish = RawPublish::new("t", id.to_string()).qos(2).id(id);
                 connection.publish(publish).await;
             }
-            assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 1);
-            assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 2);
+            assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 1);
+            assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 2);
             // The second message looks as if it had been lost with the connection.
         } else {
-            connection.ack(AckKind::PubRel, 1, 0).await;
-            let mut again = Publish::new("t", "2").qos(2).id(2);
+            connection.ack(RawAckKind::PubRel, 1, 0).await;
+            let mut again = RawPublish::new("t", "2").qos(2).id(2);
             again.dup = true;
             connection.publish(again).await;
-            let answer = connection.expect_ack(AckKind::PubComp).await;
+            let answer = connection.expect_ack(RawAckKind::PubComp).await;
             assert_eq!((answer.id, answer.code), (1, 0));
-            assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 2);
-            connection.ack(AckKind::PubRel, 2, 0x92).await;
-            let answer = connection.expect_ack(AckKind::PubComp).await;
+            assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 2);
+            connection.ack(RawAckKind::PubRel, 2, 0x92).await;
+            let answer = connection.expect_ack(RawAckKind::PubComp).await;
             assert_eq!(answer.id, 2);
             connection
-                .publish(Publish::new("t", "3").qos(2).id(2))
+                .publish(RawPublish::new("t", "3").qos(2).id(2))
                 .await;
-            assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 2);
+            assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 2);
             connection.until_closed().await;
         }
     })
@@ -135,7 +135,7 @@ async fn what_is_left_with_the_broker_comes_again_and_the_rest_does_not() {
         leave_pacing: Duration::from_millis(300),
         ..ReaderTuning::default()
     };
-    let reader = Reader::start_tuned(
+    let reader = MqttReader::start_tuned(
         config(broker.port(), "r"),
         vec![subscription("t", QoS::AtLeastOnce)],
         clock(),
@@ -174,12 +174,12 @@ async fn i08_nothing_overtakes_what_is_left_with_the_broker() {
         ..ReaderTuning::default()
     };
     let topics = vec![subscription("t", QoS::ExactlyOnce)];
-    let reader = Reader::start_tuned(config(broker.port(), "r"), topics, clock(), tuning);
+    let reader = MqttReader::start_tuned(config(broker.port(), "r"), topics, clock(), tuning);
     subscribed(&reader).await;
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
     for (text, qos) in [("left", 1), ("behind it", 2)] {
         source
-            .publish(Publish::new("t", text).qos(qos))
+            .publish(RawPublish::new("t", text).qos(qos))
             .await
             .unwrap();
         if text == "left" {
@@ -218,7 +218,7 @@ async fn what_the_bridge_does_not_acknowledge_holds_the_broker_back() {
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
     for n in 0..50_u8 {
         source
-            .publish(Publish::new("t", vec![n]).qos(1))
+            .publish(RawPublish::new("t", vec![n]).qos(1))
             .await
             .unwrap();
     }
@@ -241,14 +241,14 @@ async fn what_was_left_on_a_connection_that_is_lost_ends_no_other() {
         leave_pacing: Duration::from_millis(150),
         ..ReaderTuning::default()
     };
-    let reader = Reader::start_tuned(
+    let reader = MqttReader::start_tuned(
         config(proxy.port(), "r"),
         vec![subscription("t", QoS::AtLeastOnce)],
         clock(),
         tuning,
     );
     drop(receive(&reader, 2).await);
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     for delivery in receive(&reader, 2).await {
         delivery.acknowledge.settled();
     }
@@ -269,7 +269,10 @@ pub(crate) async fn comes_to_the_restarted_process(session: fn(u16, &str) -> Ses
         let first = reader(session(broker.port(), "r"), "t");
         subscribed(&first).await;
         for (n, qos) in [("settled", 1), ("taken", qos_of_taken), ("waiting", 1)] {
-            source.publish(Publish::new("t", n).qos(qos)).await.unwrap();
+            source
+                .publish(RawPublish::new("t", n).qos(qos))
+                .await
+                .unwrap();
         }
         assert_eq!(take(&first).await.payload, "settled");
         let taken = next(&first).await;
@@ -278,7 +281,7 @@ pub(crate) async fn comes_to_the_restarted_process(session: fn(u16, &str) -> Ses
         taken.acknowledge.settled();
         drop(first);
         source
-            .publish(Publish::new("t", "meanwhile").qos(2))
+            .publish(RawPublish::new("t", "meanwhile").qos(2))
             .await
             .unwrap();
 
@@ -295,20 +298,20 @@ pub(crate) async fn comes_to_the_restarted_process(session: fn(u16, &str) -> Ses
 async fn a_new_process_ends_the_exchanges_of_qos_2_that_the_old_one_began() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.expect_connect().await;
-        let connack = ConnAck::with_session(true);
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        let connack = RawConnAck::with_session(true);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         // First the messages that were received and not released (§4.4).
-        connection.ack(AckKind::PubRel, 7, 0).await;
-        let answer = connection.expect_ack(AckKind::PubComp).await;
+        connection.ack(RawAckKind::PubRel, 7, 0).await;
+        let answer = connection.expect_ack(RawAckKind::PubComp).await;
         assert_eq!(answer.id, 7);
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
-        let mut again = Publish::new("t", "again").qos(2).id(8);
+        let mut again = RawPublish::new("t", "again").qos(2).id(8);
         again.dup = true;
         connection.publish(again).await;
-        assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 8);
-        connection.ack(AckKind::PubRel, 8, 0).await;
-        assert_eq!(connection.expect_ack(AckKind::PubComp).await.id, 8);
+        assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 8);
+        connection.ack(RawAckKind::PubRel, 8, 0).await;
+        assert_eq!(connection.expect_ack(RawAckKind::PubComp).await.id, 8);
         connection.until_closed().await;
     })
     .await;

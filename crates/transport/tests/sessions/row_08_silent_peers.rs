@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use bridge_core::{Answer, QoS, ReasonCode, Sink, Unanswered};
 use bridge_testkit::{
-    AckKind, Behaviour, Mosquitto, Proxy, Publish, RawClient, Reply, ScriptedBroker, wait_until,
+    Behaviour, Mosquitto, Proxy, PublishReply, RawAckKind, RawClient, RawPublish, ScriptedBroker,
+    wait_until,
 };
-use bridge_transport::Reader;
+use bridge_transport::MqttReader;
 use futures_util::future::join_all;
 
 use crate::common::{
@@ -17,9 +18,9 @@ use crate::common::{
 async fn a_broker_that_answers_pings_and_not_one_publish_is_given_up() {
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| {
         if received.connection == 0 && received.publish.payload == "stuck" {
-            Reply::Silence
+            PublishReply::Silence
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     }))
     .await;
@@ -48,7 +49,7 @@ async fn a_broker_that_answers_pings_and_not_one_publish_is_given_up() {
 
 #[tokio::test]
 async fn only_the_oldest_of_the_ignored_messages_has_timed_out() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Silence)).await;
+    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Silence)).await;
     let mut settings = config(broker.port(), "w");
     settings.answer_timeout = Duration::from_secs(1);
     let writer = writer(settings);
@@ -66,7 +67,7 @@ async fn half_an_exchange_of_qos_2_is_noticed_as_well() {
         connection.accept(&[]).await;
         let publish = connection.expect_publish().await;
         connection.pubrec(publish.id, 0).await;
-        connection.expect_ack(AckKind::PubRel).await;
+        connection.expect_ack(RawAckKind::PubRel).await;
         connection.behave(&Behaviour::new()).await;
     })
     .await;
@@ -146,7 +147,7 @@ async fn a_broker_that_never_welcomes_is_given_up() {
 // === a receiver on our side that stops taking messages ===
 
 /// A reader that has received `messages`, of which none was taken for ten keep-alives.
-async fn stalled(messages: impl IntoIterator<Item = Publish>) -> (Mosquitto, Reader) {
+async fn stalled(messages: impl IntoIterator<Item = RawPublish>) -> (Mosquitto, MqttReader) {
     const KEEP_ALIVES: usize = 10;
     let broker = Mosquitto::start().await;
     let mut settings = config(broker.port(), "r");
@@ -165,7 +166,7 @@ async fn stalled(messages: impl IntoIterator<Item = Publish>) -> (Mosquitto, Rea
 
 #[tokio::test]
 async fn case_43_a_flood_of_qos_0_that_nobody_takes_is_bounded_and_pings_leave_in_time() {
-    let flood = (0..10_000).map(|n: u32| Publish::new("t", n.to_string()).qos(0));
+    let flood = (0..10_000).map(|n: u32| RawPublish::new("t", n.to_string()).qos(0));
     let (_broker, reader) = stalled(flood).await;
     assert!(reader.stats().dropped_qos0 > 1000);
     for n in 0..4096 {
@@ -176,7 +177,7 @@ async fn case_43_a_flood_of_qos_0_that_nobody_takes_is_bounded_and_pings_leave_i
 #[tokio::test]
 async fn i28_pings_leave_in_time_while_there_is_no_room_for_what_comes() {
     // More bytes than the inbox may contain.
-    let large = |n| Publish::new("t", vec![n; 3 << 20]);
+    let large = |n| RawPublish::new("t", vec![n; 3 << 20]);
     let (_broker, reader) = stalled((0..15).map(large)).await;
     for n in 0..15 {
         assert_eq!(take(&reader).await.payload[0], n);

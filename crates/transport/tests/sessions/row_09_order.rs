@@ -1,6 +1,6 @@
 //! Many messages are in flight at a time, and stay in order.
 
-use bridge_core::{Link, QoS, Sink};
+use bridge_core::{LinkState, QoS, Sink};
 use bridge_testkit::Mosquitto;
 use futures_util::future::join_all;
 
@@ -20,7 +20,7 @@ async fn many_messages_keep_their_order(window: u16) {
     settings.max_in_flight = window.try_into().unwrap();
     let writer = writer(settings);
     up(&writer, 0).await;
-    assert!(matches!(writer.link(), Link::Up { limits, .. } if limits.window == window));
+    assert!(matches!(writer.link(), LinkState::Up { limits, .. } if limits.window == window));
     subscribed(&reader).await;
     let sending = async {
         let mut answers = Vec::new();

@@ -4,9 +4,10 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{Answer, NotAdmitted, QoS, Sink, Source, Unanswered};
+use bridge_core::{AdmissionError, Answer, QoS, Sink, Source, Unanswered};
 use bridge_testkit::{
-    Behaviour, Mosquitto, Packet, Proxy, Publish, RawClient, Reply, ScriptedBroker, wait_until,
+    Behaviour, Mosquitto, Proxy, PublishReply, RawClient, RawPacket, RawPublish, ScriptedBroker,
+    wait_until,
 };
 
 use crate::common::{
@@ -54,13 +55,13 @@ async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
     for answer in answers {
         assert!(matches!(answer.await.unwrap(), Answer::Answered { .. }));
     }
-    assert_eq!(waiting.await.unwrap(), Some(NotAdmitted::LinkDown));
+    assert_eq!(waiting.await.unwrap(), Some(AdmissionError::LinkDown));
     let late = writer
         .publish(message("t", "12", QoS::AtLeastOnce).into())
         .await;
-    assert!(matches!(late, Err(NotAdmitted::LinkDown)));
+    assert!(matches!(late, Err(AdmissionError::LinkDown)));
     wait_until("the broker hears goodbye", DEADLINE, || {
-        matches!(broker.packets().last(), Some((_, Packet::Disconnect(_))))
+        matches!(broker.packets().last(), Some((_, RawPacket::Disconnect(_))))
     })
     .await;
     assert_eq!(
@@ -73,8 +74,8 @@ async fn closing_with_a_full_window_answers_everything_and_says_goodbye() {
 #[tokio::test]
 async fn closing_does_not_wait_for_ever_and_the_sum_is_right() {
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| match received.nth {
-        0..3 => Reply::Accept,
-        _ => Reply::Silence,
+        0..3 => PublishReply::Accept,
+        _ => PublishReply::Silence,
     }))
     .await;
     let mut settings = config(broker.port(), "w");
@@ -109,7 +110,7 @@ async fn a_reader_sends_the_acknowledgements_given_before_it_goes() {
     subscribed(&first).await;
     for n in 0..60_u8 {
         source
-            .publish(Publish::new("t", vec![n]).qos(1))
+            .publish(RawPublish::new("t", vec![n]).qos(1))
             .await
             .unwrap();
     }
@@ -143,8 +144,8 @@ async fn closing_without_a_connection_is_quick_and_may_be_asked_twice() {
 async fn acknowledged_and_unknown_and_never_sent_add_up_when_a_full_window_is_closed() {
     const COUNT: usize = 60;
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| match received.nth {
-        0..5 => Reply::Accept,
-        _ => Reply::Silence,
+        0..5 => PublishReply::Accept,
+        _ => PublishReply::Silence,
     }))
     .await;
     let proxy = Proxy::start(broker.port()).await;

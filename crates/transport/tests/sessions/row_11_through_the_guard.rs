@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{Answer, ReasonCode, Sink, Unanswered};
 use bridge_testkit::{
-    Ack, AckKind, Authority, Behaviour, Packet, Proxy, Publish, Reply, ScriptedBroker, TlsFront,
-    WebSocketFront, wait_until,
+    Behaviour, CertificateAuthority, Proxy, PublishReply, RawAck, RawAckKind, RawPacket,
+    RawPublish, ScriptedBroker, TlsFront, WebSocketFront, wait_until,
 };
 use bridge_transport::{Brokers, Endpoint, SessionConfig, Tls, Trust};
 use futures_util::future::join_all;
 
 use crate::common::{DEADLINE, reader, session, take, tcp, up, within, writer};
-use crate::ways::{deliver, message, proving, tls, trusting, within_websocket};
+use crate::connectivity::{deliver, message, proving, tls, trusting, within_websocket};
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Way {
@@ -34,14 +34,14 @@ pub(crate) struct Path {
     endpoint: Endpoint,
     /// The proxy in front of the other servers.
     pub(crate) proxy: Proxy,
-    _authority: Authority,
+    _authority: CertificateAuthority,
     _websocket: Option<WebSocketFront>,
     _tls: Option<TlsFront>,
 }
 
 impl Path {
     pub(crate) async fn to(broker: u16, way: Way) -> Self {
-        let authority = Authority::new();
+        let authority = CertificateAuthority::new();
         let websocket = match way {
             Way::WebSocket | Way::SecureWebSocket => {
                 // The frames end in the middle of a packet.
@@ -87,7 +87,8 @@ impl Path {
 
 #[tokio::test]
 async fn i01_every_code_reaches_its_own_message_by_every_way() {
-    let behaviour = Behaviour::new().reply(|received| Reply::Code(received.publish.payload[0]));
+    let behaviour =
+        Behaviour::new().reply(|received| PublishReply::Code(received.publish.payload[0]));
     let broker = ScriptedBroker::behaving(behaviour).await;
     for (n, way) in WAYS.into_iter().enumerate() {
         let path = Path::to(broker.port(), way).await;
@@ -116,7 +117,7 @@ async fn the_last_answer_and_the_goodbye_of_a_broker_are_heard_by_every_way() {
         connection.accept(&[]).await;
         let first = connection.expect_publish().await;
         connection.expect_publish().await;
-        let mut bytes = Packet::Ack(Ack::new(AckKind::PubAck, first.id, 0x87)).encode();
+        let mut bytes = RawPacket::Ack(RawAck::new(RawAckKind::PubAck, first.id, 0x87)).encode();
         bytes.extend([0xE0, 1, 0x8E]);
         connection.send(&bytes).await;
         connection.finish().await;
@@ -154,7 +155,7 @@ async fn a_packet_larger_than_declared_ends_the_connection_by_every_way() {
                 connection.send(&[0x30, 0xFF, 0xFF, 0xFF, 0x7F]).await;
                 connection.until_closed().await;
             } else {
-                let message = Publish::new("t", "x").id(1);
+                let message = RawPublish::new("t", "x").id(1);
                 connection.publish(message).await;
                 connection.behave(&Behaviour::new()).await;
             }
@@ -207,7 +208,7 @@ async fn a_peer_that_stops_reading_is_given_up_at_the_deadline_by_every_way() {
 #[tokio::test]
 async fn no_mqtt_is_sent_to_an_untrusted_broker_or_without_the_client_certificate() {
     let broker = ScriptedBroker::accepting().await;
-    let (ours, stranger) = (Authority::new(), Authority::new());
+    let (ours, stranger) = (CertificateAuthority::new(), CertificateAuthority::new());
     let mut all = Vec::new();
     for (what, server, asks, trust) in [
         (

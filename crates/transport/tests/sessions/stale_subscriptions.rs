@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use bridge_core::{Backoff, QoS, Source};
 use bridge_testkit::{
-    AckKind, Behaviour, ConnAck, Mosquitto, Packet, Publish, RawClient, ScriptedBroker, SubAck,
-    wait_until,
+    Behaviour, Mosquitto, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish, RawSubAck,
+    ScriptedBroker, wait_until,
 };
-use bridge_transport::{Reader, ReaderTuning, SessionConfig};
+use bridge_transport::{MqttReader, ReaderTuning, SessionConfig};
 
 use crate::common::{DEADLINE, clock, config, gone, subscribed, subscription, take, within};
 use crate::logs::Lines;
@@ -20,7 +20,7 @@ fn remembering(mut config: SessionConfig, folder: &Path) -> SessionConfig {
     config
 }
 
-fn reading(config: SessionConfig, filters: &[&str]) -> Reader {
+fn reading(config: SessionConfig, filters: &[&str]) -> MqttReader {
     let filters = filters.iter();
     let subscriptions = filters.map(|filter| subscription(filter, QoS::AtLeastOnce));
     let short = Duration::from_millis(20);
@@ -28,7 +28,7 @@ fn reading(config: SessionConfig, filters: &[&str]) -> Reader {
         resubscribe: Backoff::try_new(short, short).unwrap(),
         ..ReaderTuning::default()
     };
-    Reader::start_tuned(config, subscriptions.collect::<Vec<_>>(), clock(), tuning)
+    MqttReader::start_tuned(config, subscriptions.collect::<Vec<_>>(), clock(), tuning)
 }
 
 #[tokio::test]
@@ -47,7 +47,7 @@ async fn case_07_a_filter_that_is_configured_no_more_ends_at_the_broker() {
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
     for topic in ["dropped/1", "kept", "dropped/2", "new"] {
         source
-            .publish(Publish::new(topic, topic).qos(1))
+            .publish(RawPublish::new(topic, topic).qos(1))
             .await
             .unwrap();
     }
@@ -87,29 +87,29 @@ async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() 
             let grants = Arc::clone(&grants);
             async move {
                 connection.expect_connect().await;
-                let connack = ConnAck::with_session(connection.number() > 0);
-                connection.send_packet(&Packet::ConnAck(connack)).await;
+                let connack = RawConnAck::with_session(connection.number() > 0);
+                connection.send_packet(&RawPacket::ConnAck(connack)).await;
                 while let Some(packet) = connection.read_packet().await {
                     match packet {
-                        Packet::Unsubscribe(asked) => {
+                        RawPacket::Unsubscribe(asked) => {
                             let code = if grants.load(Ordering::SeqCst) {
                                 0
                             } else {
                                 0x87
                             };
-                            let unsuback = SubAck {
+                            let unsuback = RawSubAck {
                                 id: asked.id,
                                 codes: vec![code; asked.filters.len()],
-                                ..SubAck::default()
+                                ..RawSubAck::default()
                             };
-                            connection.send_packet(&Packet::UnsubAck(unsuback)).await;
+                            connection.send_packet(&RawPacket::UnsubAck(unsuback)).await;
                         }
-                        Packet::Subscribe(asked) => {
+                        RawPacket::Subscribe(asked) => {
                             connection
                                 .suback(asked.id, &vec![1; asked.filters.len()])
                                 .await;
                         }
-                        Packet::Disconnect(_) => return,
+                        RawPacket::Disconnect(_) => return,
                         _ => {}
                     }
                 }
@@ -122,7 +122,7 @@ async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() 
         let packets = broker.packets().into_iter();
         packets
             .filter(|(_, packet)| match packet {
-                Packet::Unsubscribe(asked) => asked.filters == [filter],
+                RawPacket::Unsubscribe(asked) => asked.filters == [filter],
                 _ => false,
             })
             .count()
@@ -168,7 +168,7 @@ async fn a_session_that_the_broker_has_lost_leaves_nothing_over() {
         within("close", reader.close()).await;
     }
     let packets = broker.packets().into_iter();
-    let unsubscribed = packets.filter(|(_, packet)| matches!(packet, Packet::Unsubscribe(_)));
+    let unsubscribed = packets.filter(|(_, packet)| matches!(packet, RawPacket::Unsubscribe(_)));
     assert_eq!(unsubscribed.count(), 0);
 }
 
@@ -177,11 +177,11 @@ async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its
     let folder = tempfile::tempdir().unwrap();
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.expect_connect().await;
-        let connack = ConnAck::with_session(connection.number() > 0);
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        let connack = RawConnAck::with_session(connection.number() > 0);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         if connection.number() > 0 {
             // The broker sends this message before the UNSUBSCRIBE arrives.
-            let old = Publish::new("dropped", "old").qos(1).id(1);
+            let old = RawPublish::new("dropped", "old").qos(1).id(1);
             connection.publish(old).await;
         }
         // The new filter may replace the old one, so it is requested first.
@@ -190,16 +190,16 @@ async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its
             .suback(subscribe.id, &vec![1; subscribe.filters.len()])
             .await;
         if connection.number() > 0 {
-            let Packet::Unsubscribe(unsubscribe) = connection.expect_packet().await else {
+            let RawPacket::Unsubscribe(unsubscribe) = connection.expect_packet().await else {
                 panic!("UNSUBSCRIBE was expected");
             };
-            let unsuback = SubAck {
+            let unsuback = RawSubAck {
                 id: unsubscribe.id,
                 codes: vec![0],
-                ..SubAck::default()
+                ..RawSubAck::default()
             };
-            connection.send_packet(&Packet::UnsubAck(unsuback)).await;
-            assert_eq!(connection.expect_ack(AckKind::PubAck).await.id, 1);
+            connection.send_packet(&RawPacket::UnsubAck(unsuback)).await;
+            assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 1);
         }
         connection.behave(&Behaviour::new()).await;
     })

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use bridge_core::{QoS, ReasonCode, Sink, Source, Topic};
 use bridge_testkit::{
-    Behaviour, ConnAck, Cut, Mosquitto, Packet, Property, Proxy, Publish, RawClient,
-    ScriptedBroker, wait_until,
+    Behaviour, CutMode, Mosquitto, Proxy, RawClient, RawConnAck, RawPacket, RawProperty,
+    RawPublish, ScriptedBroker, wait_until,
 };
-use bridge_transport::{Protocol, Reader, ReaderTuning, SessionConfig, StatusTopic};
+use bridge_transport::{MqttReader, Protocol, ReaderTuning, SessionConfig, StatusTopic};
 
 use crate::common::{
     DEADLINE, admit, clock, code, config, message, publish, reader, subscribed, subscription, take,
@@ -29,11 +29,11 @@ fn with_status(mut config: SessionConfig) -> SessionConfig {
 fn story(broker: &ScriptedBroker) -> Vec<String> {
     let packets = broker.packets().into_iter();
     let told = packets.filter_map(|(_, packet)| match packet {
-        Packet::Connect(connect) => connect.will.map(|will| {
+        RawPacket::Connect(connect) => connect.will.map(|will| {
             let payload = String::from_utf8(will.payload.to_vec()).unwrap();
             format!("will {payload} qos {} retain {}", will.qos, will.retain)
         }),
-        Packet::Publish(publish) => {
+        RawPacket::Publish(publish) => {
             let payload = String::from_utf8(publish.payload.to_vec()).unwrap();
             let (qos, retain) = (publish.qos, publish.retain);
             Some(format!(
@@ -41,8 +41,8 @@ fn story(broker: &ScriptedBroker) -> Vec<String> {
                 publish.topic
             ))
         }
-        Packet::Subscribe(_) => Some("subscribe".to_owned()),
-        Packet::Disconnect(disconnect) => Some(format!("disconnect {}", disconnect.code)),
+        RawPacket::Subscribe(_) => Some("subscribe".to_owned()),
+        RawPacket::Disconnect(disconnect) => Some(format!("disconnect {}", disconnect.code)),
         _ => None,
     });
     told.collect()
@@ -114,9 +114,13 @@ async fn the_will_waits_a_moment_and_the_session_with_it() {
     let connect = broker.connects().remove(0);
     assert!(connect.clean_start);
     // This is long enough to delay the will, and to finish QoS 2 exchanges.
-    assert!(connect.properties.contains(&Property::SessionExpiry(300)));
+    assert!(
+        connect
+            .properties
+            .contains(&RawProperty::SessionExpiry(300))
+    );
     let will = connect.will.unwrap();
-    assert!(will.properties.contains(&Property::WillDelay(5)));
+    assert!(will.properties.contains(&RawProperty::WillDelay(5)));
 }
 
 #[tokio::test]
@@ -135,9 +139,9 @@ async fn case_08_after_quick_reconnects_the_status_is_online() {
                 publish(&first, message("t", "x", QoS::AtLeastOnce)).await;
             }
             proxy.cut(if cut % 3 == 0 {
-                Cut::Finish
+                CutMode::Finish
             } else {
-                Cut::Reset
+                CutMode::Reset
             });
         }
         up(&first, 10).await;
@@ -154,7 +158,7 @@ async fn case_08_after_quick_reconnects_the_status_is_online() {
         publish(&second, message("t", "x", QoS::AtLeastOnce)).await;
         assert_eq!(retained(&broker).await, "online", "{protocol}");
         drop(second);
-        proxy.cut(Cut::Reset);
+        proxy.cut(CutMode::Reset);
         becomes(&broker, "offline").await;
     }
 }
@@ -173,7 +177,7 @@ async fn case_08_a_client_that_takes_over_its_own_half_open_connection_is_online
     up(&second, 0).await;
     publish(&second, message("t", "x", QoS::AtLeastOnce)).await;
     assert_eq!(retained(&broker).await, "online");
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     tokio::time::sleep(Duration::from_secs(7)).await;
     assert_eq!(retained(&broker).await, "online");
 }
@@ -186,7 +190,7 @@ async fn case_08_an_old_will_that_comes_late_does_not_have_the_last_word() {
     becomes(&broker, "online").await;
     // Like a broker that publishes the will of the last connection late.
     let mut late = RawClient::connect(broker.port(), "late").await.unwrap();
-    let will = Publish::new(TOPIC, "offline").qos(1).retained();
+    let will = RawPublish::new(TOPIC, "offline").qos(1).retained();
     late.publish(will).await.unwrap();
     assert_eq!(retained(&broker).await, "offline");
     becomes(&broker, "online").await;
@@ -214,8 +218,8 @@ async fn a_session_that_is_only_read_from_says_it_on_its_reading_connection() {
 #[tokio::test]
 async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
     let behaviour = Behaviour::new()
-        .connacks(|_| ConnAck::with_session(true))
-        .after_subscribe([Publish::new("t", "x").qos(1).id(1)]);
+        .connacks(|_| RawConnAck::with_session(true))
+        .after_subscribe([RawPublish::new("t", "x").qos(1).id(1)]);
     for (protocol, expected) in [
         (Protocol::V5, &["disconnect 4"][..]),
         (
@@ -226,7 +230,7 @@ async fn a_reader_that_only_comes_again_leaves_its_will_with_the_broker() {
         let broker = ScriptedBroker::behaving(behaviour.clone()).await;
         let mut settings = with_status(config(broker.port(), "r"));
         settings.protocol = protocol;
-        let reader = Reader::start_tuned(
+        let reader = MqttReader::start_tuned(
             settings,
             vec![subscription("t", QoS::AtLeastOnce)],
             clock(),
@@ -259,12 +263,12 @@ async fn a_broker_that_lets_nobody_in_with_such_a_will_gets_another() {
         } else {
             0x00
         };
-        let connack = ConnAck {
+        let connack = RawConnAck {
             code,
-            properties: vec![Property::RetainAvailable(0), Property::MaximumQos(0)],
-            ..ConnAck::default()
+            properties: vec![RawProperty::RetainAvailable(0), RawProperty::MaximumQos(0)],
+            ..RawConnAck::default()
         };
-        connection.send_packet(&Packet::ConnAck(connack)).await;
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
         if code == 0 {
             connection.behave(&Behaviour::new()).await;
         }
@@ -296,11 +300,11 @@ async fn without_what_is_local_a_session_does_not_take_its_own_status() {
         let mut all = subscription("#", QoS::AtLeastOnce);
         all.no_local = no_local;
         let settings = with_status(config(broker.port(), "r"));
-        let reader = Reader::start(settings, vec![all], clock());
+        let reader = MqttReader::start(settings, vec![all], clock());
         subscribed(&reader).await;
         let mut other = RawClient::connect(broker.port(), "other").await.unwrap();
         other
-            .publish(Publish::new("other", "x").qos(1))
+            .publish(RawPublish::new("other", "x").qos(1))
             .await
             .unwrap();
         assert_eq!(
@@ -350,11 +354,11 @@ async fn a_session_whose_will_is_refused_connects_without() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let connect = connection.expect_connect().await;
         if connect.will.is_some() {
-            let refusal = ConnAck {
+            let refusal = RawConnAck {
                 code: 0x87,
-                ..ConnAck::default()
+                ..RawConnAck::default()
             };
-            connection.send_packet(&Packet::ConnAck(refusal)).await;
+            connection.send_packet(&RawPacket::ConnAck(refusal)).await;
             return;
         }
         connection.connack(&[]).await;
@@ -371,7 +375,7 @@ async fn a_session_whose_will_is_refused_connects_without() {
 #[tokio::test]
 async fn an_offline_message_of_qos_0_is_confirmed_before_a_clean_stop() {
     let broker =
-        ScriptedBroker::behaving(Behaviour::new().connack([Property::MaximumQos(0)])).await;
+        ScriptedBroker::behaving(Behaviour::new().connack([RawProperty::MaximumQos(0)])).await;
     let settings = with_status(config(broker.port(), "w"));
     let writer = writer(settings);
     publish(&writer, message("t", "x", QoS::AtMostOnce)).await;

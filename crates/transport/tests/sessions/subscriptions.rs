@@ -5,8 +5,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bridge_core::{Backoff, QoS, ReasonCode, Source, SourceState};
-use bridge_testkit::{AckKind, Behaviour, Packet, Property, Publish, ScriptedBroker, wait_until};
-use bridge_transport::{Reader, ReaderTuning};
+use bridge_testkit::{
+    Behaviour, RawAckKind, RawPacket, RawProperty, RawPublish, ScriptedBroker, wait_until,
+};
+use bridge_transport::{MqttReader, ReaderTuning};
 
 use crate::common::{DEADLINE, clock, config, reader, subscribed, subscription, take};
 
@@ -23,14 +25,14 @@ async fn a_refused_filter_is_asked_for_again_while_the_other_runs() {
                 _ => 1,
             }
         })
-        .after_subscribe([Publish::new("open/1", "x").qos(0)]);
+        .after_subscribe([RawPublish::new("open/1", "x").qos(0)]);
     let broker = ScriptedBroker::behaving(behaviour).await;
     let short = Duration::from_millis(50);
     let tuning = ReaderTuning {
         resubscribe: Backoff::try_new(short, short).unwrap(),
         ..ReaderTuning::default()
     };
-    let reader = Reader::start_tuned(
+    let reader = MqttReader::start_tuned(
         config(broker.port(), "r"),
         ["open/#", "closed/#", "odd/#"]
             .map(|filter| subscription(filter, QoS::AtLeastOnce))
@@ -84,7 +86,7 @@ async fn a_subscription_asks_for_the_retain_flag_as_published() {
         .packets()
         .into_iter()
         .find_map(|(_, packet)| match packet {
-            Packet::Subscribe(subscribe) => subscribe.filters.first().cloned(),
+            RawPacket::Subscribe(subscribe) => subscribe.filters.first().cloned(),
             _ => None,
         });
     // The options: QoS 2, Retain As Published (bit 3), retained messages only with new
@@ -98,13 +100,13 @@ async fn more_filters_than_one_packet_asks_for_are_all_granted() {
     let filters: Vec<_> = (0..20)
         .map(|n| subscription(&format!("f/{n}"), QoS::AtLeastOnce))
         .collect();
-    let reader = Reader::start(config(broker.port(), "r"), filters, clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters, clock());
     subscribed(&reader).await;
     let asked: usize = broker
         .packets()
         .iter()
         .map(|(_, packet)| match packet {
-            Packet::Subscribe(subscribe) => subscribe.filters.len(),
+            RawPacket::Subscribe(subscribe) => subscribe.filters.len(),
             _ => 0,
         })
         .sum();
@@ -131,20 +133,20 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
-        let mut bytes = Packet::Publish(Publish::new("t", "before").qos(1).id(1)).encode();
+        let mut bytes = RawPacket::Publish(RawPublish::new("t", "before").qos(1).id(1)).encode();
         bytes.extend(with_topic(b"a\0b", 1, 2));
         bytes.extend(with_topic(b"a/#", 0, 0));
         bytes.extend(with_topic(&[0xC3, 0x28], 2, 3));
         bytes.extend(with_topic(b"", 1, 4));
-        bytes.extend(Packet::Publish(Publish::new("t", "after").qos(1).id(5)).encode());
+        bytes.extend(RawPacket::Publish(RawPublish::new("t", "after").qos(1).id(5)).encode());
         connection.send(&bytes).await;
-        assert_eq!(connection.expect_ack(AckKind::PubAck).await.id, 1);
-        assert_eq!(connection.expect_ack(AckKind::PubAck).await.id, 2);
-        assert_eq!(connection.expect_ack(AckKind::PubRec).await.id, 3);
-        assert_eq!(connection.expect_ack(AckKind::PubAck).await.id, 4);
-        connection.ack(AckKind::PubRel, 3, 0).await;
-        assert_eq!(connection.expect_ack(AckKind::PubAck).await.id, 5);
-        assert_eq!(connection.expect_ack(AckKind::PubComp).await.id, 3);
+        assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 1);
+        assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 2);
+        assert_eq!(connection.expect_ack(RawAckKind::PubRec).await.id, 3);
+        assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 4);
+        connection.ack(RawAckKind::PubRel, 3, 0).await;
+        assert_eq!(connection.expect_ack(RawAckKind::PubAck).await.id, 5);
+        assert_eq!(connection.expect_ack(RawAckKind::PubComp).await.id, 3);
         connection.until_closed().await;
     })
     .await;
@@ -154,7 +156,7 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
     wait_until("all is acknowledged", DEADLINE, || {
         let acks = broker.packets();
         acks.iter()
-            .filter(|(_, packet)| matches!(packet, Packet::Ack(_)))
+            .filter(|(_, packet)| matches!(packet, RawPacket::Ack(_)))
             .count()
             == 6
     })
@@ -168,14 +170,16 @@ async fn an_invalid_topic_is_acknowledged_in_its_turn_counted_and_set_aside() {
 async fn aliases_are_resolved_and_what_belongs_to_the_connection_stays_there() {
     let broker = ScriptedBroker::behaving(
         Behaviour::new().after_subscribe([
-            Publish::new("long/topic", "1")
+            RawPublish::new("long/topic", "1")
                 .qos(0)
-                .with(Property::TopicAlias(3))
-                .with(Property::SubscriptionId(9))
-                .with(Property::user("b", "1"))
-                .with(Property::ContentType("text/plain".to_owned()))
-                .with(Property::user("a", "2")),
-            Publish::new("", "2").qos(0).with(Property::TopicAlias(3)),
+                .with(RawProperty::TopicAlias(3))
+                .with(RawProperty::SubscriptionId(9))
+                .with(RawProperty::user("b", "1"))
+                .with(RawProperty::ContentType("text/plain".to_owned()))
+                .with(RawProperty::user("a", "2")),
+            RawPublish::new("", "2")
+                .qos(0)
+                .with(RawProperty::TopicAlias(3)),
         ]),
     )
     .await;
@@ -208,7 +212,7 @@ async fn a_packet_larger_than_declared_ends_the_connection_and_is_not_read() {
             connection.until_closed().await;
         } else {
             connection
-                .publish(Publish::new("t", "x").qos(1).id(1))
+                .publish(RawPublish::new("t", "x").qos(1).id(1))
                 .await;
             connection.behave(&Behaviour::new()).await;
         }

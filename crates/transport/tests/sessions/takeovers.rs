@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 
 use bridge_core::{Answer, Backoff, QoS, ReasonCode, Sink, Source};
 use bridge_testkit::{
-    Behaviour, Mosquitto, Packet, Publish, RawClient, Reply, ScriptedBroker, ScriptedPermit,
-    wait_for, wait_until,
+    Behaviour, Mosquitto, PublishReply, RawClient, RawPacket, RawPublish, ScriptedBroker,
+    ScriptedPermit, wait_for, wait_until,
 };
-use bridge_transport::{Protocol, Reader, SessionConfig, Writer};
+use bridge_transport::{MqttReader, MqttWriter, Protocol, SessionConfig};
 use tokio::time::sleep;
 use tracing::Level;
 
@@ -35,7 +35,7 @@ fn version(mut settings: SessionConfig, protocol: Protocol) -> SessionConfig {
 }
 
 /// Publishes messages until `end`, and returns how many were answered.
-async fn publish_until(writer: &Writer, end: Instant) -> u32 {
+async fn publish_until(writer: &MqttWriter, end: Instant) -> u32 {
     let mut accepted = 0;
     while Instant::now() < end {
         let sent = writer
@@ -127,7 +127,7 @@ async fn i17_an_exclusive_session_blames_one_without_its_lease_and_waits_until_t
     let permit = Arc::new(ScriptedPermit::default());
     let mut until = Duration::from_secs(3600);
     permit.grant(1, until, Duration::ZERO);
-    let reader = Reader::start_with_permit(
+    let reader = MqttReader::start_with_permit(
         config(broker.port(), "r"),
         vec![subscription("$share/g/t", QoS::AtLeastOnce)],
         clock(),
@@ -200,9 +200,9 @@ async fn i17_a_burst_that_is_cut_off_again_and_again_is_suspected_too() {
     // Many messages are in flight, so no single message explains the close.
     let behaviour = Behaviour::new().reply(|received| {
         if received.nth % 20 == 19 {
-            Reply::Close
+            PublishReply::Close
         } else {
-            Reply::Silence
+            PublishReply::Silence
         }
     });
     let broker = ScriptedBroker::behaving(behaviour).await;
@@ -221,7 +221,7 @@ async fn i17_a_burst_that_is_cut_off_again_and_again_is_suspected_too() {
 #[tokio::test]
 async fn i06_a_message_that_costs_the_connection_is_no_collision_and_is_not_slowed_down() {
     let lines = Lines::listen();
-    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| Reply::Close)).await;
+    let broker = ScriptedBroker::behaving(Behaviour::new().reply(|_| PublishReply::Close)).await;
     let writer = writer(version(config(broker.port(), "w"), Protocol::V311));
     let began = Instant::now();
     for epoch in 0..10 {
@@ -255,7 +255,7 @@ async fn refuses_a_filter_by_closing(code: Option<u8>) {
     let broker = ScriptedBroker::start(move |mut connection| async move {
         connection.accept(&[]).await;
         while let Some(packet) = connection.read_packet().await {
-            let Packet::Subscribe(subscribe) = packet else {
+            let RawPacket::Subscribe(subscribe) = packet else {
                 continue;
             };
             if subscribe
@@ -274,7 +274,7 @@ async fn refuses_a_filter_by_closing(code: Option<u8>) {
     })
     .await;
     let filters = ["a", "denied", "b"].map(|filter| subscription(filter, QoS::AtLeastOnce));
-    let reader = Reader::start(config(broker.port(), "r"), filters.to_vec(), clock());
+    let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     wait_until("it is found out", DEADLINE, || !reader.refused().is_empty()).await;
     let [refused] = &reader.refused_subscriptions()[..] else {
         panic!("one is: {:?}", reader.refused_subscriptions());
@@ -382,14 +382,14 @@ async fn a_shared_subscription_gives_each_message_to_one_of_those_that_have_an_i
         .map(|client_id| {
             let mut settings = config(broker.port(), client_id);
             settings.receive_maximum = NonZeroU16::new(10).unwrap();
-            Reader::start(settings, filters.clone(), clock())
+            MqttReader::start(settings, filters.clone(), clock())
         })
         .into();
     for reader in &readers {
         subscribed(reader).await;
     }
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
-    let messages = (0..MESSAGES).map(|n| Publish::new("t/x", n.to_string()).qos(1));
+    let messages = (0..MESSAGES).map(|n| RawPublish::new("t/x", n.to_string()).qos(1));
     let published = tokio::spawn(async move {
         source.publish_all(messages, 50).await.expect_all_accepted();
     });
@@ -439,9 +439,9 @@ async fn i17_two_sessions_at_a_mosquitto_that_only_closes_suspect_each_other() {
 async fn i06_a_denied_message_of_qos_0_is_no_collision() {
     let behaviour = Behaviour::new().reply(|publish| {
         if publish.publish.topic == "bad" {
-            Reply::Close
+            PublishReply::Close
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     });
     let broker = ScriptedBroker::behaving(behaviour).await;

@@ -4,13 +4,13 @@ use std::num::NonZeroU16;
 use std::time::Duration;
 
 use bridge_core::{
-    Link, Message, PayloadFormat, Properties, QoS, ReasonCode, Sink, Source, SourceState,
+    LinkState, Message, PayloadFormat, Properties, QoS, ReasonCode, Sink, Source, SourceState,
 };
 use bridge_testkit::{
-    Ack, AckKind, Behaviour, ConnAck, Mosquitto, Packet, Property, Publish, RawClient, Reply,
-    ScriptedBroker, wait_until,
+    Behaviour, Mosquitto, PublishReply, RawAck, RawAckKind, RawClient, RawConnAck, RawPacket,
+    RawProperty, RawPublish, ScriptedBroker, wait_until,
 };
-use bridge_transport::{Protocol, Reader, SessionConfig};
+use bridge_transport::{MqttReader, Protocol, SessionConfig};
 use futures_util::future::join_all;
 
 use crate::common::{
@@ -76,9 +76,9 @@ async fn messages_of_every_qos_come_from_mosquitto() {
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
     for size in [0, 1, 124, 125, 16_378, 16_379, 100_000] {
         for qos in ALL {
-            let sent = Publish::new("t", vec![7; size])
+            let sent = RawPublish::new("t", vec![7; size])
                 .qos(qos as u8)
-                .with(Property::user("a", "b"));
+                .with(RawProperty::user("a", "b"));
             source.publish(sent).await.unwrap();
             let received = take(&reader).await;
             assert_eq!(received.payload, vec![7; size]);
@@ -110,7 +110,7 @@ async fn case_07_filters_that_are_configured_no_more_end_at_the_broker() {
     settings.filters_file = Some(folder.path().join("plant.filters"));
     let reading = |filters: &[&str]| {
         let filters = filters.iter().map(|f| subscription(f, QoS::AtLeastOnce));
-        Reader::start(settings.clone(), filters.collect::<Vec<_>>(), clock())
+        MqttReader::start(settings.clone(), filters.collect::<Vec<_>>(), clock())
     };
     let first = reading(&["kept", "dropped/#", "dropped"]);
     subscribed(&first).await;
@@ -121,7 +121,7 @@ async fn case_07_filters_that_are_configured_no_more_end_at_the_broker() {
     assert_eq!(second.stats().leftover_subscriptions, 2);
     let mut source = RawClient::connect(broker.port(), "source").await.unwrap();
     for topic in ["dropped/1", "dropped", "kept"] {
-        source.publish(Publish::new(topic, topic)).await.unwrap();
+        source.publish(RawPublish::new(topic, topic)).await.unwrap();
     }
     assert_eq!(take(&second).await.payload, "kept");
 }
@@ -174,12 +174,12 @@ async fn a_refused_filter_is_asked_for_again_and_the_others_run() {
     let scripted = ScriptedBroker::behaving(
         Behaviour::new()
             .suback(|filter| if filter == "open" { 1 } else { 0x80 })
-            .after_subscribe([Publish::new("open", "x").id(1)]),
+            .after_subscribe([RawPublish::new("open", "x").id(1)]),
     )
     .await;
     for port in [broker.port(), scripted.port()] {
         let filters = ["open", "closed"].map(|f| subscription(f, QoS::AtLeastOnce));
-        let reader = Reader::start(config_311(port, "r"), filters.to_vec(), clock());
+        let reader = MqttReader::start(config_311(port, "r"), filters.to_vec(), clock());
         if port == scripted.port() {
             assert_eq!(take(&reader).await.payload, "x");
             wait_until("the refusal is known", DEADLINE, || {
@@ -202,7 +202,7 @@ async fn the_window_is_the_configured_one_and_order_is_kept_in_it() {
     settings.max_in_flight = NonZeroU16::new(50).unwrap();
     let writer = writer(settings);
     up(&writer, 0).await;
-    let Link::Up { limits, .. } = writer.link() else {
+    let LinkState::Up { limits, .. } = writer.link() else {
         panic!("the link is up");
     };
     assert_eq!((limits.window, limits.maximum_packet_size), (50, None));
@@ -239,9 +239,9 @@ async fn a_takeover_is_a_close_without_a_word() {
 async fn what_was_unanswered_when_the_broker_closed_may_have_been_sent() {
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| {
         if received.publish.topic == "bad" {
-            Reply::Close
+            PublishReply::Close
         } else {
-            Reply::Accept
+            PublishReply::Accept
         }
     }))
     .await;
@@ -258,13 +258,13 @@ async fn what_was_unanswered_when_the_broker_closed_may_have_been_sent() {
 
 #[tokio::test]
 async fn a_refused_connection_says_why_and_is_tried_again() {
-    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|number| ConnAck {
+    let broker = ScriptedBroker::behaving(Behaviour::new().connacks(|number| RawConnAck {
         code: if number < 5 {
             1 + u8::try_from(number).unwrap()
         } else {
             0
         },
-        ..ConnAck::default()
+        ..RawConnAck::default()
     }))
     .await;
     let writer = writer(config_311(broker.port(), "w"));
@@ -278,25 +278,31 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
         connection.accept(&[]).await;
         let subscribe = connection.expect_subscribe().await;
         connection.suback(subscribe.id, &[2]).await;
-        connection.publish(Publish::new("t", "before").id(1)).await;
+        connection
+            .publish(RawPublish::new("t", "before").id(1))
+            .await;
         for (qos, id) in [(0, 0), (1, 2), (2, 3)] {
-            let large = Publish::new("large", vec![b'x'; 1 << 20]).qos(qos).id(id);
+            let large = RawPublish::new("large", vec![b'x'; 1 << 20])
+                .qos(qos)
+                .id(id);
             connection.publish(large).await;
         }
-        let invalid = Publish::new("a/#", "x").id(4);
+        let invalid = RawPublish::new("a/#", "x").id(4);
         connection.publish(invalid).await;
-        connection.publish(Publish::new("t", "after").id(5)).await;
+        connection
+            .publish(RawPublish::new("t", "after").id(5))
+            .await;
         for (kind, id) in [
-            (AckKind::PubAck, 1),
-            (AckKind::PubAck, 2),
-            (AckKind::PubRec, 3),
-            (AckKind::PubAck, 4),
-            (AckKind::PubAck, 5),
+            (RawAckKind::PubAck, 1),
+            (RawAckKind::PubAck, 2),
+            (RawAckKind::PubRec, 3),
+            (RawAckKind::PubAck, 4),
+            (RawAckKind::PubAck, 5),
         ] {
             assert_eq!(connection.expect_ack(kind).await.id, id);
         }
-        connection.ack(AckKind::PubRel, 3, 0).await;
-        assert_eq!(connection.expect_ack(AckKind::PubComp).await.id, 3);
+        connection.ack(RawAckKind::PubRel, 3, 0).await;
+        assert_eq!(connection.expect_ack(RawAckKind::PubComp).await.id, 3);
         connection.until_closed().await;
     })
     .await;
@@ -307,7 +313,7 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
     assert_eq!(take(&reader).await.payload, "after");
     wait_until("all is acknowledged", DEADLINE, || {
         let acks = broker.packets();
-        let acks = acks.iter().filter(|(_, p)| matches!(p, Packet::Ack(_)));
+        let acks = acks.iter().filter(|(_, p)| matches!(p, RawPacket::Ack(_)));
         acks.count() == 6
     })
     .await;
@@ -321,8 +327,8 @@ async fn what_is_too_large_is_acknowledged_counted_and_does_not_come_again() {
 async fn a_message_that_is_not_acknowledged_comes_again_after_a_reconnect() {
     let broker = ScriptedBroker::behaving(
         Behaviour::new()
-            .connacks(|number| ConnAck::with_session(number > 0))
-            .after_subscribe([Publish::new("t", "x").qos(2).id(7)]),
+            .connacks(|number| RawConnAck::with_session(number > 0))
+            .after_subscribe([RawPublish::new("t", "x").qos(2).id(7)]),
     )
     .await;
     let reader = reader(config_311(broker.port(), "r"), "t");
@@ -334,7 +340,8 @@ async fn a_message_that_is_not_acknowledged_comes_again_after_a_reconnect() {
     again.acknowledge.settled();
     wait_until("it is completed", DEADLINE, || {
         let packets = broker.packets();
-        let completed = |p: &Packet| matches!(p, Packet::Ack(ack) if ack.kind == AckKind::PubComp);
+        let completed =
+            |p: &RawPacket| matches!(p, RawPacket::Ack(ack) if ack.kind == RawAckKind::PubComp);
         packets.iter().any(|(_, packet)| completed(packet))
     })
     .await;
@@ -375,8 +382,8 @@ async fn a_peer_that_reads_nothing_more_is_left_at_the_deadline() {
 #[tokio::test]
 async fn a_broker_may_take_qos_2_as_qos_1() {
     let broker = ScriptedBroker::behaving(Behaviour::new().reply(|received| {
-        let ack = Ack::new(AckKind::PubAck, received.publish.id, 0);
-        Reply::Packet(Box::new(Packet::Ack(ack)))
+        let ack = RawAck::new(RawAckKind::PubAck, received.publish.id, 0);
+        PublishReply::Packet(Box::new(RawPacket::Ack(ack)))
     }))
     .await;
     let writer = writer(config_311(broker.port(), "w"));

@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use bridge_core::{
-    BindingKey, DeadLetterInfo, Destination, Message, MessageId, Move, Name, Pending, Placement,
-    ReadLimit, Reason, Seq, Store, StoredMessage, Timestamp, Topic, View,
+    BindingKey, DeadLetterInfo, Message, MessageId, Move, Name, Placement, PutTarget, ReadLimit,
+    Reason, Seq, Store, StoreFuture, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue::{Journal, JournalOptions};
 
@@ -59,16 +59,16 @@ impl Load {
         })
     }
 
-    pub(super) fn put(&self, journal: &Journal, number: u64) -> Pending<Seq> {
+    pub(super) fn put(&self, journal: &Journal, number: u64) -> StoreFuture<Seq> {
         let at = usize::try_from(number % DIFFERENT).unwrap_or_default();
-        let to = vec![Destination {
+        let to = vec![PutTarget {
             binding: self.key.clone(),
             placement: Placement::Queue,
         }];
         // `get` always finds a message, because the pool has `DIFFERENT` messages.
         let message = self.pool.get(at).map(Arc::clone);
         message.map_or_else(
-            || Box::pin(std::future::ready(Ok(Seq::new(0)))) as Pending<Seq>,
+            || Box::pin(std::future::ready(Ok(Seq::new(0)))) as StoreFuture<Seq>,
             |message| journal.put(message, to),
         )
     }
@@ -86,7 +86,7 @@ impl Load {
             if under_way.len() == window
                 && let Some(oldest) = under_way.pop_front()
             {
-                let oldest: Pending<Seq> = oldest;
+                let oldest: StoreFuture<Seq> = oldest;
                 oldest.await?;
             }
             under_way.push_back(self.put(journal, number));
@@ -145,7 +145,11 @@ impl Load {
     }
 
     /// Makes an entry a dead letter.
-    pub(super) fn give_up(&self, journal: &Journal, seq: Seq) -> Pending<bridge_core::Moved> {
+    pub(super) fn give_up(
+        &self,
+        journal: &Journal,
+        seq: Seq,
+    ) -> StoreFuture<bridge_core::MoveResult> {
         journal.apply(Move::DeadLetter {
             binding: self.key.clone(),
             seq,

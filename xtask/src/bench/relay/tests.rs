@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use bridge_testkit::{Mosquitto, Publish};
+use bridge_testkit::{Mosquitto, RawPublish};
 
 use super::super::generator::Generator;
 use super::super::load::Load;
@@ -10,7 +10,7 @@ use super::*;
 
 /// A PUBLISH as the relay gets it: the first byte, and the bytes after the length.
 fn publish(id: u16) -> (u8, Vec<u8>) {
-    let packet = Publish::new("a/b", "payload").id(id);
+    let packet = RawPublish::new("a/b", "payload").id(id);
     let mut bytes = Vec::new();
     packet.put(&mut bytes);
     (bytes[0], bytes.split_off(2))

@@ -13,7 +13,7 @@ use bridge_dlq_admin::types::{
     DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, JobView, RedriveRequest,
     RedriveResponse,
 };
-use bridge_runtime::{EntryId, MOST_AT_ONCE};
+use bridge_runtime::{EntryId, MAX_PER_CALL};
 use clap::Args;
 use serde_json::json;
 
@@ -135,9 +135,9 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
         if args.wait.is_none() && common.needs_job(total) {
             return common.start_job(client, api::redrive_job(request)).await;
         }
-        if args.wait.is_some() && common.limit.is_none() && may_exceed(total, MOST_AT_ONCE as u64) {
+        if args.wait.is_some() && common.limit.is_none() && may_exceed(total, MAX_PER_CALL as u64) {
             bail!(
-                "--wait works for at most {MOST_AT_ONCE} dead letters, and {letters} match: use \
+                "--wait works for at most {MAX_PER_CALL} dead letters, and {letters} match: use \
                  --limit, or leave out --wait"
             );
         }

@@ -11,7 +11,7 @@ use anyhow::Context as _;
 use anyhow::bail;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{ImportResponse, ImportResult};
-use bridge_runtime::MOST_AT_ONCE;
+use bridge_runtime::MAX_PER_CALL;
 use bytes::Bytes;
 use clap::Args;
 use serde_json::json;
@@ -101,7 +101,7 @@ async fn import_all(
             continue;
         }
         let full = batch.text.len() + line.len() > BATCH_BYTES;
-        if full || batch.numbers.len() >= MOST_AT_ONCE {
+        if full || batch.numbers.len() >= MAX_PER_CALL {
             batch.send(client, json, summary).await?;
         }
         batch.text.extend_from_slice(line.trim_ascii_end());

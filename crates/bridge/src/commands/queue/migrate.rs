@@ -121,7 +121,7 @@ fn refuse_root(folder: &Path) -> Result<(), OpenError> {
     let own = rustix::process::geteuid();
     match folder.metadata() {
         Ok(metadata) if own.is_root() && metadata.uid() != own.as_raw() => {
-            Err(OpenError::OfAnother {
+            Err(OpenError::WrongOwner {
                 place: folder.to_owned(),
                 owner: metadata.uid(),
                 own: own.as_raw(),

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 use bridge_core::View;
-use bridge_queue::Snapshot;
+use bridge_queue::JournalSnapshot;
 use rustix::process::{Pid, Signal, kill_process};
 
 use super::*;
@@ -60,12 +60,12 @@ async fn dead_letters_are_redriven_and_deleted_while_no_bridge_runs() {
         ],
     );
     insta::assert_snapshot!("offline_changing", answers);
-    let mut snapshot = Snapshot::of(&folder.path().join("data")).unwrap();
+    let mut snapshot = JournalSnapshot::of(&folder.path().join("data")).unwrap();
     let key: BindingKey = "telemetry/cloud".parse().unwrap();
     let queue = snapshot.entries(&key, View::Queue);
     let last = snapshot.read(&key, *queue.last().unwrap()).unwrap();
     let stored = last.message.unwrap();
-    let cause = Some(Cause {
+    let cause = Some(RedriveOrigin {
         id: id(20),
         redrives: 2,
     });
@@ -111,7 +111,7 @@ async fn many(count: u64) -> tempfile::TempDir {
     let puts: Vec<_> = (0..count)
         .map(|number| {
             let message = stored(number, "sensors/1", number.to_string().as_bytes());
-            let to = ["telemetry/cloud", "telemetry/levels"].map(|key| Destination {
+            let to = ["telemetry/cloud", "telemetry/levels"].map(|key| PutTarget {
                 binding: key.parse().unwrap(),
                 placement: Placement::DeadLetter(info()),
             });
@@ -139,7 +139,7 @@ fn redriving(folder: &Path) -> Child {
 
 /// The messages of `telemetry/cloud`: the original id of each one, and whether it was redriven.
 fn places(folder: &Path) -> Vec<(MessageId, bool)> {
-    let mut snapshot = Snapshot::of(&folder.join("data")).unwrap();
+    let mut snapshot = JournalSnapshot::of(&folder.join("data")).unwrap();
     let key: BindingKey = "telemetry/cloud".parse().unwrap();
     let mut places = Vec::new();
     for (view, redriven) in [(View::Queue, true), (View::DeadLetters, false)] {

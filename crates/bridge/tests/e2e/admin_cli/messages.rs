@@ -1,6 +1,6 @@
 //! Commands for single waiting messages, and `mqtt-bridge tap`.
 
-use bridge_testkit::{Publish, wait_for};
+use bridge_testkit::{RawPublish, wait_for};
 
 use super::site::{GRANTING, Site, run};
 use crate::setup::{PATIENCE, publish};
@@ -18,7 +18,7 @@ async fn entry(site: &Site, topic: &str) -> String {
 async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     let mut site = Site::plain().await;
     site.destination.stop().await;
-    let messages = ["good/1", "good/2"].map(|topic| Publish::new(topic, "21.5"));
+    let messages = ["good/1", "good/2"].map(|topic| RawPublish::new(topic, "21.5"));
     publish(site.source.port(), messages).await;
     let one = entry(&site, "good/1").await;
     let found = site.ask("find --contains GOOD").await;
@@ -120,7 +120,7 @@ async fn messages_are_seen_while_they_pass() {
         for n in 0.. {
             publish(
                 site.source.port(),
-                [Publish::new("good/1", format!("value {n}"))],
+                [RawPublish::new("good/1", format!("value {n}"))],
             )
             .await;
         }

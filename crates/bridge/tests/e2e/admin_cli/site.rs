@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Installation, Mosquitto, PortLease, Publish, open_terminal,
+    BridgeProcess, Installation, Mosquitto, PortLease, RawPublish, TestConfig, open_terminal,
     wait_for,
 };
 use serde_json::Value;
@@ -58,13 +58,13 @@ impl Site {
 
     pub(super) async fn start_with(
         section: impl FnOnce(u16) -> String,
-        more: impl FnOnce(BridgeConfig) -> BridgeConfig,
+        more: impl FnOnce(TestConfig) -> TestConfig,
     ) -> Self {
         let source = Mosquitto::start().await;
         let destination = Mosquitto::builder().acl(DENYING).start().await;
         let admin = PortLease::take();
         // If a refused message comes from the queue, it is deferred only for a short time.
-        let config = BridgeConfig::between(source.url(), destination.url())
+        let config = TestConfig::between(source.url(), destination.url())
             .binding("deferred: { window: 1s, retry_interval: 1s }");
         let installation = Installation::new(&more(config.top(section(admin.port()))));
         std::fs::write(
@@ -105,7 +105,7 @@ impl Site {
     /// Publishes one message to each topic, waits until all are dead letters, and returns their
     /// ids.
     pub(super) async fn refused(&self, topics: &[&str]) -> Vec<String> {
-        let messages = topics.iter().map(|topic| Publish::new(*topic, "21.5"));
+        let messages = topics.iter().map(|topic| RawPublish::new(*topic, "21.5"));
         publish(self.source.port(), messages).await;
         wait_for("all are dead letters", PATIENCE, async || {
             let listed = self.ask("dead-letters list --json --all").await;

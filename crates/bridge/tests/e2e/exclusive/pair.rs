@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeConfig, BridgeProcess, Collector, Feeder, Installation, Ledger, Load, Mosquitto,
-    PortLease, http, wait_for, wait_until,
+    BindingLedger, BridgeProcess, FeedLoad, Feeder, Installation, MessageCollector, Mosquitto,
+    PortLease, TestConfig, http, wait_for, wait_until,
 };
 use serde_json::Value;
 
@@ -41,7 +41,7 @@ pub(crate) struct Pair {
     kind: Destination,
     pub(crate) source: Mosquitto,
     _destination: Mosquitto,
-    pub(crate) collector: Collector,
+    pub(crate) collector: MessageCollector,
     pub(crate) instances: BTreeMap<Who, Instance>,
 }
 
@@ -57,7 +57,7 @@ impl Pair {
             broker.max_queued_messages(1_000_000).terse().start()
         };
         let (source, destination) = (broker().await, broker().await);
-        let collector = Collector::start(destination.port(), "#").await;
+        let collector = MessageCollector::start(destination.port(), "#").await;
         let record = Record::default();
         let mut instances = BTreeMap::new();
         for who in Who::BOTH {
@@ -68,7 +68,7 @@ impl Pair {
                 Destination::Exclusive => "session_mode: exclusive",
                 Destination::OfEach => "client_id_suffix: nonce",
             };
-            let config = BridgeConfig::between(to_source.url(), to_destination.url())
+            let config = TestConfig::between(to_source.url(), to_destination.url())
                 .top(store.config(ttl))
                 .top(format!(
                     "admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}",
@@ -163,7 +163,7 @@ impl Pair {
     /// Starts to publish `messages` messages at the source. Waits until more than `begun` of them
     /// are delivered.
     pub(crate) async fn under_load(&self, messages: u64, begun: u64) -> Feeder {
-        let load = Load { messages, size: 64 };
+        let load = FeedLoad { messages, size: 64 };
         let feeder = Feeder::start(self.source.port(), "t", load);
         wait_until("it is under load", PATIENCE, || {
             self.collector.distinct() > begun
@@ -175,7 +175,7 @@ impl Pair {
     /// Waits until the replica has delivered a message since its start.
     pub(crate) async fn until_delivering(&self, who: Who) {
         wait_for(&format!("{who:?} delivers"), PATIENCE, async || {
-            let ledger = Ledger::of(&self.bridge(who).metrics().await, "all", "out");
+            let ledger = BindingLedger::of(&self.bridge(who).metrics().await, "all", "out");
             (ledger.delivered > 0).then_some(())
         })
         .await;
@@ -217,7 +217,14 @@ impl Pair {
         self.until_active(who).await;
         let what = "it has delivered everything";
         let all = ("all", "out");
-        Ledger::until(self.bridge(who), all, what, PATIENCE, Ledger::is_drained).await;
+        BindingLedger::until(
+            self.bridge(who),
+            all,
+            what,
+            PATIENCE,
+            BindingLedger::is_drained,
+        )
+        .await;
     }
 
     /// Makes each replica active once, so that it delivers its waiting messages. With an exclusive

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto, Publish};
+use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
 use super::sent::Sent;
 use crate::restart::until_acknowledged;
@@ -16,7 +16,7 @@ async fn i21_what_was_redriven_while_no_bridge_ran_is_sent_once_when_one_runs_an
     let source = Mosquitto::start().await;
     let destination = Mosquitto::builder().acl("topic read #\n").start().await;
     // A part of a burst may go through the queue, and is deferred first.
-    let config = BridgeConfig::between(source.url(), destination.url())
+    let config = TestConfig::between(source.url(), destination.url())
         .binding("deferred: { window: 1s, retry_interval: 1s }");
     let installation = Installation::new(&config);
     let mut bridge = installation.bridge(BRIDGE).start().await;
@@ -28,7 +28,7 @@ async fn i21_what_was_redriven_while_no_bridge_ran_is_sent_once_when_one_runs_an
     let all = kept.union(&mended);
     publish(
         source.port(),
-        all.map(|topic| Publish::new(topic.as_str(), "x")),
+        all.map(|topic| RawPublish::new(topic.as_str(), "x")),
     )
     .await;
     until(&bridge, "all are dead letters", |ledger| {
@@ -68,7 +68,7 @@ async fn i21_what_was_redriven_while_no_bridge_ran_is_sent_once_when_one_runs_an
     bridge.relaunch();
     bridge.ready().await;
     until_live(&bridge, "all/out", 3).await;
-    publish(source.port(), [Publish::new("after", "x")]).await;
+    publish(source.port(), [RawPublish::new("after", "x")]).await;
     until(&bridge, "what comes now is delivered", |ledger| {
         ledger.delivered == 1
     })

@@ -1,6 +1,6 @@
 //! A redrive while the broker still refuses.
 
-use bridge_testkit::{BridgeConfig, Installation, Mosquitto, PortLease, Publish};
+use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig};
 use serde_json::{Value, json};
 
 use crate::admin::{Admin, put_token};
@@ -13,14 +13,14 @@ async fn case_37_a_redrive_that_the_broker_refuses_again_says_so_and_names_the_n
     let narrow = Mosquitto::builder().message_size_limit(100).start().await;
     let port = PortLease::take();
     let listen = format!("127.0.0.1:{}", port.port());
-    let config = BridgeConfig::between(source.url(), narrow.url()).top(format!(
+    let config = TestConfig::between(source.url(), narrow.url()).top(format!(
         "admin: {{ listen: \"{listen}\", token_file: token }}"
     ));
     let installation = Installation::new(&config);
     put_token(&installation);
     let bridge = installation.bridge(BRIDGE).start().await;
     let admin = Admin(port.port());
-    publish(source.port(), [Publish::new("t", vec![b'x'; 200])]).await;
+    publish(source.port(), [RawPublish::new("t", vec![b'x'; 200])]).await;
     until(&bridge, "it is a dead letter", |l| l.dead_letters == 1).await;
     let page = admin.get("/dead-letters").await;
     let mut before = page["items"][0].clone();

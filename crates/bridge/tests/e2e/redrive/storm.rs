@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use bridge_testkit::{Chance, Cut, Mosquitto, Proxy, wait_for};
+use bridge_testkit::{CutMode, Mosquitto, Proxy, SeededRng, wait_for};
 use serde_json::{Value, json};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
@@ -100,7 +100,7 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
             }
         });
     }
-    let mut chance = Chance::new(20);
+    let mut chance = SeededRng::new(20);
     wait_for("an answer", PATIENCE, async || {
         (!answers.lock().unwrap().is_empty()).then_some(())
     })
@@ -164,14 +164,14 @@ async fn until_answered(admin: Admin, path: &str, body: &str) -> (u16, Value) {
 }
 
 /// Cuts the connections at random moments until `enough` returns true.
-async fn cut_at_random(lines: &[&Proxy], chance: &mut Chance, mut enough: impl FnMut() -> bool) {
+async fn cut_at_random(lines: &[&Proxy], chance: &mut SeededRng, mut enough: impl FnMut() -> bool) {
     let end = Instant::now() + 4 * PATIENCE;
     let mut next = Instant::now() + Duration::from_millis(chance.below(400));
     let mut made = 0;
     while !enough() {
         assert!(Instant::now() < end, "waited in vain");
         if made < CUTS && Instant::now() >= next {
-            let how = [Cut::Reset, Cut::Finish][usize::from(chance.below(2) == 1)];
+            let how = [CutMode::Reset, CutMode::Finish][usize::from(chance.below(2) == 1)];
             let line = usize::try_from(chance.below(lines.len() as u64)).unwrap();
             lines[line].cut(how);
             made += 1;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use bridge_testkit::{ClientOptions, Publish, RawClient, wait_for};
+use bridge_testkit::{ClientOptions, RawClient, RawPublish, wait_for};
 use tokio::task::JoinHandle;
 use tokio::time::{interval, sleep};
 
@@ -31,7 +31,7 @@ struct Arrivals {
 }
 
 impl Arrivals {
-    fn record(&mut self, message: &Publish, began: Instant) {
+    fn record(&mut self, message: &RawPublish, began: Instant) {
         let text = str::from_utf8(&message.payload).unwrap();
         let mut numbers = text
             .split(' ')
@@ -98,7 +98,7 @@ fn feed(
             let messages = (sent..sent + batch).map(|n| {
                 let (route, number) = (n % ROUTES as u64, n / ROUTES as u64);
                 let at = began.elapsed().as_nanos();
-                Publish::new(
+                RawPublish::new(
                     format!("r{route}/t"),
                     format!("{route} {number} {phase} {at}"),
                 )

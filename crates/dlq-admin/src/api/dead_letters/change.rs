@@ -7,7 +7,7 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use bridge_core::Timestamp;
 use bridge_runtime::{
-    DeadLetterFilter, EntryId, EntryResult, JobKind, MOST_AT_ONCE, Outcome, RedriveOptions,
+    DeadLetterFilter, EntryId, EntryOutcome, EntryResult, JobKind, MAX_PER_CALL, RedriveOptions,
     Selection,
 };
 
@@ -188,8 +188,8 @@ impl DeleteRequest {
                 Err(invalid("limit", "`limit` needs `filter`"))
             }
             (Some(ids), None) if ids.is_empty() => Err(invalid("ids", "the list is empty")),
-            (Some(ids), None) if ids.len() > MOST_AT_ONCE => {
-                Err(invalid("ids", &format!("at most {MOST_AT_ONCE} at a time")))
+            (Some(ids), None) if ids.len() > MAX_PER_CALL => {
+                Err(invalid("ids", &format!("at most {MAX_PER_CALL} at a time")))
             }
             (Some(ids), None) => {
                 let parsed = ids.iter().enumerate().map(|(place, text)| {
@@ -209,14 +209,14 @@ impl DeleteRequest {
                     )
                     .field("confirm"));
                 }
-                let limit = self.limit.unwrap_or(MOST_AT_ONCE as u64);
-                if !(1..=MOST_AT_ONCE as u64).contains(&limit) {
+                let limit = self.limit.unwrap_or(MAX_PER_CALL as u64);
+                if !(1..=MAX_PER_CALL as u64).contains(&limit) {
                     return Err(invalid(
                         "limit",
-                        &format!("it must be a whole number from 1 to {MOST_AT_ONCE}"),
+                        &format!("it must be a whole number from 1 to {MAX_PER_CALL}"),
                     ));
                 }
-                let limit = usize::try_from(limit).unwrap_or(MOST_AT_ONCE);
+                let limit = usize::try_from(limit).unwrap_or(MAX_PER_CALL);
                 Ok(Selection::Matching { filter, limit })
             }
         }
@@ -238,7 +238,7 @@ fn act(who: &Principal, what: &'static str, selection: &Selection) -> AuditRecor
 fn audit_outcome(result: &EntryResult) -> (&EntryId, String) {
     let word = result.outcome.as_str();
     let words = match &result.outcome {
-        Outcome::Moved {
+        EntryOutcome::Moved {
             verdict: Some(verdict),
             ..
         } => format!("{word}, {}", verdict.as_str()),
@@ -250,7 +250,7 @@ fn audit_outcome(result: &EntryResult) -> (&EntryId, String) {
 /// Whether the message moved, and did not become a dead letter again as far as is known.
 const fn is_success(result: &EntryResult) -> bool {
     match &result.outcome {
-        Outcome::Moved { verdict, .. } => !is_failure(verdict.as_ref()),
+        EntryOutcome::Moved { verdict, .. } => !is_failure(verdict.as_ref()),
         outcome => outcome.is_success(),
     }
 }
@@ -258,7 +258,7 @@ const fn is_success(result: &EntryResult) -> bool {
 impl From<EntryResult> for RedriveResult {
     fn from(result: EntryResult) -> Self {
         let verdict = match &result.outcome {
-            Outcome::Moved { verdict, .. } => verdict.as_ref(),
+            EntryOutcome::Moved { verdict, .. } => verdict.as_ref(),
             _ => None,
         };
         let (reason, dead_letter) = why(verdict);
@@ -270,7 +270,7 @@ impl From<EntryResult> for RedriveResult {
             outcome: result.outcome.as_str().to_owned(),
             message_id: message_id(&result.outcome),
             whereabouts: match result.outcome {
-                Outcome::Moved { waits, .. } => waits,
+                EntryOutcome::Moved { waits, .. } => waits,
                 _ => None,
             },
         }
@@ -288,9 +288,9 @@ impl From<EntryResult> for DeleteResult {
 }
 
 /// The new id of the message after the redrive.
-fn message_id(outcome: &Outcome) -> Option<String> {
+fn message_id(outcome: &EntryOutcome) -> Option<String> {
     match outcome {
-        Outcome::Moved { message_id, .. } | Outcome::AlreadyRedriven { message_id } => {
+        EntryOutcome::Moved { message_id, .. } | EntryOutcome::AlreadyRedriven { message_id } => {
             Some(message_id.to_string())
         }
         _ => None,

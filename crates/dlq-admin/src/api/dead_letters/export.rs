@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use bridge_runtime::{ControlError, Export};
+use bridge_runtime::{ControlError, DeadLetterExport};
 use bytes::Bytes;
 use futures_util::stream;
 use serde::Serialize;
@@ -28,7 +28,7 @@ struct ExportStream {
     /// `None` after the end is in the audit log.
     act: Option<AuditGuard>,
     /// `None` before the export has begun.
-    export: Option<Export>,
+    export: Option<DeadLetterExport>,
     written: u64,
     unreadable: u64,
 }

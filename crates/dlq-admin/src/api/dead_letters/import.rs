@@ -5,9 +5,9 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use bridge_core::{
-    BindingKey, Cause, DeadLetterInfo, Message, MessageId, Reason, StoredMessage, Timestamp,
+    BindingKey, DeadLetterInfo, Message, MessageId, Reason, RedriveOrigin, StoredMessage, Timestamp,
 };
-use bridge_runtime::{Import, MOST_AT_ONCE, Outcome};
+use bridge_runtime::{DeadLetterImport, EntryOutcome, MAX_PER_CALL};
 use serde::Deserialize;
 
 use crate::api::delivery::{base64, qos, topic};
@@ -85,8 +85,8 @@ pub(crate) async fn import(
         if line.trim_ascii().is_empty() {
             continue;
         }
-        if all.len() >= MOST_AT_ONCE {
-            let detail = format!("at most {MOST_AT_ONCE} at a time");
+        if all.len() >= MAX_PER_CALL {
+            let detail = format!("at most {MAX_PER_CALL} at a time");
             return Err(Problem::new(ProblemKind::Invalid, detail).at(number, 1));
         }
         let import = match request::parse::<ImportLine>(line) {
@@ -97,9 +97,9 @@ pub(crate) async fn import(
         let import = import.transpose();
         all.push((number, import.map_err(|problem| problem.at(number, 1))?));
     }
-    let (lines, imports): (Vec<usize>, Vec<Option<Import>>) = all.into_iter().unzip();
+    let (lines, imports): (Vec<usize>, Vec<Option<DeadLetterImport>>) = all.into_iter().unzip();
     let readable: Vec<bool> = imports.iter().map(Option::is_some).collect();
-    let imports: Vec<Import> = imports.into_iter().flatten().collect();
+    let imports: Vec<DeadLetterImport> = imports.into_iter().flatten().collect();
     let messages: Vec<MessageId> = imports.iter().map(|import| import.stored.id).collect();
     let mut act = AuditRecord::of(&who, "import", &messages).begin();
     let done = app.spawn_change(async move {
@@ -117,7 +117,7 @@ pub(crate) async fn import(
             let outcome = readable.then(|| outcomes.next()).flatten();
             ImportResult {
                 line,
-                outcome: outcome.map_or(UNREADABLE, Outcome::as_str).to_owned(),
+                outcome: outcome.map_or(UNREADABLE, EntryOutcome::as_str).to_owned(),
                 id: outcome.and_then(imported_id),
             }
         });
@@ -137,9 +137,9 @@ pub(crate) async fn import(
 }
 
 /// The id of the dead letter at this bridge, if there is one.
-fn imported_id(outcome: &Outcome) -> Option<String> {
+fn imported_id(outcome: &EntryOutcome) -> Option<String> {
     match outcome {
-        Outcome::Imported(id) | Outcome::AlreadyImported(id) => Some(id.to_string()),
+        EntryOutcome::Imported(id) | EntryOutcome::AlreadyImported(id) => Some(id.to_string()),
         _ => None,
     }
 }
@@ -150,7 +150,7 @@ fn is_unreadable(line: &[u8]) -> bool {
 }
 
 impl ImportLine {
-    fn validate(self, now: Timestamp) -> Result<Import, Problem> {
+    fn validate(self, now: Timestamp) -> Result<DeadLetterImport, Problem> {
         let mut message = Message::new(
             topic("topic", &self.topic)?,
             base64("payload", &self.payload)?,
@@ -161,7 +161,7 @@ impl ImportLine {
         let cause = self.cause.map(|cause| {
             let id = read("cause.message_id", &cause.message_id, id)?;
             let redrives = cause.redrives;
-            Ok::<_, Problem>(Cause { id, redrives })
+            Ok::<_, Problem>(RedriveOrigin { id, redrives })
         });
         let moment = |text: &str| instant(text, now);
         let reason_string = self.reason_string;
@@ -172,7 +172,7 @@ impl ImportLine {
             let detail = "a text in MQTT has at most 65,535 bytes";
             return Err(Problem::new(ProblemKind::Invalid, detail).field("reason_string"));
         }
-        Ok(Import {
+        Ok(DeadLetterImport {
             binding: BindingKey::new(
                 read("route", &self.route, name)?,
                 read("binding", &self.binding, name)?,

@@ -2,16 +2,16 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_core::{Cause, Properties};
-use bridge_runtime::{DeadLetter, DeadLetterSummary, Page, Total};
+use bridge_core::{Properties, RedriveOrigin};
+use bridge_runtime::{DeadLetter, DeadLetterSummary, ListPage, MatchCount};
 
 use crate::app::AppState;
 use crate::types::{
     CauseView, DeadLetterDetail, DeadLetterPage, DeadLetterTotal, DeadLetterView, PropertiesView,
 };
 
-impl From<Total> for DeadLetterTotal {
-    fn from(total: Total) -> Self {
+impl From<MatchCount> for DeadLetterTotal {
+    fn from(total: MatchCount) -> Self {
         Self {
             total: total.count(),
             total_is_exact: total.is_exact(),
@@ -47,8 +47,8 @@ impl DeadLetterView {
     }
 }
 
-impl From<Cause> for CauseView {
-    fn from(cause: Cause) -> Self {
+impl From<RedriveOrigin> for CauseView {
+    fn from(cause: RedriveOrigin) -> Self {
         Self {
             message_id: cause.id.to_string(),
             redrives: cause.redrives,
@@ -86,7 +86,7 @@ impl PropertiesView {
 }
 
 impl DeadLetterPage {
-    pub(crate) fn of(page: Page, app: &AppState) -> Self {
+    pub(crate) fn of(page: ListPage, app: &AppState) -> Self {
         let entries = page.entries.into_iter();
         Self {
             items: entries

@@ -83,7 +83,7 @@ pub(super) fn hints(
         let topic = which.topics.filter.as_ref();
         let topic = topic.and_then(|filter| Topic::parse(filter.as_str()).ok());
         if let Some(topic) = topic
-            && !routes.iter().any(|route| route.takes(&topic))
+            && !routes.iter().any(|route| route.matches(&topic))
         {
             hints.push(format!("no route takes {topic} as a source topic"));
         }

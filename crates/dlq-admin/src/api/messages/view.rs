@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_core::StoredMessage;
 use bridge_runtime::{
-    EntryId, FoundMessage, FoundPage, MessageOutcome, RedriveVerdict, Whereabouts,
+    EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome, RedriveVerdict,
 };
 
 use super::hints::gaps;
@@ -27,7 +27,7 @@ impl From<FoundMessage> for MessageView {
     fn from(found: FoundMessage) -> Self {
         let place = &found.place;
         let left = match place {
-            Whereabouts::Left {
+            MessageLocation::Left {
                 ended,
                 took,
                 digest,
@@ -58,16 +58,16 @@ impl From<FoundMessage> for MessageView {
     }
 }
 
-fn reason(place: &Whereabouts) -> Option<String> {
+fn reason(place: &MessageLocation) -> Option<String> {
     Some(match place {
-        Whereabouts::Deferred { info, .. } => info.reason.to_string(),
-        Whereabouts::DeadLetter { info, .. } => info.reason.to_string(),
-        Whereabouts::Left { outcome, .. } => match outcome {
+        MessageLocation::Deferred { info, .. } => info.reason.to_string(),
+        MessageLocation::DeadLetter { info, .. } => info.reason.to_string(),
+        MessageLocation::Left { outcome, .. } => match outcome {
             MessageOutcome::Delivered | MessageOutcome::Sent => return None,
             MessageOutcome::DeadLetter(reason) => reason.to_string(),
             MessageOutcome::Dropped(policy) => policy.as_str().to_owned(),
         },
-        Whereabouts::InProgress { .. } | Whereabouts::Queued { .. } => return None,
+        MessageLocation::InProgress { .. } | MessageLocation::Queued { .. } => return None,
     })
 }
 

@@ -8,8 +8,10 @@ use bridge_core::Name;
 use super::super::{LeaseRequest, LeaseResponse, LeaseState, TimedRequest};
 use super::{ms, unreachable};
 use crate::observation::ObservedValue;
-use crate::store::{AcquireError, Claim, Holder, StoreFailure, TenureError, Token};
-use crate::{LeaseSettings, LeaseStats, Owner, Role};
+use crate::store::{
+    AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStoreError, RenewError,
+};
+use crate::{LeaseOwner, LeaseSettings, LeaseStats, Role};
 
 /// The length of a step in ms.
 pub(super) const TICK: u64 = 5;
@@ -28,8 +30,8 @@ pub(super) struct StoreFaults {
 /// The record in the store.
 #[derive(Debug, Clone)]
 struct ModelRecord {
-    owner: Owner,
-    token: Token,
+    owner: LeaseOwner,
+    token: FencingToken,
     renewals: u64,
     expires: Duration,
 }
@@ -56,8 +58,8 @@ struct InFlightResponse {
 #[derive(Debug)]
 struct ModelReplica {
     lease_state: LeaseState,
-    claim: Claim,
-    seen: ObservedValue<(Token, u64)>,
+    claim: LeaseClaim,
+    seen: ObservedValue<(FencingToken, u64)>,
     /// The clock of this replica: its start value, and how many ms it counts in a million ms.
     offset: Duration,
     pace: u64,
@@ -83,7 +85,7 @@ pub(super) struct LeaseWorld {
     replies: Vec<InFlightResponse>,
     instances: Vec<ModelReplica>,
     /// The latest token that was used to write, and the replicas that have ever written.
-    wrote: Token,
+    wrote: FencingToken,
     writers: BTreeSet<usize>,
 }
 
@@ -115,9 +117,9 @@ impl LeaseWorld {
             let pace = 999_000 + world.below(2_000);
             world.instances.push(ModelReplica {
                 lease_state: LeaseState::new(settings, offset),
-                claim: Claim {
+                claim: LeaseClaim {
                     name: name.clone(),
-                    owner: Owner::new("copied").unwrap(),
+                    owner: LeaseOwner::new("copied").unwrap(),
                     ttl: settings.lease_ttl(),
                 },
                 seen: ObservedValue::new(),
@@ -242,7 +244,7 @@ impl LeaseWorld {
         }
     }
 
-    fn acquire(&mut self, from: usize) -> Result<Token, AcquireError> {
+    fn acquire(&mut self, from: usize) -> Result<FencingToken, AcquireError> {
         let now = ms(self.now);
         let instance = &mut self.instances[from];
         let claim = &instance.claim;
@@ -259,7 +261,7 @@ impl LeaseWorld {
                     .saturating_sub(instance.seen.unchanged_for(version, local))
             };
             if !remaining.is_zero() {
-                return Err(AcquireError::Held(Holder {
+                return Err(AcquireError::Held(CurrentHolder {
                     owner: record.owner.clone(),
                     token: record.token,
                     remaining,
@@ -276,7 +278,7 @@ impl LeaseWorld {
         Ok(token)
     }
 
-    fn renew(&mut self, from: usize, token: Token) -> Result<(), TenureError> {
+    fn renew(&mut self, from: usize, token: FencingToken) -> Result<(), RenewError> {
         let claim = &self.instances[from].claim;
         match &mut self.record {
             Some(record) if record.owner == claim.owner && record.token == token => {
@@ -284,8 +286,8 @@ impl LeaseWorld {
                 record.expires = ms(self.now) + claim.ttl;
                 Ok(())
             }
-            Some(_) => Err(TenureError::Lost),
-            None => Err(StoreFailure::Unreachable {
+            Some(_) => Err(RenewError::Lost),
+            None => Err(LeaseStoreError::Unreachable {
                 store: "a store".to_owned(),
                 why: "it is empty".to_owned(),
             }

@@ -1,6 +1,6 @@
 //! Answers to published messages, with every reason code that a broker may send.
 
-use codec::AckKind::{PubAck, PubComp, PubRec, PubRel};
+use codec::RawAckKind::{PubAck, PubComp, PubRec, PubRel};
 
 use super::*;
 
@@ -118,15 +118,15 @@ fn i02_any_number_of_refusals_leaves_the_window_as_wide_as_it_was() {
 fn no_packet_id_is_used_twice_at_the_same_time() {
     let mut talk = ClientHarness::before(Protocol::V5);
     talk.client = Client::new(Protocol::V5, u16::MAX, 4);
-    talk.connect(&Connect::new("c"), &codec::ConnAck::default());
+    talk.connect(&Connect::new("c"), &codec::RawConnAck::default());
     talk.subscribe(&[], 0).unwrap();
     talk.client.unsubscribe(&["t"], 0, talk.now).unwrap();
     let mut ids: HashSet<_> = talk
         .said()
         .into_iter()
         .map(|packet| match packet {
-            codec::Packet::Subscribe(subscribe) => subscribe.id,
-            codec::Packet::Unsubscribe(unsubscribe) => unsubscribe.id,
+            codec::RawPacket::Subscribe(subscribe) => subscribe.id,
+            codec::RawPacket::Unsubscribe(unsubscribe) => unsubscribe.id,
             other => panic!("{other:?}"),
         })
         .collect();

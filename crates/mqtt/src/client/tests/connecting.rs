@@ -2,10 +2,10 @@
 
 use super::*;
 
-fn connack(properties: Vec<Property>) -> codec::ConnAck {
-    codec::ConnAck {
+fn connack(properties: Vec<RawProperty>) -> codec::RawConnAck {
+    codec::RawConnAck {
         properties,
-        ..codec::ConnAck::default()
+        ..codec::RawConnAck::default()
     }
 }
 
@@ -13,7 +13,7 @@ fn connack(properties: Vec<Property>) -> codec::ConnAck {
 fn the_window_is_the_smaller_one_of_ours_and_the_brokers() {
     for (said, window) in [(None, 4), (Some(2), 2), (Some(4), 4), (Some(1000), 4)] {
         let mut talk = ClientHarness::before(Protocol::V5);
-        let properties = said.map(Property::ReceiveMaximum).into_iter().collect();
+        let properties = said.map(RawProperty::ReceiveMaximum).into_iter().collect();
         let params = talk.connect(&Connect::new("c"), &connack(properties));
         assert_eq!(params.window, window);
         talk.publish_all(QoS::AtLeastOnce, 0..window.into());
@@ -31,7 +31,7 @@ fn a_window_that_shrinks_from_one_connection_to_the_next_is_kept_to() {
     talk.client.disconnected(talk.written);
     talk.connect(
         &Connect::new("c"),
-        &connack(vec![Property::ReceiveMaximum(1)]),
+        &connack(vec![RawProperty::ReceiveMaximum(1)]),
     );
     talk.publish_all(QoS::AtLeastOnce, [0]);
     assert!(matches!(
@@ -43,7 +43,7 @@ fn a_window_that_shrinks_from_one_connection_to_the_next_is_kept_to() {
 #[test]
 fn a_client_id_that_was_not_asked_for_is_told_and_changes_nothing() {
     let mut talk = ClientHarness::before(Protocol::V5);
-    let given = connack(vec![Property::AssignedClientId("other".to_owned())]);
+    let given = connack(vec![RawProperty::AssignedClientId("other".to_owned())]);
     let params = talk.connect(&Connect::new("c"), &given);
     assert_eq!(params.connack.client_id.as_deref(), Some("other"));
     talk.publish_all(QoS::AtLeastOnce, [1]);
@@ -54,10 +54,10 @@ fn a_refused_client_says_nothing_more() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let mut talk = ClientHarness::before(protocol);
         talk.client.connect(&Connect::new("c"), false, talk.now);
-        assert!(matches!(talk.said()[..], [codec::Packet::Connect(_)]));
-        let refusal = codec::Packet::ConnAck(codec::ConnAck {
+        assert!(matches!(talk.said()[..], [codec::RawPacket::Connect(_)]));
+        let refusal = codec::RawPacket::ConnAck(codec::RawConnAck {
             code: 5,
-            ..codec::ConnAck::default()
+            ..codec::RawConnAck::default()
         });
         match talk.hears(&refusal) {
             ClientEvent::Refused(connack) => assert_eq!(connack.code, ReasonCode::NOT_AUTHORIZED),
@@ -106,15 +106,15 @@ fn i27_each_filter_has_the_brokers_own_code_in_the_order_of_the_request() {
     talk.client.unsubscribe(&["d"], 2, talk.now).unwrap();
     let said = talk.said();
     let [
-        codec::Packet::Subscribe(subscribe),
-        codec::Packet::Unsubscribe(unsubscribe),
+        codec::RawPacket::Subscribe(subscribe),
+        codec::RawPacket::Unsubscribe(unsubscribe),
     ] = &said[..]
     else {
         panic!("{said:?}");
     };
-    let answer = |id, codes: &[u8]| codec::SubAck {
+    let answer = |id, codes: &[u8]| codec::RawSubAck {
         id,
-        properties: vec![Property::ReasonString("words".to_owned())],
+        properties: vec![RawProperty::ReasonString("words".to_owned())],
         codes: codes.to_vec(),
     };
     let granted = |event| match event {
@@ -124,10 +124,10 @@ fn i27_each_filter_has_the_brokers_own_code_in_the_order_of_the_request() {
         ),
         other => panic!("{other:?}"),
     };
-    let ended = codec::Packet::UnsubAck(answer(unsubscribe.id, &[0x11]));
+    let ended = codec::RawPacket::UnsubAck(answer(unsubscribe.id, &[0x11]));
     assert_eq!(granted(talk.hears(&ended)), (2, vec![0x11]));
     let codes = [1, 0x9E, 0xE5];
-    let begun = codec::Packet::SubAck(answer(subscribe.id, &codes));
+    let begun = codec::RawPacket::SubAck(answer(subscribe.id, &codes));
     assert_eq!(granted(talk.hears(&begun.clone())), (1, codes.to_vec()));
     assert!(is_unasked(&talk.hears(&begun)), "once");
 }
@@ -143,7 +143,10 @@ fn i28_the_broker_is_asked_for_a_sign_of_life_as_often_as_it_wants_to_hear_from_
         let mut talk = ClientHarness::before(Protocol::V5);
         let mut connect = Connect::new("c");
         connect.keep_alive = ours;
-        let properties = theirs.map(Property::ServerKeepAlive).into_iter().collect();
+        let properties = theirs
+            .map(RawProperty::ServerKeepAlive)
+            .into_iter()
+            .collect();
         talk.connect(&connect, &connack(properties));
         let due = talk.now + SECOND * interval;
         assert_eq!(
@@ -155,10 +158,10 @@ fn i28_the_broker_is_asked_for_a_sign_of_life_as_often_as_it_wants_to_hear_from_
             talk.client.check_deadlines(due, true),
             KeepAliveStatus::Alive(due + SECOND * interval)
         );
-        assert_eq!(talk.said(), [codec::Packet::PingReq]);
+        assert_eq!(talk.said(), [codec::RawPacket::PingReq]);
         talk.client.bytes_received(due);
         assert!(matches!(
-            talk.hears(&codec::Packet::PingResp),
+            talk.hears(&codec::RawPacket::PingResp),
             ClientEvent::Nothing
         ));
         // The next PINGREQ is not answered.
@@ -181,6 +184,6 @@ fn i28_while_we_do_not_listen_pings_leave_and_silence_means_nothing() {
             talk.client.check_deadlines(now, false),
             KeepAliveStatus::Alive(_)
         ));
-        assert_eq!(talk.said(), [codec::Packet::PingReq], "minute {minute}");
+        assert_eq!(talk.said(), [codec::RawPacket::PingReq], "minute {minute}");
     }
 }

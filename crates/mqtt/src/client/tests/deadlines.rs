@@ -1,6 +1,6 @@
 //! Deadlines with the default timeouts, on lines that are narrow, far, slow or dead.
 
-use codec::Packet::{PingReq, PingResp};
+use codec::RawPacket::{PingReq, PingResp};
 
 use super::*;
 
@@ -12,7 +12,7 @@ struct SlowLink {
     bytes_per_tick: usize,
     answers_messages: bool,
     /// Packets with the number of their bytes that have not crossed yet.
-    buffer: VecDeque<(usize, codec::Packet)>,
+    buffer: VecDeque<(usize, codec::RawPacket)>,
     pings: usize,
     arrived: usize,
 }
@@ -37,15 +37,15 @@ impl SlowLink {
         self.talk.client.publish(&message, 0, self.talk.now);
     }
 
-    fn hears(&mut self, packet: &codec::Packet) {
+    fn hears(&mut self, packet: &codec::RawPacket) {
         self.talk.client.bytes_received(self.talk.now);
         self.talk.hears(packet);
     }
 
     fn receive(&mut self, messages: usize) {
         for _ in 0..messages {
-            self.hears(&codec::Packet::Publish(
-                codec::Publish::new("t", "x").qos(0),
+            self.hears(&codec::RawPacket::Publish(
+                codec::RawPublish::new("t", "x").qos(0),
             ));
         }
     }
@@ -78,10 +78,10 @@ impl SlowLink {
                 return self.buffer.push_front((bytes - budget, packet));
             }
             budget -= bytes;
-            if let codec::Packet::Publish(publish) = packet {
+            if let codec::RawPacket::Publish(publish) = packet {
                 self.arrived += 1;
                 if publish.qos > 0 && self.answers_messages {
-                    self.hears(&ack(codec::AckKind::PubAck, publish.id));
+                    self.hears(&ack(codec::RawAckKind::PubAck, publish.id));
                 }
             } else {
                 self.hears(&PingResp);
@@ -154,7 +154,7 @@ fn a_slow_broker_that_answers_older_messages_times_out_only_the_one_that_it_igno
     }
     for id in 1..=3 {
         assert_eq!(line.wait(18), None);
-        line.hears(&ack(codec::AckKind::PubAck, id));
+        line.hears(&ack(codec::RawAckKind::PubAck, id));
     }
     assert_eq!(line.wait(60), Some((KeepAliveStatus::Overdue, 20)));
 }
@@ -233,7 +233,7 @@ fn i28_a_far_broker_gets_more_time_for_its_answer() {
         .client
         .connect(&Connect::new("c"), true, line.talk.now);
     line.talk.now += SECOND * 6;
-    line.hears(&codec::Packet::ConnAck(codec::ConnAck::default()));
+    line.hears(&codec::RawPacket::ConnAck(codec::RawConnAck::default()));
     line.receive(100);
     assert!(matches!(
         line.wait(60),

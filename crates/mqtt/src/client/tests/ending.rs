@@ -1,6 +1,6 @@
 //! The end of a connection, and what the callers are told.
 
-use codec::AckKind::{PubRec, PubRel};
+use codec::RawAckKind::{PubRec, PubRel};
 
 use super::*;
 
@@ -54,11 +54,11 @@ fn order_is_kept_where_packet_ids_begin_anew() {
     // All ids except the last four have been used.
     for id in 1..=1_020 {
         talk.publish_all(QoS::AtLeastOnce, [0]);
-        talk.hears_ack(codec::AckKind::PubAck, id, 0);
+        talk.hears_ack(codec::RawAckKind::PubAck, id, 0);
     }
     talk.publish_all(QoS::AtLeastOnce, 1..=4);
     for id in 1_021..=1_022 {
-        talk.hears_ack(codec::AckKind::PubAck, id, 0);
+        talk.hears_ack(codec::RawAckKind::PubAck, id, 0);
     }
     let said = talk.publish_all(QoS::AtLeastOnce, 5..=6);
     assert_eq!([said[0].id, said[1].id], [1, 2]);
@@ -72,12 +72,14 @@ fn nothing_is_sent_after_a_disconnect() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let mut talk = ClientHarness::new(protocol);
         talk.publish_all(QoS::ExactlyOnce, [1]);
-        let arrived = talk.hears(&codec::Packet::Publish(codec::Publish::new("t", "x").id(7)));
+        let arrived = talk.hears(&codec::RawPacket::Publish(
+            codec::RawPublish::new("t", "x").id(7),
+        ));
         let ClientEvent::Message(_, Some(ticket)) = arrived else {
             panic!("{arrived:?}");
         };
         talk.client.disconnect(ReasonCode::SUCCESS, talk.now);
-        let goodbye = codec::Packet::Disconnect(codec::Disconnect::default());
+        let goodbye = codec::RawPacket::Disconnect(codec::RawDisconnect::default());
         assert_eq!(talk.said(), [goodbye]);
         talk.client.settle(ticket, AckDecision::Settled, talk.now);
         talk.hears_ack(PubRec, 1, 0);
@@ -104,12 +106,12 @@ fn nothing_is_sent_after_a_disconnect() {
 #[test]
 fn why_a_connection_ends_is_said_on_mqtt_5_and_on_3_1_1_it_just_ends() {
     let code = ProtocolViolation::Overlong.code();
-    let why = codec::Disconnect {
+    let why = codec::RawDisconnect {
         code: 0x81,
         properties: Vec::new(),
     };
     for (protocol, said) in [
-        (Protocol::V5, vec![codec::Packet::Disconnect(why)]),
+        (Protocol::V5, vec![codec::RawPacket::Disconnect(why)]),
         (Protocol::V311, Vec::new()),
     ] {
         let mut talk = ClientHarness::new(protocol);
@@ -123,7 +125,7 @@ fn a_connack_that_comes_after_the_goodbye_does_not_open_the_connection_again() {
     let mut talk = ClientHarness::before(Protocol::V5);
     talk.client.connect(&Connect::new("c"), true, talk.now);
     talk.client.disconnect(ReasonCode::SUCCESS, talk.now);
-    let connack = codec::Packet::ConnAck(codec::ConnAck::default());
+    let connack = codec::RawPacket::ConnAck(codec::RawConnAck::default());
     assert!(matches!(talk.hears(&connack), ClientEvent::Nothing));
     assert!(matches!(
         talk.publish(QoS::AtMostOnce, 1),
@@ -139,11 +141,11 @@ fn what_was_not_written_when_a_connection_ended_is_not_said_on_the_next() {
     let lost = talk.resume();
     assert_eq!(lost, unanswered([(1, false)]));
     assert_eq!(talk.said(), []);
-    let answer = codec::SubAck {
+    let answer = codec::RawSubAck {
         id: u16::MAX,
-        ..codec::SubAck::default()
+        ..codec::RawSubAck::default()
     };
-    assert!(is_unasked(&talk.hears(&codec::Packet::SubAck(answer))));
+    assert!(is_unasked(&talk.hears(&codec::RawPacket::SubAck(answer))));
 }
 
 #[test]

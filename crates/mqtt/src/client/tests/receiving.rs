@@ -1,27 +1,27 @@
 //! Received messages, and their acknowledgements.
 
-use codec::AckKind::{PubAck, PubComp, PubRec, PubRel};
+use codec::RawAckKind::{PubAck, PubComp, PubRec, PubRel};
 
 use super::*;
 
-fn publish(qos: u8, id: u16) -> codec::Publish {
-    codec::Publish::new("t", id.to_string()).qos(qos).id(id)
+fn publish(qos: u8, id: u16) -> codec::RawPublish {
+    codec::RawPublish::new("t", id.to_string()).qos(qos).id(id)
 }
 
 impl ClientHarness {
-    fn receives(&mut self, publish: codec::Publish) -> ClientEvent<u32> {
-        self.hears(&codec::Packet::Publish(publish))
+    fn receives(&mut self, publish: codec::RawPublish) -> ClientEvent<u32> {
+        self.hears(&codec::RawPacket::Publish(publish))
     }
 
     /// Receives a message that must be handed out, and returns its ticket.
-    fn takes(&mut self, publish: codec::Publish) -> Ticket {
+    fn matches(&mut self, publish: codec::RawPublish) -> AckTicket {
         match self.receives(publish) {
             ClientEvent::Message(_, Some(ticket)) => ticket,
             other => panic!("{other:?}"),
         }
     }
 
-    fn settles(&mut self, ticket: Ticket) -> AckScope {
+    fn settles(&mut self, ticket: AckTicket) -> AckScope {
         self.client.settle(ticket, AckDecision::Settled, self.now)
     }
 }
@@ -29,7 +29,7 @@ impl ClientHarness {
 #[test]
 fn acknowledgements_leave_in_order_of_arrival_however_messages_settle() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let tickets = [(1, 5), (2, 6), (1, 7), (2, 8)].map(|(qos, id)| talk.takes(publish(qos, id)));
+    let tickets = [(1, 5), (2, 6), (1, 7), (2, 8)].map(|(qos, id)| talk.matches(publish(qos, id)));
     for number in [3, 1, 2] {
         assert_eq!(talk.settles(tickets[number]), AckScope::CurrentConnection);
         assert_eq!(talk.said(), [], "the first message is not settled yet");
@@ -42,7 +42,7 @@ fn acknowledgements_leave_in_order_of_arrival_however_messages_settle() {
 #[test]
 fn a_message_that_was_left_is_passed_over_and_comes_again() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let [one, two] = [1, 2].map(|id| talk.takes(publish(1, id)));
+    let [one, two] = [1, 2].map(|id| talk.matches(publish(1, id)));
     talk.settles(two);
     talk.client.settle(one, AckDecision::Left, talk.now);
     assert_eq!(talk.said(), [ack(PubAck, 2)]);
@@ -52,11 +52,11 @@ fn a_message_that_was_left_is_passed_over_and_comes_again() {
         clean_start: false,
         ..Connect::new("c")
     };
-    let params = talk.connect(&again, &codec::ConnAck::with_session(true));
+    let params = talk.connect(&again, &codec::RawConnAck::with_session(true));
     assert!(params.repeats_all);
     let mut again = publish(1, 1);
     again.dup = true;
-    talk.takes(again);
+    talk.matches(again);
 }
 
 #[test]
@@ -72,16 +72,16 @@ fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
     let mut talk = ClientHarness::new(Protocol::V5);
     talk.decoder = Decoder::new(Protocol::V5, None, 100);
     talk.hears_bytes(&[0x20, 3, 0, 0, 0]);
-    let no_topic = codec::Publish {
+    let no_topic = codec::RawPublish {
         topic: "a/#".to_owned(),
         ..publish(1, 2)
     };
-    let no_text = publish(2, 3).with(Property::ContentType("\0".to_owned()));
-    let large = codec::Publish {
+    let no_text = publish(2, 3).with(RawProperty::ContentType("\0".to_owned()));
+    let large = codec::RawPublish {
         payload: vec![7; 200].into(),
         ..publish(1, 4)
     };
-    let first = talk.takes(publish(1, 1));
+    let first = talk.matches(publish(1, 1));
     for unusable in [no_topic, no_text, large] {
         let ClientEvent::Message(publish, Some(ticket)) = talk.receives(unusable) else {
             panic!("it needs an acknowledgement");
@@ -103,7 +103,7 @@ fn i28_what_is_set_aside_is_acknowledged_in_its_turn() {
 fn a_message_of_qos_2_is_owed_for_until_it_is_released() {
     for protocol in [Protocol::V5, Protocol::V311] {
         let mut talk = ClientHarness::new(protocol);
-        let ticket = talk.takes(publish(2, 7));
+        let ticket = talk.matches(publish(2, 7));
         talk.settles(ticket);
         assert_eq!(talk.said(), [ack(PubRec, 7)]);
         assert!(!talk.client.is_fully_acknowledged());
@@ -124,8 +124,8 @@ fn a_release_of_something_unknown_gets_its_answer_too() {
             talk.hears_ack(PubRel, 7, 0),
             ClientEvent::Released
         ));
-        let answer = codec::Ack::new(PubComp, 7, code);
-        assert_eq!(talk.said(), [codec::Packet::Ack(answer)]);
+        let answer = codec::RawAck::new(PubComp, 7, code);
+        assert_eq!(talk.said(), [codec::RawPacket::Ack(answer)]);
     }
 }
 
@@ -134,7 +134,7 @@ fn a_message_of_qos_2_that_comes_again_is_handed_out_once_until_it_is_released()
     let mut talk = ClientHarness::new(Protocol::V5);
     let mut again = publish(2, 7);
     again.dup = true;
-    let ticket = talk.takes(publish(2, 7));
+    let ticket = talk.matches(publish(2, 7));
     // The broker repeats it before it is settled, before the PUBREC was read, and before the
     // PUBREL.
     talk.resume();
@@ -154,18 +154,18 @@ fn a_message_of_qos_2_that_comes_again_is_handed_out_once_until_it_is_released()
     talk.resume();
     talk.hears_ack(PubRel, 7, 0);
     assert_eq!(talk.said(), [ack(PubComp, 7)]);
-    talk.takes(again);
+    talk.matches(again);
 }
 
 #[test]
 fn i07_a_new_message_under_an_id_that_was_never_released_is_not_taken_for_the_old_one() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let old = talk.takes(publish(2, 7));
+    let old = talk.matches(publish(2, 7));
     talk.settles(old);
-    let new = talk.takes(publish(2, 7));
+    let new = talk.matches(publish(2, 7));
     talk.resume();
     talk.said();
-    let again = codec::Publish {
+    let again = codec::RawPublish {
         dup: true,
         ..publish(2, 7)
     };
@@ -178,19 +178,19 @@ fn i07_a_new_message_under_an_id_that_was_never_released_is_not_taken_for_the_ol
 #[test]
 fn a_session_that_the_broker_has_lost_owes_nothing() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let one = talk.takes(publish(2, 7));
-    talk.takes(publish(1, 8));
+    let one = talk.matches(publish(2, 7));
+    talk.matches(publish(1, 8));
     talk.settles(one);
     assert!(!talk.client.is_fully_acknowledged());
     talk.client.disconnected(talk.written);
-    talk.connect(&Connect::new("c"), &codec::ConnAck::default());
+    talk.connect(&Connect::new("c"), &codec::RawConnAck::default());
     assert!(talk.client.is_fully_acknowledged());
 }
 
 #[test]
 fn a_message_that_is_sent_twice_on_one_connection_is_acknowledged_once() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let ticket = talk.takes(publish(1, 7));
+    let ticket = talk.matches(publish(1, 7));
     assert!(matches!(
         talk.receives(publish(1, 7)),
         ClientEvent::Unsolicited(_)
@@ -202,18 +202,18 @@ fn a_message_that_is_sent_twice_on_one_connection_is_acknowledged_once() {
 #[test]
 fn i07_a_message_that_settles_after_its_connection_is_acknowledged_only_where_it_comes_again() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let [one, two] = [1, 2].map(|id| talk.takes(publish(1, id)));
+    let [one, two] = [1, 2].map(|id| talk.matches(publish(1, id)));
     talk.client.disconnected(talk.written);
     assert_eq!(talk.settles(one), AckScope::NotNeeded);
     let again = Connect {
         clean_start: false,
         ..Connect::new("c")
     };
-    talk.connect(&again, &codec::ConnAck::with_session(true));
+    talk.connect(&again, &codec::RawConnAck::with_session(true));
     assert_eq!(talk.settles(two), AckScope::NotNeeded);
     assert_eq!(talk.said(), []);
     for id in 1..=2 {
-        let again = codec::Publish {
+        let again = codec::RawPublish {
             dup: true,
             ..publish(1, id)
         };
@@ -225,8 +225,8 @@ fn i07_a_message_that_settles_after_its_connection_is_acknowledged_only_where_it
 #[test]
 fn everything_is_handed_out_again_if_another_client_may_have_used_the_session() {
     let mut talk = ClientHarness::new(Protocol::V5);
-    let old = talk.takes(publish(1, 1));
-    let released = talk.takes(publish(2, 2));
+    let old = talk.matches(publish(1, 1));
+    let released = talk.matches(publish(2, 2));
     talk.client.settle(old, AckDecision::Left, talk.now);
     talk.settles(released);
     talk.client.disconnected(talk.written);
@@ -241,16 +241,16 @@ fn everything_is_handed_out_again_if_another_client_may_have_used_the_session() 
         talk.now,
     );
     talk.decoder = Decoder::new(Protocol::V5, None, 100);
-    let present = codec::ConnAck::with_session(true);
-    match talk.hears(&codec::Packet::ConnAck(present)) {
+    let present = codec::RawConnAck::with_session(true);
+    match talk.hears(&codec::RawPacket::ConnAck(present)) {
         ClientEvent::Connected(params) => assert!(params.repeats_all),
         other => panic!("{other:?}"),
     }
-    talk.takes(codec::Publish {
+    talk.matches(codec::RawPublish {
         dup: true,
         ..publish(1, 1)
     });
-    talk.takes(codec::Publish {
+    talk.matches(codec::RawPublish {
         dup: true,
         ..publish(2, 2)
     });
@@ -260,10 +260,10 @@ fn everything_is_handed_out_again_if_another_client_may_have_used_the_session() 
 fn i08_a_retained_message_that_comes_again_does_not_stay_the_last_one_of_its_topic() {
     for newer in [1, 2] {
         let mut talk = ClientHarness::new(Protocol::V5);
-        let older = talk.takes(publish(1, 1).retained());
+        let older = talk.matches(publish(1, 1).retained());
         talk.settles(older);
         // A QoS 2 message has been acknowledged as well, and a QoS 1 message is not settled yet.
-        let ticket = talk.takes(publish(newer, 2).retained());
+        let ticket = talk.matches(publish(newer, 2).retained());
         if newer == 2 {
             talk.settles(ticket);
         }

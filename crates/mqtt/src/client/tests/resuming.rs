@@ -1,6 +1,6 @@
 //! QoS 2 messages that were in flight when their connection ended.
 
-use codec::AckKind::{PubComp, PubRec, PubRel};
+use codec::RawAckKind::{PubComp, PubRec, PubRel};
 
 use super::*;
 
@@ -187,10 +187,10 @@ fn a_session_that_begins_anew_has_nothing_to_finish() {
                 clean_start: false,
                 ..Connect::new("c")
             };
-            talk.connect(&again, &codec::ConnAck::with_session(false));
+            talk.connect(&again, &codec::RawConnAck::with_session(false));
         }),
         ("we want it so", |talk| {
-            talk.connect(&Connect::new("c"), &codec::ConnAck::default());
+            talk.connect(&Connect::new("c"), &codec::RawConnAck::default());
         }),
         ("someone else may have used it", |talk| {
             talk.client.reset_session();
@@ -199,7 +199,7 @@ fn a_session_that_begins_anew_has_nothing_to_finish() {
                 clean_start: false,
                 ..Connect::new("c")
             };
-            talk.connect(&again, &codec::ConnAck::with_session(true));
+            talk.connect(&again, &codec::RawConnAck::with_session(true));
         }),
     ];
     for (why, begin) in begins {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use bridge_testkit::Chance;
+use bridge_testkit::SeededRng;
 
 use super::*;
 
@@ -45,34 +45,34 @@ const fn is_refused(number: u32) -> bool {
 }
 
 impl ModelBroker {
-    fn answer(&mut self, packet: codec::Packet) -> codec::Packet {
+    fn answer(&mut self, packet: codec::RawPacket) -> codec::RawPacket {
         match packet {
-            codec::Packet::Connect(connect) => {
+            codec::RawPacket::Connect(connect) => {
                 if connect.clean_start {
                     self.session.clear();
                 }
                 self.seen = self.session.values().copied().collect();
                 let present = !connect.clean_start;
-                codec::Packet::ConnAck(codec::ConnAck::with_session(present))
+                codec::RawPacket::ConnAck(codec::RawConnAck::with_session(present))
             }
-            codec::Packet::Publish(publish) => codec::Packet::Ack(self.publish(&publish)),
-            codec::Packet::Ack(ack) if ack.kind == codec::AckKind::PubRel => {
+            codec::RawPacket::Publish(publish) => codec::RawPacket::Ack(self.publish(&publish)),
+            codec::RawPacket::Ack(ack) if ack.kind == codec::RawAckKind::PubRel => {
                 let number = self.session.remove(&ack.id);
                 self.passed_on
                     .extend(number.filter(|_| self.ways.on_release));
-                codec::Packet::Ack(codec::Ack::new(codec::AckKind::PubComp, ack.id, 0))
+                codec::RawPacket::Ack(codec::RawAck::new(codec::RawAckKind::PubComp, ack.id, 0))
             }
             other => panic!("{other:?}"),
         }
     }
 
-    fn publish(&mut self, publish: &codec::Publish) -> codec::Ack {
+    fn publish(&mut self, publish: &codec::RawPublish) -> codec::RawAck {
         let number = publish.text().parse().unwrap();
         self.seen.insert(number);
         let code = if is_refused(number) { 0x87 } else { 0 };
         if publish.qos == 1 {
             self.passed_on.extend((code == 0).then_some(number));
-            return codec::Ack::new(codec::AckKind::PubAck, publish.id, code);
+            return codec::RawAck::new(codec::RawAckKind::PubAck, publish.id, code);
         }
         match self.session.get(&publish.id) {
             Some(known) => assert_eq!(
@@ -91,12 +91,12 @@ impl ModelBroker {
             }
             None => {}
         }
-        codec::Ack::new(codec::AckKind::PubRec, publish.id, code)
+        codec::RawAck::new(codec::RawAckKind::PubRec, publish.id, code)
     }
 }
 
 struct ClientSchedule {
-    chance: Chance,
+    chance: SeededRng,
     client: Client<u32>,
     decoder: Decoder,
     broker: ModelBroker,
@@ -113,7 +113,7 @@ struct ClientSchedule {
 impl ClientSchedule {
     fn new(seed: u64, ways: BrokerQuirks) -> Self {
         let mut play = Self {
-            chance: Chance::new(seed),
+            chance: SeededRng::new(seed),
             client: Client::new(Protocol::V5, WINDOW, 10),
             decoder: Decoder::new(Protocol::V5, None, 1000),
             broker: ModelBroker {
@@ -183,8 +183,8 @@ impl ClientSchedule {
     }
 
     fn answer(&mut self) {
-        if let Some(frame) = Frame::take(&mut self.to_broker).unwrap() {
-            let answer = self.broker.answer(codec::Packet::decode(frame).unwrap());
+        if let Some(frame) = RawFrame::take(&mut self.to_broker).unwrap() {
+            let answer = self.broker.answer(codec::RawPacket::decode(frame).unwrap());
             self.to_client.extend_from_slice(&answer.encode());
         }
     }

@@ -1,29 +1,29 @@
 //! Answers with invalid texts, or with too many of them, in a full window.
 
-use codec::AckKind::PubAck;
+use codec::RawAckKind::PubAck;
 
 use super::*;
 
 /// A PUBACK with code 0x87 for message 2, with these properties.
 fn refusal(properties: &[u8]) -> Vec<u8> {
-    let frame = Frame {
+    let frame = RawFrame {
         first: PubAck as u8,
         body: [&[0, 2, 0x87][..], properties].concat().into(),
     };
     frame.encode()
 }
 
-fn refusal_with(properties: Vec<Property>) -> Vec<u8> {
-    let refusal = codec::Ack {
+fn refusal_with(properties: Vec<RawProperty>) -> Vec<u8> {
+    let refusal = codec::RawAck {
         properties,
-        ..codec::Ack::new(PubAck, 2, 0x87)
+        ..codec::RawAck::new(PubAck, 2, 0x87)
     };
-    codec::Packet::Ack(refusal).encode()
+    codec::RawPacket::Ack(refusal).encode()
 }
 
 #[test]
 fn i28_a_refusal_with_strange_words_refuses_its_message_and_leaves_its_neighbours_alone() {
-    let pair = || Property::user("name", "value");
+    let pair = || RawProperty::user("name", "value");
     for (what, refusal, words) in [
         ("without words", refusal(&[]), None),
         (
@@ -44,7 +44,7 @@ fn i28_a_refusal_with_strange_words_refuses_its_message_and_leaves_its_neighbour
         ),
         (
             "60 kB",
-            refusal_with(vec![Property::ReasonString("x".repeat(60_000))]),
+            refusal_with(vec![RawProperty::ReasonString("x".repeat(60_000))]),
             Some("x"),
         ),
     ] {

@@ -8,7 +8,7 @@ use super::*;
 use crate::arbitrary::{self, data, message, protocol, supported_part, text};
 
 /// A packet as the testkit writes it, and the expected result.
-type Pair = (codec::Packet, Packet);
+type Pair = (codec::RawPacket, Packet);
 
 fn publish(protocol: Protocol) -> impl Strategy<Value = Pair> {
     let ids = prop_oneof![Just(Vec::new()), vec(1_u32..1 << 28, 1..3)];
@@ -17,36 +17,36 @@ fn publish(protocol: Protocol) -> impl Strategy<Value = Pair> {
         said.dup = dup;
         // These properties belong to the subscription and not to the message.
         said.properties
-            .extend(ids.into_iter().map(Property::SubscriptionId));
+            .extend(ids.into_iter().map(RawProperty::SubscriptionId));
         let read = Publish {
             packet_id: said.id,
             qos: message.qos,
             dup,
             content: Ok(supported_part(protocol, &message)),
         };
-        (codec::Packet::Publish(said), Packet::Publish(read))
+        (codec::RawPacket::Publish(said), Packet::Publish(read))
     })
 }
 
 /// Random properties with the expected reason string.
-fn words() -> impl Strategy<Value = (Vec<Property>, Option<String>)> {
+fn words() -> impl Strategy<Value = (Vec<RawProperty>, Option<String>)> {
     (option::of(text()), vec((text(), text()), 0..3)).prop_map(|(reason, pairs)| {
-        let mut properties: Vec<_> = pairs.into_iter().map(Property::User).collect();
-        properties.extend(reason.clone().map(Property::ReasonString));
+        let mut properties: Vec<_> = pairs.into_iter().map(RawProperty::User).collect();
+        properties.extend(reason.clone().map(RawProperty::ReasonString));
         (properties, reason)
     })
 }
 
 fn answer(protocol: Protocol) -> impl Strategy<Value = Pair> {
     let kinds = prop_oneof![
-        Just((codec::AckKind::PubAck, AckKind::PubAck)),
-        Just((codec::AckKind::PubRec, AckKind::PubRec)),
-        Just((codec::AckKind::PubRel, AckKind::PubRel)),
-        Just((codec::AckKind::PubComp, AckKind::PubComp)),
+        Just((codec::RawAckKind::PubAck, AckKind::PubAck)),
+        Just((codec::RawAckKind::PubRec, AckKind::PubRec)),
+        Just((codec::RawAckKind::PubRel, AckKind::PubRel)),
+        Just((codec::RawAckKind::PubComp, AckKind::PubComp)),
     ];
     (kinds, any::<u16>(), any::<u8>(), words()).prop_map(
         move |((theirs, kind), id, code, (properties, reason_string))| {
-            let said = codec::Ack {
+            let said = codec::RawAck {
                 kind: theirs,
                 id,
                 code,
@@ -59,7 +59,7 @@ fn answer(protocol: Protocol) -> impl Strategy<Value = Pair> {
                 code: ReasonCode::new(if on_5 { code } else { 0 }),
                 reason_string: reason_string.filter(|_| on_5),
             };
-            (codec::Packet::Ack(said), Packet::Ack(read))
+            (codec::RawPacket::Ack(said), Packet::Ack(read))
         },
     )
 }
@@ -69,7 +69,7 @@ fn granted(protocol: Protocol) -> impl Strategy<Value = Pair> {
     (any::<bool>(), any::<u16>(), codes, words()).prop_map(
         move |(subscribed, id, codes, (properties, reason_string))| {
             let on_5 = protocol == Protocol::V5;
-            let said = codec::SubAck {
+            let said = codec::RawSubAck {
                 id,
                 properties,
                 codes: codes.clone(),
@@ -85,9 +85,9 @@ fn granted(protocol: Protocol) -> impl Strategy<Value = Pair> {
                 reason_string: reason_string.filter(|_| on_5),
             };
             if subscribed {
-                (codec::Packet::SubAck(said), Packet::SubAck(read))
+                (codec::RawPacket::SubAck(said), Packet::SubAck(read))
             } else {
-                (codec::Packet::UnsubAck(said), Packet::UnsubAck(read))
+                (codec::RawPacket::UnsubAck(said), Packet::UnsubAck(read))
             }
         },
     )
@@ -96,14 +96,14 @@ fn granted(protocol: Protocol) -> impl Strategy<Value = Pair> {
 fn disconnect() -> impl Strategy<Value = Pair> {
     (any::<u8>(), words(), option::of(text())).prop_map(
         |(code, (mut properties, reason_string), server_reference)| {
-            properties.extend(server_reference.clone().map(Property::ServerReference));
-            let said = codec::Disconnect { code, properties };
+            properties.extend(server_reference.clone().map(RawProperty::ServerReference));
+            let said = codec::RawDisconnect { code, properties };
             let read = Disconnect {
                 code: ReasonCode::new(code),
                 reason_string,
                 server_reference,
             };
-            (codec::Packet::Disconnect(said), Packet::Disconnect(read))
+            (codec::RawPacket::Disconnect(said), Packet::Disconnect(read))
         },
     )
 }
@@ -111,7 +111,7 @@ fn disconnect() -> impl Strategy<Value = Pair> {
 /// The packets of a broker. A DISCONNECT is only possible at the end, and only on MQTT 5.
 fn conversation() -> impl Strategy<Value = (Protocol, Vec<Pair>)> {
     protocol().prop_flat_map(|protocol| {
-        let ping = Just((codec::Packet::PingResp, Packet::PingResp));
+        let ping = Just((codec::RawPacket::PingResp, Packet::PingResp));
         let packet = prop_oneof![
             4 => publish(protocol),
             4 => answer(protocol),
@@ -140,27 +140,27 @@ prop_compose! {
         flags in vec(option::of(any::<bool>()), 3),
         texts in (option::of(text()), option::of(text()), option::of(text())),
         others in (data(), text(), any::<u16>()),
-    ) -> (codec::ConnAck, ConnAck) {
+    ) -> (codec::RawConnAck, ConnAck) {
         let (receive_maximum, maximum_packet_size, keep_alive, session_expiry) = numbers;
         let (client_id, reason_string, server_reference) = texts.clone();
         let flag = |number: usize| flags[number].map(u8::from);
         let mut properties = vec![
-            Property::AuthenticationData(others.0),
-            Property::ResponseInformation(others.1),
-            Property::TopicAliasMaximum(others.2),
-            Property::SubscriptionIdAvailable(1),
+            RawProperty::AuthenticationData(others.0),
+            RawProperty::ResponseInformation(others.1),
+            RawProperty::TopicAliasMaximum(others.2),
+            RawProperty::SubscriptionIdAvailable(1),
         ];
-        properties.extend(receive_maximum.map(Property::ReceiveMaximum));
-        properties.extend(maximum_packet_size.map(Property::MaximumPacketSize));
-        properties.extend(keep_alive.map(Property::ServerKeepAlive));
-        properties.extend(session_expiry.map(Property::SessionExpiry));
-        properties.extend(maximum_qos.map(Property::MaximumQos));
-        properties.extend(flag(0).map(Property::RetainAvailable));
-        properties.extend(flag(1).map(Property::WildcardAvailable));
-        properties.extend(flag(2).map(Property::SharedAvailable));
-        properties.extend(texts.0.map(Property::AssignedClientId));
-        properties.extend(texts.1.map(Property::ReasonString));
-        properties.extend(texts.2.map(Property::ServerReference));
+        properties.extend(receive_maximum.map(RawProperty::ReceiveMaximum));
+        properties.extend(maximum_packet_size.map(RawProperty::MaximumPacketSize));
+        properties.extend(keep_alive.map(RawProperty::ServerKeepAlive));
+        properties.extend(session_expiry.map(RawProperty::SessionExpiry));
+        properties.extend(maximum_qos.map(RawProperty::MaximumQos));
+        properties.extend(flag(0).map(RawProperty::RetainAvailable));
+        properties.extend(flag(1).map(RawProperty::WildcardAvailable));
+        properties.extend(flag(2).map(RawProperty::SharedAvailable));
+        properties.extend(texts.0.map(RawProperty::AssignedClientId));
+        properties.extend(texts.1.map(RawProperty::ReasonString));
+        properties.extend(texts.2.map(RawProperty::ServerReference));
         let read = ConnAck {
             session_present,
             code: ReasonCode::new(code),
@@ -176,7 +176,7 @@ prop_compose! {
             reason_string,
             server_reference,
         };
-        (codec::ConnAck { session_present, code, properties }, read)
+        (codec::RawConnAck { session_present, code, properties }, read)
     }
 }
 
@@ -198,7 +198,7 @@ proptest! {
 
     #[test]
     fn a_connack_is_decoded_correctly((said, expected) in any_connack()) {
-        prop_assert_eq!(connack(Protocol::V5, &codec::Packet::ConnAck(said).encode()), expected);
+        prop_assert_eq!(connack(Protocol::V5, &codec::RawPacket::ConnAck(said).encode()), expected);
     }
 
     #[test]

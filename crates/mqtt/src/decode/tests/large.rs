@@ -3,10 +3,10 @@
 use super::*;
 
 /// A QoS 1 message with `payload` bytes of payload.
-fn publish(topic: &str, payload: usize, properties: Vec<Property>) -> codec::Packet {
-    codec::Packet::Publish(codec::Publish {
+fn publish(topic: &str, payload: usize, properties: Vec<RawProperty>) -> codec::RawPacket {
+    codec::RawPacket::Publish(codec::RawPublish {
         properties,
-        ..codec::Publish::new(topic, vec![7; payload]).id(9)
+        ..codec::RawPublish::new(topic, vec![7; payload]).id(9)
     })
 }
 
@@ -70,7 +70,7 @@ fn only_what_is_larger_than_the_client_takes_is_set_aside() {
 #[test]
 fn a_large_message_is_named_by_its_alias_and_gives_one_to_its_topic() {
     let large = 70_000;
-    let alias = || vec![Property::MessageExpiry(9), Property::TopicAlias(5)];
+    let alias = || vec![RawProperty::MessageExpiry(9), RawProperty::TopicAlias(5)];
     let said = bytes(
         Protocol::V5,
         &[
@@ -97,7 +97,7 @@ fn a_large_message_is_named_by_its_alias_and_gives_one_to_its_topic() {
 fn the_invalid_topic_of_a_large_message_is_shown_with_replacement_characters() {
     let payload = vec![7; 70_000];
     let body = [&[0, 3, b'a', 0xFF, b'#', 0, 9][..], &payload].concat();
-    let packet = codec::Frame {
+    let packet = codec::RawFrame {
         first: 0x32,
         body: body.into(),
     }
@@ -110,7 +110,7 @@ fn the_invalid_topic_of_a_large_message_is_shown_with_replacement_characters() {
 fn i28_a_large_message_that_is_all_properties_costs_itself_alone() {
     let pairs = |count| {
         (0..count)
-            .map(|_| Property::user("name", &"x".repeat(60_000)))
+            .map(|_| RawProperty::user("name", &"x".repeat(60_000)))
             .collect()
     };
     // In turn: an amount that the decoder waits for, and a larger one.
@@ -127,7 +127,7 @@ fn i28_a_large_message_that_is_all_properties_costs_itself_alone() {
 
 #[test]
 fn properties_without_end_are_not_waited_for() {
-    let pairs = (0..40).map(|_| Property::user("name", &"x".repeat(60_000)));
+    let pairs = (0..40).map(|_| RawProperty::user("name", &"x".repeat(60_000)));
     let said = bytes(Protocol::V5, &[publish("t", 1, pairs.collect())]);
     let read = read(
         &mut welcomed(Protocol::V5),
@@ -138,7 +138,7 @@ fn properties_without_end_are_not_waited_for() {
 
     // These properties are longer than the packet.
     let body = [&b"\0\x01t\0\x09\xFF\x7F"[..], &[0; 30]].concat();
-    let packet = codec::Frame {
+    let packet = codec::RawFrame {
         first: 0x32,
         body: body.into(),
     };
@@ -161,7 +161,7 @@ fn a_large_message_without_a_form_is_not_waited_for_for_ever() {
             ..welcomed(Protocol::V5)
         };
         let body = [&text[..], &[b't'; 30]].concat();
-        let packet = codec::Frame {
+        let packet = codec::RawFrame {
             first,
             body: body.into(),
         }
@@ -202,11 +202,11 @@ fn an_answer_may_be_larger_than_the_broker_was_told_but_not_without_end() {
         max_message_size: 50,
         ..welcomed(Protocol::V5)
     };
-    let said = codec::Ack {
-        properties: vec![Property::ReasonString("x".repeat(60_000))],
-        ..codec::Ack::new(codec::AckKind::PubAck, 1, 0x87)
+    let said = codec::RawAck {
+        properties: vec![RawProperty::ReasonString("x".repeat(60_000))],
+        ..codec::RawAck::new(codec::RawAckKind::PubAck, 1, 0x87)
     };
-    let said = codec::Packet::Ack(said).encode();
+    let said = codec::RawPacket::Ack(said).encode();
     assert!(matches!(
         read(&mut decoder, &said, 1000)[..],
         [Ok(Packet::Ack(_))]

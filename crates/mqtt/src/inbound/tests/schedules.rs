@@ -6,7 +6,8 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use bridge_core::QoS;
 
 use super::{
-    AckDecision, AckScope, ArrivalKind, IN_FLIGHT, InboundHarness, InboundPublish, Ticket, WINDOW,
+    AckDecision, AckScope, AckTicket, ArrivalKind, IN_FLIGHT, InboundHarness, InboundPublish,
+    WINDOW,
 };
 
 /// How a broker chooses packet ids, and how many messages it keeps open.
@@ -134,7 +135,7 @@ struct InboundSchedule {
     fates: HashMap<usize, ClientSideState>,
     /// The latest message of each packet id.
     ids: HashMap<u16, ModelMessage>,
-    in_hand: Vec<(Ticket, usize)>,
+    in_hand: Vec<(AckTicket, usize)>,
     /// The messages that the broker itself has dropped.
     given_up: HashSet<usize>,
     releasing: HashSet<u16>,

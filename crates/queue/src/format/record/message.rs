@@ -1,12 +1,12 @@
 //! A stored message as bytes. The fields that the index needs come first, at fixed offsets.
 
 use bridge_core::{
-    Cause, Message, MessageId, Name, PayloadFormat, Properties, QoS, StoredMessage, Timestamp,
-    Topic,
+    Message, MessageId, Name, PayloadFormat, Properties, QoS, RedriveOrigin, StoredMessage,
+    Timestamp, Topic,
 };
 use bytes::Bytes;
 
-use bridge_core::codec::{Malformed, Reader, put_long, put_short, put_varint};
+use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
 
 /// The fields of a message that the index needs. They can be read without decoding the rest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,8 +25,8 @@ impl MessageHead {
         }
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, Malformed> {
-        let mut reader = Reader::new(bytes);
+    pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let mut reader = ByteReader::new(bytes);
         Ok(Self {
             received: Timestamp::from_millis(reader.u64()?),
             size: reader.u32()?,
@@ -64,7 +64,7 @@ pub(crate) fn encode_message(out: &mut Vec<u8>, stored: &StoredMessage) {
             | flag(has_properties, PROPERTIES)
             | flag(stored.cause.is_some_and(|c| c.redrives != 1), REDRIVES),
     );
-    if let Some(Cause { id, redrives }) = stored.cause {
+    if let Some(RedriveOrigin { id, redrives }) = stored.cause {
         out.extend_from_slice(&id.to_bytes());
         if redrives != 1 {
             out.extend_from_slice(&redrives.to_le_bytes());
@@ -111,16 +111,16 @@ fn encode_properties(out: &mut Vec<u8>, properties: &Properties) {
 }
 
 /// Decodes a message that [`encode_message`] wrote.
-pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, Malformed> {
-    let mut reader = Reader::new(bytes);
+pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, DecodeError> {
+    let mut reader = ByteReader::new(bytes);
     let received = Timestamp::from_millis(reader.u64()?);
     let size = reader.u32()?;
     let id = MessageId::from_bytes(reader.array()?);
     let flags = reader.u8()?;
     let cause = match (flags & CAUSE != 0, flags & REDRIVES != 0) {
         (false, false) => None,
-        (false, true) => return Err(Malformed("a number of redrives without a cause")),
-        (true, counted) => Some(Cause {
+        (false, true) => return Err(DecodeError("a number of redrives without a cause")),
+        (true, counted) => Some(RedriveOrigin {
             id: MessageId::from_bytes(reader.array()?),
             redrives: if counted { reader.u32()? } else { 1 },
         }),
@@ -128,8 +128,9 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, Malformed> {
     let session = std::str::from_utf8(reader.short()?)
         .ok()
         .and_then(|text| Name::parse(text).ok())
-        .ok_or(Malformed("the name of the session is invalid"))?;
-    let topic = Topic::from_bytes(reader.long()?).map_err(|_| Malformed("the topic is invalid"))?;
+        .ok_or(DecodeError("the name of the session is invalid"))?;
+    let topic =
+        Topic::from_bytes(reader.long()?).map_err(|_| DecodeError("the topic is invalid"))?;
     let properties = if flags & PROPERTIES == 0 {
         Properties::default()
     } else {
@@ -138,12 +139,12 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, Malformed> {
     let message = Message {
         topic,
         payload: Bytes::copy_from_slice(reader.rest()),
-        qos: QoS::from_u8(flags & 0b11).ok_or(Malformed("the QoS is invalid"))?,
+        qos: QoS::from_u8(flags & 0b11).ok_or(DecodeError("the QoS is invalid"))?,
         retain: flags & RETAIN != 0,
         properties,
     };
     if message.size() != u64::from(size) {
-        return Err(Malformed("the size of the message is wrong"));
+        return Err(DecodeError("the size of the message is wrong"));
     }
     Ok(StoredMessage {
         id,
@@ -154,7 +155,7 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<StoredMessage, Malformed> {
     })
 }
 
-fn decode_properties(reader: &mut Reader<'_>) -> Result<Properties, Malformed> {
+fn decode_properties(reader: &mut ByteReader<'_>) -> Result<Properties, DecodeError> {
     let flags = reader.u8()?;
     let has = |bit: u8| flags & bit != 0;
     let message_expiry = has(EXPIRY).then(|| reader.u32()).transpose()?;
@@ -172,7 +173,7 @@ fn decode_properties(reader: &mut Reader<'_>) -> Result<Properties, Malformed> {
         (false, false) => None,
         (true, false) => Some(PayloadFormat::Bytes),
         (false, true) => Some(PayloadFormat::Utf8),
-        (true, true) => return Err(Malformed("two payload formats at once")),
+        (true, true) => return Err(DecodeError("two payload formats at once")),
     };
     let count = reader.varint()?;
     let mut user_properties = Vec::new();

@@ -1,7 +1,7 @@
 //! Tests that every record can be read back as it was written, and that no bytes make the decoder
 //! panic.
 
-use bridge_core::{Cause, Message, MessageId, Name, PayloadFormat, Properties, QoS, Topic};
+use bridge_core::{Message, MessageId, Name, PayloadFormat, Properties, QoS, RedriveOrigin, Topic};
 use bytes::Bytes;
 use proptest::prelude::*;
 
@@ -48,7 +48,7 @@ prop_compose! {
     ) -> StoredMessage {
         StoredMessage {
             id: MessageId::from_bytes(id),
-            cause: cause.map(|(id, redrives)| Cause { id: MessageId::from_bytes(id), redrives }),
+            cause: cause.map(|(id, redrives)| RedriveOrigin { id: MessageId::from_bytes(id), redrives }),
             session: Name::parse("plant").unwrap(),
             received: Timestamp::from_millis(received),
             message: Message {

@@ -54,12 +54,14 @@ fn entries() -> impl Strategy<Value = RefusedEntry> {
     })
 }
 
-fn questions() -> impl Strategy<Value = GivenUp> {
+fn questions() -> impl Strategy<Value = DeadLetterSelector> {
     let bound = || prop::option::of(instants());
-    (prop::option::of(reasons()), bound(), bound()).prop_map(|(reason, since, until)| GivenUp {
-        reason,
-        since,
-        until,
+    (prop::option::of(reasons()), bound(), bound()).prop_map(|(reason, since, until)| {
+        DeadLetterSelector {
+            reason,
+            since,
+            until,
+        }
     })
 }
 
@@ -68,7 +70,7 @@ type Model = BTreeMap<u64, (RefusedEntry, DeadLetterCause)>;
 fn compare(
     dead: &DeadLetterIndex,
     model: &Model,
-    which: GivenUp,
+    which: DeadLetterSelector,
     at: u64,
 ) -> Result<(), TestCaseError> {
     let taken = || {
@@ -105,7 +107,7 @@ proptest! {
         }
         prop_assert!(dead.buckets.len() <= MAX_BUCKETS);
         prop_assert!(dead.buckets.values().all(|run| !run.is_empty()));
-        compare(&dead, &model, GivenUp::ALL, 0)?;
+        compare(&dead, &model, DeadLetterSelector::ALL, 0)?;
         for (which, at) in questions {
             compare(&dead, &model, which, at)?;
         }
@@ -131,11 +133,11 @@ fn the_number_of_buckets_is_limited() {
         dead.insert(seq, held, DeadLetterCause { reason, at });
     }
     assert_eq!(dead.buckets.len(), MAX_BUCKETS);
-    assert_eq!(dead.count(&GivenUp::ALL), 1_000);
-    let which = GivenUp {
+    assert_eq!(dead.count(&DeadLetterSelector::ALL), 1_000);
+    let which = DeadLetterSelector {
         since: Some(Timestamp::from_millis(100 << 32)),
         until: Some(Timestamp::from_millis(500 << 32)),
-        ..GivenUp::ALL
+        ..DeadLetterSelector::ALL
     };
     assert_eq!(dead.count(&which), 400);
     for seq in 0..1_000 {

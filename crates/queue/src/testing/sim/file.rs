@@ -3,7 +3,7 @@
 use std::io;
 use std::sync::MutexGuard;
 
-use super::{DiskOp, Fatal, SimDiskState, SimFile, SimRng, UnsyncedWrite, off, write};
+use super::{CrashPoint, DiskOp, SimDiskState, SimFile, SimRng, UnsyncedWrite, off, write};
 use crate::disk::DiskFile;
 
 impl SimFile {
@@ -99,7 +99,7 @@ impl DiskFile for SimFile {
             self.disk.sim()
         })?;
         sim.operate()?;
-        if sim.goes_off_on(Fatal::FailingSync) {
+        if sim.goes_off_on(CrashPoint::FailingSync) {
             sim.failing_syncs = (0, 1);
         }
         let (well, failing) = &mut sim.failing_syncs;

@@ -100,12 +100,12 @@ fn i14_a_flipped_byte_costs_its_record_and_no_other() {
         // The report shows what the record was, unless its number or kind is damaged.
         let within = at - frames[4].start;
         if !(8..17).contains(&within) {
-            assert_eq!(damage.remains[0].seq, 5, "byte {at}");
-            assert_eq!(damage.remains[0].kind, "Put");
+            assert_eq!(damage.salvaged[0].seq, 5, "byte {at}");
+            assert_eq!(damage.salvaged[0].kind, "Put");
         }
         if within > 150 {
-            assert_eq!(damage.remains[0].bindings, [key(0).to_string()]);
-            assert_eq!(damage.remains[0].id, Some(id(3)));
+            assert_eq!(damage.salvaged[0].bindings, [key(0).to_string()]);
+            assert_eq!(damage.salvaged[0].id, Some(id(3)));
             assert!(
                 damage
                     .to_string()
@@ -338,12 +338,12 @@ fn verifying_finds_what_is_damaged_and_changes_nothing() {
     let (disk, path, mut bytes, frames) = ten();
     let verify = |disk: &SimDisk| {
         let disk = Arc::new(disk.clone());
-        let snapshot = crate::Snapshot::on(disk, &folder(), crate::Holder::Nobody);
+        let snapshot = crate::JournalSnapshot::on(disk, &folder(), crate::LockHolder::Nobody);
         snapshot.unwrap().verify()
     };
     let sound = verify(&disk);
     assert!(sound.is_clean());
-    assert_eq!(sound.sound, 10);
+    assert_eq!(sound.readable, 10);
     assert_eq!(sound.inspection.bindings[0].binding, key(0));
     assert_eq!(sound.inspection.bindings[0].queue.quantity.entries, 10);
     assert_eq!(sound.inspection.segments[0].file, path);
@@ -352,7 +352,7 @@ fn verifying_finds_what_is_damaged_and_changes_nothing() {
     let before = disk.files();
     let damaged = verify(&disk);
     assert!(!damaged.is_clean());
-    assert_eq!(damaged.sound, 9);
+    assert_eq!(damaged.readable, 9);
     let report = &damaged.inspection.report;
     assert_eq!(report.damage[0].offset as usize, frames[4].start);
     assert_eq!(report.lost_records(), 1);
@@ -367,8 +367,8 @@ fn i25_a_batch_that_is_being_written_while_someone_looks_is_a_torn_tail() {
     // When the frames are read, the next records are there except for the end of the last one.
     let torn = frames[9].end - 3;
     disk.grow_once_opened(&path, bytes[..torn].to_vec());
-    let holder = crate::Holder::Process("another".to_owned());
-    let snapshot = crate::Snapshot::on(Arc::new(disk), &folder(), holder).unwrap();
+    let holder = crate::LockHolder::Process("another".to_owned());
+    let snapshot = crate::JournalSnapshot::on(Arc::new(disk), &folder(), holder).unwrap();
     let report = snapshot.report();
     assert_eq!(report.damage.len(), 1, "{report:?}");
     let tail = &report.damage[0];

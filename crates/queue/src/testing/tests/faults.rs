@@ -1,6 +1,6 @@
 //! Tests with full disks, failing syncs and unreadable files.
 
-use bridge_core::{Move, Moved};
+use bridge_core::{Move, MoveResult};
 
 use super::*;
 use crate::testing::sim::{DiskReplay, PowerCutMode};
@@ -43,7 +43,7 @@ fn i14_a_full_disk_is_back_pressure_and_drains() {
         seq: first,
         info: given_up(),
     }));
-    assert_eq!(dead, Ok(Moved::Done { seq: first }));
+    assert_eq!(dead, Ok(MoveResult::Done { seq: first }));
     let done: Vec<Seq> = stored[1..].iter().map(|(_, seq)| *seq).collect();
     journal.settle(&key(0), &done);
     block_on(journal.flush()).unwrap();
@@ -51,7 +51,7 @@ fn i14_a_full_disk_is_back_pressure_and_drains() {
         binding: key(0),
         seq: first,
     }));
-    assert_eq!(deleted, Ok(Moved::Done { seq: first }));
+    assert_eq!(deleted, Ok(MoveResult::Done { seq: first }));
     // Then there is space again.
     put(&journal, 77);
     assert!(!journal.stats().full);

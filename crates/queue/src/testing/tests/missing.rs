@@ -120,7 +120,7 @@ fn a_segment_that_lost_only_its_header_shows_what_was_in_it() {
     headless[..crate::format::segment::FRAMES_AT].fill(0);
     disk.put(path, headless);
     let report = told_once(&disk);
-    let remains = &report.damage[0].remains;
+    let remains = &report.damage[0].salvaged;
     assert_eq!(remains[0].kind, "Segments");
     assert_eq!(remains[1].kind, "Put");
     assert_eq!(remains[1].bindings, [key(0).to_string()]);

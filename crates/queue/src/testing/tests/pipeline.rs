@@ -1,6 +1,6 @@
 //! Tests of batches that are drafted while the disk still handles the one before.
 
-use bridge_core::{Move, Pending};
+use bridge_core::{Move, StoreFuture};
 
 use super::*;
 use crate::testing::sim::SimRng;
@@ -15,11 +15,11 @@ fn open_in_twos(disk: &SimDisk) -> (Journal, RecoveryReport) {
     Journal::open_on(Arc::new(disk.clone()), &folder(), options).unwrap()
 }
 
-fn ask(journal: &Journal, number: u64, binding: usize) -> Pending<Seq> {
+fn ask(journal: &Journal, number: u64, binding: usize) -> StoreFuture<Seq> {
     journal.put(message(number), vec![queue(binding)])
 }
 
-fn is_answered(pending: &mut Pending<Seq>) -> bool {
+fn is_answered(pending: &mut StoreFuture<Seq>) -> bool {
     use std::task::{Context, Poll, Waker};
     let mut context = Context::from_waker(Waker::noop());
     matches!(pending.as_mut().poll(&mut context), Poll::Ready(Ok(_)))

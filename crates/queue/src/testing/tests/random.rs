@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bridge_core::{GivenUp, Move, Moved, Pending, Quantity, ReadFrom};
+use bridge_core::{DeadLetterSelector, Move, MoveResult, Quantity, ReadFrom, StoreFuture};
 
 use super::*;
 use crate::testing::sim::SimRng;
@@ -35,10 +35,10 @@ pub(super) struct Model {
 }
 
 enum Asked {
-    Put(Vec<(usize, u64)>, Pending<Seq>),
-    Move(usize, u64, u8, Pending<Moved>),
-    Redrive(usize, u64, u64, Pending<Moved>),
-    Delete(usize, u64, Pending<Moved>),
+    Put(Vec<(usize, u64)>, StoreFuture<Seq>),
+    Move(usize, u64, u8, StoreFuture<MoveResult>),
+    Redrive(usize, u64, u64, StoreFuture<MoveResult>),
+    Delete(usize, u64, StoreFuture<MoveResult>),
 }
 
 impl Model {
@@ -99,7 +99,7 @@ impl Model {
         for binding in 0..BINDINGS {
             if random.one_in(2) || (binding == BINDINGS - 1 && at.is_empty()) {
                 let dead = random.one_in(6);
-                to.push(Destination {
+                to.push(PutTarget {
                     binding: key(binding),
                     placement: if dead {
                         Placement::DeadLetter(given_up_on(number))
@@ -223,22 +223,22 @@ impl Model {
             Asked::Move(binding, number, place, pending) => {
                 if let Ok(moved) = block_on(pending) {
                     let seq = self.seqs[&(binding, number)];
-                    assert_eq!(moved, Moved::Done { seq });
+                    assert_eq!(moved, MoveResult::Done { seq });
                     self.places.insert((binding, number), [Some(place)].into());
                 }
             }
             Asked::Redrive(binding, old, new, pending) => match block_on(pending) {
-                Ok(Moved::Done { seq }) => {
+                Ok(MoveResult::Done { seq }) => {
                     self.seqs.insert((binding, new), seq);
                     self.places.insert((binding, old), [None].into());
                     self.places.insert((binding, new), [Some(QUEUE)].into());
                 }
-                Ok(Moved::NotThere) => panic!("a dead letter was not there"),
+                Ok(MoveResult::NotFound) => panic!("a dead letter was not there"),
                 Err(_) => self.either.push((binding, old, new)),
             },
             Asked::Delete(binding, number, pending) => {
                 if let Ok(moved) = block_on(pending) {
-                    assert!(matches!(moved, Moved::Done { .. }));
+                    assert!(matches!(moved, MoveResult::Done { .. }));
                     self.places.insert((binding, number), [None].into());
                 }
             }
@@ -259,7 +259,7 @@ impl Model {
                 let usage = [usage.queue, usage.deferred, usage.dead_letters][place];
                 let counted = Quantity {
                     entries: page.len() as u64,
-                    bytes: page.iter().map(Seated::size).sum(),
+                    bytes: page.iter().map(StoredEntry::size).sum(),
                 };
                 assert_eq!(usage, counted, "seed {seed}: i24: usage of {view:?}");
                 if view == View::DeadLetters {
@@ -323,16 +323,16 @@ fn given_up_on(number: u64) -> DeadLetterInfo {
 }
 
 /// Checks that counts and searches by reason and time match a check of every dead letter.
-fn compare_counts(journal: &Journal, binding: usize, page: &[Seated], seed: u64) {
+fn compare_counts(journal: &Journal, binding: usize, page: &[StoredEntry], seed: u64) {
     for number in 0..7 {
-        let which = GivenUp {
+        let which = DeadLetterSelector {
             reason: (number % 2 == 0).then(|| given_up_on(number).reason),
             since: Some(given_up_on(number).last_refusal),
             until: Some(given_up_on(number + 2).last_refusal),
         };
         let taken = page.iter().filter(|stored_entry| {
             let info = stored_entry.dead_letter.as_ref();
-            info.is_some_and(|info| which.takes(info))
+            info.is_some_and(|info| which.matches(info))
         });
         let taken: Vec<Seq> = taken.map(|stored_entry| stored_entry.seq).collect();
         let key = key(binding);

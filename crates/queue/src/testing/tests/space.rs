@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use bridge_core::{GivenUp, Move, ReadFrom};
+use bridge_core::{DeadLetterSelector, Move, ReadFrom};
 
 use super::steps::Life;
 use super::*;
@@ -212,7 +212,7 @@ fn a_page_is_empty_only_when_nothing_is_left_whatever_goes_meanwhile() {
         let mut done = Vec::new();
         let mut of_one = BTreeMap::new();
         for segment in 0..2 {
-            let to = Destination {
+            let to = PutTarget {
                 binding: key(0),
                 placement: Placement::DeadLetter(given_up()),
             };
@@ -242,7 +242,7 @@ fn a_page_is_empty_only_when_nothing_is_left_whatever_goes_meanwhile() {
         let page = if number == 2 {
             block_on(journal.read(&key(0), View::DeadLetters, None, limit))
         } else {
-            block_on(journal.read_dead_letters(&key(0), GivenUp::ALL, from, limit))
+            block_on(journal.read_dead_letters(&key(0), DeadLetterSelector::ALL, from, limit))
         };
         let left = dead[1 - gone as usize];
         let found: Vec<Seq> = page

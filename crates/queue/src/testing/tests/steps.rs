@@ -1,10 +1,10 @@
 //! Tests of a journal without threads: the test does its work step by step.
 
-use bridge_core::{Move, Moved, Pending};
+use bridge_core::{Move, MoveResult, StoreFuture};
 
 use super::random::Model;
 use super::*;
-use crate::simulation::{Rest, Steps};
+use crate::simulation::{JournalDriver, NextWake};
 use crate::testing::sim::{DiskOp, SimRng};
 
 const SYNC: Duration = Duration::from_millis(3);
@@ -12,7 +12,7 @@ const SYNC: Duration = Duration::from_millis(3);
 /// One run of a journal in the thread of the test.
 pub(super) struct Life {
     pub(super) journal: Journal,
-    steps: Option<Steps>,
+    steps: Option<JournalDriver>,
     now: Duration,
 }
 
@@ -33,16 +33,16 @@ impl Life {
     }
 
     /// Works until the disk is busy, or there is nothing to do now.
-    fn step(&mut self) -> Rest {
+    fn step(&mut self) -> NextWake {
         loop {
             let rest = self.step_once();
-            if rest != Rest::No {
+            if rest != NextWake::Now {
                 return rest;
             }
         }
     }
 
-    fn step_once(&mut self) -> Rest {
+    fn step_once(&mut self) -> NextWake {
         self.steps
             .as_mut()
             .expect("a running process")
@@ -50,24 +50,27 @@ impl Life {
     }
 
     /// Finishes the operation of the disk.
-    fn land(&mut self) {
+    fn complete_write(&mut self) {
         self.now += SYNC;
-        self.steps.as_mut().expect("a running process").land();
+        self.steps
+            .as_mut()
+            .expect("a running process")
+            .complete_write();
     }
 
     fn is_at_disk(&self) -> bool {
         let steps = self.steps.as_ref();
-        steps.is_some_and(|steps| steps.at_disk().is_some())
+        steps.is_some_and(|steps| steps.unsynced_bytes().is_some())
     }
 
     /// Works until there is nothing to do now.
-    pub(super) fn settle_down(&mut self) -> Rest {
+    pub(super) fn settle_down(&mut self) -> NextWake {
         loop {
             let rest = self.step();
             if !self.is_at_disk() {
                 return rest;
             }
-            self.land();
+            self.complete_write();
         }
     }
 
@@ -79,27 +82,27 @@ impl Life {
             if self.journal.stats().write_failures > 0 {
                 return true;
             }
-            if rest != Rest::No && !self.is_at_disk() {
+            if rest != NextWake::Now && !self.is_at_disk() {
                 return false;
             }
-            self.land();
+            self.complete_write();
         }
     }
 
-    pub(super) fn hear<T>(&mut self, pending: Pending<T>) -> Result<T, StoreError> {
+    pub(super) fn hear<T>(&mut self, pending: StoreFuture<T>) -> Result<T, StoreError> {
         self.settle_down();
         block_on(pending)
     }
 
     /// Works only until the answer is there. Other work stays unfinished.
-    pub(super) fn hear_at_once<T>(&mut self, mut pending: Pending<T>) -> Result<T, StoreError> {
+    pub(super) fn hear_at_once<T>(&mut self, mut pending: StoreFuture<T>) -> Result<T, StoreError> {
         let mut context = std::task::Context::from_waker(std::task::Waker::noop());
         loop {
             self.step();
             if let std::task::Poll::Ready(answer) = pending.as_mut().poll(&mut context) {
                 return answer;
             }
-            self.land();
+            self.complete_write();
         }
     }
 
@@ -109,7 +112,7 @@ impl Life {
     }
 }
 
-fn is_ready<T>(pending: &mut Pending<T>) -> bool {
+fn is_ready<T>(pending: &mut StoreFuture<T>) -> bool {
     let mut context = std::task::Context::from_waker(std::task::Waker::noop());
     pending.as_mut().poll(&mut context).is_ready()
 }
@@ -130,14 +133,14 @@ fn i07_a_kill_and_a_power_cut_in_one_thread_lose_nothing_that_was_acknowledged()
     let mut page = life.journal.read(&key(0), View::Queue, None, ALL);
     life.step();
     assert!(is_ready(&mut page), "reading waits for the disk's syncs");
-    life.land();
+    life.complete_write();
     let third = life.hear(third).unwrap();
     let moved = life.journal.apply(Move::DeadLetter {
         binding: key(0),
         seq: third,
         info: given_up(),
     });
-    assert_eq!(life.hear(moved), Ok(Moved::Done { seq: third }));
+    assert_eq!(life.hear(moved), Ok(MoveResult::Done { seq: third }));
     assert_eq!(life.numbers(View::Queue), [2]);
 
     // Written data that is not durable survives the end of the process, but not always a power cut.
@@ -167,16 +170,16 @@ fn settles_are_written_when_they_are_due_and_a_closed_journal_ends() {
     let seq = life.hear(put).unwrap();
     life.journal.settle(&key(0), &[seq]);
     let written = life.journal.stats().written_bytes;
-    let Rest::Until(Some(due)) = life.settle_down() else {
+    let NextWake::Until(Some(due)) = life.settle_down() else {
         panic!("nothing is due");
     };
     assert_eq!(due, life.now + small().settle_delay);
     assert_eq!(life.journal.stats().written_bytes, written);
     life.now = due;
-    assert_eq!(life.settle_down(), Rest::Until(None));
+    assert_eq!(life.settle_down(), NextWake::Until(None));
     assert!(life.journal.stats().written_bytes > written);
     life.journal.close();
-    assert_eq!(life.settle_down(), Rest::ForGood);
+    assert_eq!(life.settle_down(), NextWake::Never);
     let late = life.journal.put(message(2), vec![queue(0)]);
     assert_eq!(block_on(late), Err(StoreError::Closed));
 }
@@ -215,7 +218,7 @@ fn a_message_that_begins_a_segment_waits_for_one_more_sync_and_not_for_four() {
     let second = life.journal.put(large(2), vec![queue(0)]);
     life.step();
     disk.record();
-    life.land();
+    life.complete_write();
     life.step();
     assert!(life.is_at_disk());
     let operations = disk.recording();
@@ -260,11 +263,11 @@ fn lives(seed: u64) -> Vec<(u8, usize, usize)> {
                     }
                     left -= 1;
                     *now += Duration::from_micros(500);
-                    if working.at_disk().is_some() && chance.one_in(2) {
-                        working.land();
+                    if working.unsynced_bytes().is_some() && chance.one_in(2) {
+                        working.complete_write();
                     }
                     let rest = working.step(*now);
-                    if rest != Rest::No && working.at_disk().is_none() {
+                    if rest != NextWake::Now && working.unsynced_bytes().is_none() {
                         return;
                     }
                 }

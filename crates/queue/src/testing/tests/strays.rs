@@ -8,7 +8,7 @@ use std::sync::mpsc;
 use bridge_core::Move;
 
 use super::*;
-use crate::{DamageKind, Snapshot};
+use crate::{DamageKind, JournalSnapshot};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -128,7 +128,7 @@ fn i14_a_batch_of_redrives_is_bounded_by_its_bytes() {
     let (journal, _) = open(&disk);
     let mut seqs = Vec::new();
     for number in 0..12 {
-        let to = Destination {
+        let to = PutTarget {
             binding: key(0),
             placement: Placement::DeadLetter(given_up()),
         };
@@ -180,7 +180,7 @@ fn i25_a_pipe_in_place_of_a_file_is_not_waited_for() {
         fs::remove_file(folder.path().join(name)).unwrap();
         pipeline(&folder.path().join(name));
         let path = folder.path().to_owned();
-        let snapshot = in_time(move || Snapshot::of(&path)).unwrap();
+        let snapshot = in_time(move || JournalSnapshot::of(&path)).unwrap();
         assert_eq!(snapshot.entries(&key(0), View::Queue).len(), 1, "{name}");
         let path = folder.path().to_owned();
         let opened = in_time(move || Journal::open(&path, small()).map(drop));
@@ -260,7 +260,7 @@ fn i14_a_segment_that_became_huge_costs_neither_time_nor_space() {
         let file = options.write(true).create(true).truncate(false);
         file.open(&segment).unwrap().set_len(HUGE).unwrap();
         let path = folder.path().to_owned();
-        let snapshot = in_time(move || Snapshot::of(&path)).unwrap();
+        let snapshot = in_time(move || JournalSnapshot::of(&path)).unwrap();
         assert_eq!(snapshot.entries(&key(0), View::Queue).len(), 1, "{name}");
         let path = folder.path().to_owned();
         let (journal, report) = in_time(move || Journal::open(&path, small())).unwrap();

@@ -6,7 +6,7 @@ use super::random::{BINDINGS, Model, Places, VIEWS};
 use super::*;
 use crate::disk::{FileSystem, FolderLayout};
 use crate::testing::sim::{DiskOp, DiskReplay, PowerCutMode, SimRng};
-use crate::{Holder, Snapshot};
+use crate::{JournalSnapshot, LockHolder};
 
 type At = (usize, u64);
 /// The view of each message, as a number.
@@ -65,7 +65,7 @@ fn run(seed: u64) -> (Vec<DiskOp>, Vec<Moment>) {
 /// Repairs the folder if necessary, and returns where each message is.
 fn found(disk: &SimDisk, what: &str) -> Found {
     let shared: Arc<dyn FileSystem> = Arc::new(disk.clone());
-    let look = || Snapshot::on(shared.clone(), &folder(), Holder::Nobody).unwrap();
+    let look = || JournalSnapshot::on(shared.clone(), &folder(), LockHolder::Nobody).unwrap();
     let mut snapshot = look();
     if !snapshot.inspection().report.damage.is_empty() {
         let layout = FolderLayout::new(&folder());

@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use bridge_core::{BindingKey, MessageId, Name, Seq, View};
-use bridge_trail::Position;
+use bridge_trail::TrailPosition;
 
 use super::VIEWS;
 use crate::control::EntryId;
@@ -17,7 +17,7 @@ pub struct FindCursor {
     /// The position among the waiting messages.
     pub(super) waiting: SearchProgress<WaitingPosition>,
     /// The position among the messages that have left.
-    pub(super) left: SearchProgress<Position>,
+    pub(super) left: SearchProgress<TrailPosition>,
     /// Whether messages that have left since the search began still have to be searched.
     pub(super) late: LateRecords,
 }
@@ -39,9 +39,9 @@ pub(super) enum LateRecords {
     #[default]
     None,
     /// Yes, at the end of the search. Their records begin at this position of the trail.
-    Later(Position),
+    Later(TrailPosition),
     /// The search is at its end, and reads only these records.
-    Now(Position),
+    Now(TrailPosition),
 }
 
 /// The last message that the search has looked at.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use bridge_core::{DeadLetterInfo, DeferInfo, Timestamp};
-use bridge_trail::{Digest, End, Outcome};
+use bridge_trail::{MessageOutcome, OutcomeKind, PayloadDigest};
 
 use crate::control::EntryId;
 use crate::obstacle::Obstacle;
@@ -61,19 +61,19 @@ impl MessageState {
     }
 
     /// The outcome that the trail records; `None` for a message that still waits.
-    pub(super) const fn end(self) -> Option<End> {
+    pub(super) const fn end(self) -> Option<OutcomeKind> {
         match self {
             Self::InProgress | Self::Queued | Self::Deferred => None,
-            Self::DeadLetter => Some(End::DeadLetter),
-            Self::Delivered => Some(End::Delivered),
-            Self::Dropped => Some(End::Dropped),
+            Self::DeadLetter => Some(OutcomeKind::DeadLetter),
+            Self::Delivered => Some(OutcomeKind::Delivered),
+            Self::Dropped => Some(OutcomeKind::Dropped),
         }
     }
 }
 
 /// Where a message is, with all that is known about it there.
 #[derive(Debug, Clone)]
-pub enum Whereabouts {
+pub enum MessageLocation {
     /// The message is in memory.
     InProgress {
         /// Whether it was sent and has no answer yet.
@@ -122,13 +122,13 @@ pub enum Whereabouts {
         /// How long the binding had it.
         took: Duration,
         /// What became of it.
-        outcome: Outcome,
+        outcome: MessageOutcome,
         /// The digest of its payload.
-        digest: Digest,
+        digest: PayloadDigest,
     },
 }
 
-impl Whereabouts {
+impl MessageLocation {
     /// The state of the message.
     pub const fn state(&self) -> MessageState {
         match self {
@@ -137,9 +137,9 @@ impl Whereabouts {
             Self::Deferred { .. } => MessageState::Deferred,
             Self::DeadLetter { .. } => MessageState::DeadLetter,
             Self::Left { outcome, .. } => match outcome {
-                Outcome::Delivered | Outcome::Sent => MessageState::Delivered,
-                Outcome::DeadLetter(_) => MessageState::DeadLetter,
-                Outcome::Dropped(_) => MessageState::Dropped,
+                MessageOutcome::Delivered | MessageOutcome::Sent => MessageState::Delivered,
+                MessageOutcome::DeadLetter(_) => MessageState::DeadLetter,
+                MessageOutcome::Dropped(_) => MessageState::Dropped,
             },
         }
     }
@@ -154,7 +154,7 @@ impl Whereabouts {
     }
 }
 
-impl fmt::Display for Whereabouts {
+impl fmt::Display for MessageLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::InProgress {
@@ -229,18 +229,18 @@ impl fmt::Display for Whereabouts {
                 outcome,
                 ..
             } => match outcome {
-                Outcome::Delivered => {
+                MessageOutcome::Delivered => {
                     write!(f, "delivered {ended} after {}", DisplayDuration(*took))
                 }
-                Outcome::Sent => {
+                MessageOutcome::Sent => {
                     let took = DisplayDuration(*took);
                     write!(f, "sent with QoS 0 (no answer) {ended} after {took}")
                 }
-                Outcome::DeadLetter(reason) => write!(
+                MessageOutcome::DeadLetter(reason) => write!(
                     f,
                     "became a dead letter {ended} ({reason}), and was redriven or deleted later"
                 ),
-                Outcome::Dropped(policy) => write!(f, "dropped {ended}: {}", policy.why()),
+                MessageOutcome::Dropped(policy) => write!(f, "dropped {ended}: {}", policy.why()),
             },
         }
     }

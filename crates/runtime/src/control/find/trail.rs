@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use bridge_core::{Timestamp, View};
-use bridge_trail::{Found, Gap, Position, Query, Record};
+use bridge_trail::{SearchResult, TrailGap, TrailPosition, TrailQuery, TrailRecord};
 use tokio::time::timeout;
 
 use super::cursor::{FindCursor, LateRecords, SearchProgress};
-use super::{FoundMessage, MessageFilter, MessageState, SearchBatch, TIME_BUDGET, Whereabouts};
+use super::{FoundMessage, MessageFilter, MessageLocation, MessageState, SearchBatch, TIME_BUDGET};
 use crate::control::{ControlError, ControlShared, EntryId};
 
 /// How long a search waits until the latest records are on disk.
@@ -19,11 +19,11 @@ const SEARCH_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Default)]
 pub(super) struct TrailState {
     pub(super) begins: Option<Timestamp>,
-    pub(super) gaps: Vec<Gap>,
+    pub(super) gaps: Vec<TrailGap>,
     pub(super) is_incomplete: bool,
     pub(super) is_late: bool,
     /// The position of the next record, if that record could match the search.
-    pub(super) end: Option<Position>,
+    pub(super) end: Option<TrailPosition>,
     /// Why the trail could not be searched.
     pub(super) problem: Option<String>,
 }
@@ -37,7 +37,7 @@ impl ControlShared {
         enough: usize,
         from: &FindCursor,
         trail: &mut TrailState,
-    ) -> Result<SearchBatch<Position>, ControlError> {
+    ) -> Result<SearchBatch<TrailPosition>, ControlError> {
         let reading = self.trail.clone();
         let begins = tokio::task::spawn_blocking(move || reading.begins());
         trail.begins = begins.await.unwrap_or_default();
@@ -52,7 +52,7 @@ impl ControlShared {
         }
         // A slow disk must not hold up the search.
         trail.is_late = timeout(FLUSH_TIMEOUT, self.trail.flush()).await != Ok(true);
-        let mut query = Query {
+        let mut query = TrailQuery {
             end: end.flatten(),
             before: match from.left {
                 SearchProgress::After(position) => Some(position),
@@ -60,7 +60,7 @@ impl ControlShared {
             },
             from: match from.late {
                 LateRecords::Now(from) => from,
-                LateRecords::None | LateRecords::Later(_) => Position::default(),
+                LateRecords::None | LateRecords::Later(_) => TrailPosition::default(),
             },
             ..filter.which.clone()
         };
@@ -102,7 +102,7 @@ impl ControlShared {
         }
     }
 
-    async fn search_trail(&self, query: Query, most: usize) -> Result<Found, String> {
+    async fn search_trail(&self, query: TrailQuery, most: usize) -> Result<SearchResult, String> {
         // Only one search reads the trail at a time, because a search may read a gigabyte. This
         // also holds after its client has disconnected.
         let turn = timeout(SEARCH_LOCK_TIMEOUT, self.searching.clone().lock_owned()).await;
@@ -121,7 +121,7 @@ impl ControlShared {
     async fn recorded(
         &self,
         filter: &MessageFilter,
-        record: Record,
+        record: TrailRecord,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let (entry, mut found) = (record.entry, left(record));
         let Some(seq) = entry else {
@@ -131,7 +131,7 @@ impl ControlShared {
         let id = EntryId { binding, seq };
         if let Some(stored_entry) = self.entry_in(View::DeadLetters, &id).await? {
             if let Ok(stored) = &stored_entry.message
-                && filter.takes(stored, self.sent_to(&id.binding, stored).as_ref())
+                && filter.matches(stored, self.sent_to(&id.binding, stored).as_ref())
             {
                 return Ok(None);
             }
@@ -146,17 +146,17 @@ impl ControlShared {
     }
 }
 
-fn left(record: Record) -> FoundMessage {
+fn left(record: TrailRecord) -> FoundMessage {
     FoundMessage {
         id: record.id,
         cause: record.cause,
         received: record.received(),
-        binding: record.way.binding,
-        session: record.way.session,
-        topic: record.way.topic,
-        sent_to: Some(record.way.sent_to),
+        binding: record.message_path.binding,
+        session: record.message_path.session,
+        topic: record.message_path.topic,
+        sent_to: Some(record.message_path.sent_to),
         size: record.size,
-        place: Whereabouts::Left {
+        place: MessageLocation::Left {
             ended: record.ended,
             took: record.took,
             outcome: record.outcome,

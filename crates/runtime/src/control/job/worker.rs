@@ -12,10 +12,10 @@ use tokio::time::{Instant, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::stall_timer::StallTimer;
-use super::{Job, JobKind, JobObserver, JobStall, JobState};
+use super::{JobKind, JobObserver, JobStall, JobState, JobStatus};
 use crate::control::moves::{DeadLetterAction, MessageFacts};
 use crate::control::scan::{DeadLetterReader, ReadOrder};
-use crate::control::{ControlError, ControlShared, EntryId, EntryResult, Outcome};
+use crate::control::{ControlError, ControlShared, EntryId, EntryOutcome, EntryResult};
 
 /// How many entries a job moves at a time.
 const BATCH_SIZE: usize = 32;
@@ -29,7 +29,7 @@ const CANCEL_TIMEOUT: Duration = Duration::from_secs(1);
 pub(super) struct JobWorker {
     pub(super) shared: Arc<ControlShared>,
     /// The job when it began.
-    pub(super) job: Job,
+    pub(super) job: JobStatus,
     pub(super) cancelled: CancellationToken,
     pub(super) observer: Arc<dyn JobObserver>,
     /// Locked by the binding that has its turn. The others wait for the lock, in order.
@@ -43,7 +43,7 @@ struct BindingProgress {
     pending: VecDeque<(EntryId, MessageFacts)>,
     stall_timer: StallTimer,
     /// If set, the job only counts the remaining entries, with this outcome.
-    given_up: Option<Outcome>,
+    given_up: Option<EntryOutcome>,
 }
 
 impl JobWorker {
@@ -111,7 +111,7 @@ impl JobWorker {
                 None => return Ok(None),
                 Some(Ok(found)) => found,
                 Some(Err(failure)) => {
-                    let by = Outcome::from(failure.clone());
+                    let by = EntryOutcome::from(failure.clone());
                     if by.is_transient()
                         && let Some(wait) = self.held_up(progress, &by)
                     {
@@ -138,7 +138,7 @@ impl JobWorker {
             Some(by) => {
                 let left = progress.pending.drain(..);
                 let left = left.map(|(id, _)| (id, by.clone()));
-                self.came(left.map(|(id, outcome)| EntryResult { id, outcome }));
+                self.on_results(left.map(|(id, outcome)| EntryResult { id, outcome }));
             }
             None => {
                 return Ok(Some(match self.is_behind(progress) {
@@ -196,19 +196,19 @@ impl JobWorker {
                     biased;
                     outcome = outcome => outcome,
                     // The store finishes the move or not, whether or not the job waits.
-                    () = given_up => Outcome::Unanswered,
+                    () = given_up => EntryOutcome::Unanswered,
                 }
             });
         }
         let outcomes = join_all(begun).await;
         let batch: Vec<_> = progress.pending.drain(..outcomes.len()).collect();
-        let mut held_up = batch.is_empty().then_some(Outcome::QueueFull);
+        let mut held_up = batch.is_empty().then_some(EntryOutcome::QueueFull);
         let (mut came, mut again) = (Vec::new(), VecDeque::new());
         for ((id, facts), outcome) in batch.into_iter().zip(outcomes) {
             if outcome.is_transient() {
                 again.push_back((id, facts));
                 held_up = held_up.or(Some(outcome));
-            } else if outcome == Outcome::Stopping {
+            } else if outcome == EntryOutcome::Stopping {
                 self.cancelled.cancel();
             } else {
                 came.push(EntryResult { id, outcome });
@@ -218,7 +218,7 @@ impl JobWorker {
         again.append(&mut progress.pending);
         progress.pending = again;
         if !came.is_empty() {
-            self.came(came);
+            self.on_results(came);
             self.moved(progress);
         }
         let Some(by) = held_up else {
@@ -235,7 +235,7 @@ impl JobWorker {
 
     /// Nothing moves at a binding, for the reason `by`, which the job reports. Returns how long to
     /// wait; `None` if the job has waited long enough.
-    fn held_up(&self, progress: &mut BindingProgress, by: &Outcome) -> Option<Duration> {
+    fn held_up(&self, progress: &mut BindingProgress, by: &EntryOutcome) -> Option<Duration> {
         let clock = &self.shared.clock;
         let (binding, by, since) = (&progress.reader.binding, by.clone(), clock.wall());
         self.shared.change_job(self.job.id, |job| {
@@ -258,7 +258,7 @@ impl JobWorker {
     }
 
     /// Counts and reports the results of entries.
-    fn came(&self, results: impl IntoIterator<Item = EntryResult>) {
+    fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
         let results: Vec<_> = results.into_iter().collect();
         self.shared.change_job(self.job.id, |job| {
             for EntryResult { outcome, .. } in &results {
@@ -271,11 +271,14 @@ impl JobWorker {
         });
         if self.job.kind == JobKind::Redrive {
             // An unanswered entry is counted when it moves.
-            for result in results.iter().filter(|r| r.outcome != Outcome::Unanswered) {
+            for result in results
+                .iter()
+                .filter(|r| r.outcome != EntryOutcome::Unanswered)
+            {
                 self.shared.count_refused(result);
             }
         }
-        self.observer.came(self.job.id, &results);
+        self.observer.on_results(self.job.id, &results);
     }
 
     async fn pause(&self, time: Duration) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use bridge_core::{Destination, Move, Store};
+use bridge_core::{Move, PutTarget, Store};
 use bridge_testkit::MemoryStore;
 use futures_util::FutureExt;
 
@@ -61,7 +61,7 @@ impl LaneScenario {
         }
     }
 
-    fn usage(&self) -> Usage {
+    fn usage(&self) -> StoreUsage {
         self.store.usage(&self.table.lane.config.key)
     }
 
@@ -110,10 +110,12 @@ impl LaneScenario {
             .take_if(|at| *at <= self.now && recent.count() < self.connects_per_minute)
             .is_some()
         {
-            let Link::Up { limits, .. } = UP else { return };
+            let LinkState::Up { limits, .. } = UP else {
+                return;
+            };
             self.connects.push(self.now);
             let epoch = self.connects.len() as u64;
-            self.table.lane.set_link(Link::Up {
+            self.table.lane.set_link(LinkState::Up {
                 epoch,
                 after_refusal: epoch > 1,
                 limits,
@@ -138,7 +140,7 @@ impl LaneScenario {
                 for (_, handle, _) in self.in_flight.drain(..) {
                     lane.answered(handle, Ok(others.clone()));
                 }
-                lane.set_link(Link::Down);
+                lane.set_link(LinkState::Down);
                 self.reconnect_at = Some(self.now + 2 * self.round_trip + TICK);
             }
         }
@@ -176,7 +178,7 @@ impl LaneScenario {
             }
             LaneEffect::Put(handle, message, placement) => {
                 let seq = store
-                    .put(message, vec![Destination { binding, placement }])
+                    .put(message, vec![PutTarget { binding, placement }])
                     .now_or_never()
                     .unwrap();
                 lane.stored(handle, &seq.map(Some), &|| usage(1_000));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::Name;
-use bridge_lease::{AcquireError, Claim, LeaseSettings, LeaseStore, StoreFailure};
+use bridge_lease::{AcquireError, LeaseClaim, LeaseSettings, LeaseStore, LeaseStoreError};
 use bridge_queue_postgres::SharedStore;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
@@ -17,7 +17,7 @@ pub(super) struct Adopter {
     pub(super) pair: Option<Arc<SharedStore>>,
     /// The owner of dead letters that a replica on standby has redriven.
     pub(super) redriven: String,
-    pub(super) claim: Claim,
+    pub(super) claim: LeaseClaim,
     pub(super) times: LeaseSettings,
     /// Makes one of `leases`.
     pub(super) other_lease: Box<dyn Fn() -> Arc<dyn LeaseStore> + Send + Sync>,
@@ -86,7 +86,7 @@ impl Adopter {
             return Some(());
         };
         let request_timeout = self.request_timeout();
-        let claim = Claim {
+        let claim = LeaseClaim {
             name: lease_name,
             ..self.claim.clone()
         };
@@ -94,7 +94,9 @@ impl Adopter {
         let lease = lease.or_insert_with(&self.other_lease);
         let token = match timeout(request_timeout, lease.acquire(&claim)).await.ok()? {
             Ok(token) => token,
-            Err(AcquireError::Held(_) | AcquireError::Store(StoreFailure::Unreachable { .. })) => {
+            Err(
+                AcquireError::Held(_) | AcquireError::Store(LeaseStoreError::Unreachable { .. }),
+            ) => {
                 return Some(());
             }
             Err(failure) => {

@@ -4,26 +4,26 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use bridge_core::{
-    BindingKey, BoxFuture, Destination, Durability, GivenUp, Met, Move, Moved, Name, Pending,
-    ReadFrom, ReadLimit, Replicas, Seated, Seq, Store, StoreError, StoredMessage, Timestamp, Topic,
-    Usage, View,
+    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, Durability, Move, MoveResult, Name,
+    PutTarget, ReadFrom, ReadLimit, Replicas, Seq, Store, StoreError, StoreFuture, StoreUsage,
+    StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
-use bridge_queue_postgres::{Database, Owner, SharedStore};
+use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
 use futures_util::future::try_join_all;
 
 /// The queues of this process.
 #[derive(Debug)]
 pub(super) struct ReplicaQueues {
-    pub(super) database: Arc<dyn Database>,
+    pub(super) database: Arc<dyn QueueDatabase>,
     /// The owner of `own`.
-    pub(super) owner: Owner,
+    pub(super) owner: QueueOwner,
     pub(super) own: Arc<SharedStore>,
     /// The queues of the exclusive sessions, if there are any.
     pub(super) pair: Option<Arc<SharedStore>>,
     /// The routes that read from exclusive sessions.
     pub(super) exclusive: RwLock<BTreeSet<Name>>,
     /// The owner of dead letters that were redriven on standby: the active replica adopts them.
-    pub(super) redriven: Owner,
+    pub(super) redriven: QueueOwner,
 }
 
 impl ReplicaQueues {
@@ -51,7 +51,7 @@ impl ReplicaQueues {
     /// or is exclusive, but not both.
     fn holding(&self, binding: &BindingKey) -> impl Iterator<Item = &Arc<SharedStore>> {
         self.stores().filter(|store| {
-            let Usage {
+            let StoreUsage {
                 queue, deferred, ..
             } = store.usage(binding);
             queue.entries + deferred.entries > 0
@@ -61,7 +61,7 @@ impl ReplicaQueues {
 
 /// The entries of two pages in their order. Behind the end of the shorter page, its store may have
 /// more, so the rest comes with the next page.
-fn merged(pages: Vec<Vec<Seated>>) -> Vec<Seated> {
+fn merged(pages: Vec<Vec<StoredEntry>>) -> Vec<StoredEntry> {
     let ends = pages.iter().filter_map(|page| Some(page.last()?.seq));
     let end = ends.min();
     let entries = pages.into_iter().flatten();
@@ -75,7 +75,7 @@ impl Store for ReplicaQueues {
         self.own.durability()
     }
 
-    fn put(&self, message: Arc<StoredMessage>, to: Vec<Destination>) -> Pending<Seq> {
+    fn put(&self, message: Arc<StoredMessage>, to: Vec<PutTarget>) -> StoreFuture<Seq> {
         // All bindings of a message read from the same session.
         let store = to.first().map_or(&*self.own, |to| self.of(&to.binding));
         store.put(message, to)
@@ -90,7 +90,7 @@ impl Store for ReplicaQueues {
         self.stores().for_each(|store| store.settle(binding, done));
     }
 
-    fn apply(&self, change: Move) -> Pending<Moved> {
+    fn apply(&self, change: Move) -> StoreFuture<MoveResult> {
         match change {
             Move::Defer {
                 ref binding, seq, ..
@@ -123,7 +123,7 @@ impl Store for ReplicaQueues {
         view: View,
         after: Option<Seq>,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         if view == View::DeadLetters {
             return self.own.read(binding, view, after, limit);
         }
@@ -144,19 +144,23 @@ impl Store for ReplicaQueues {
     fn read_dead_letters(
         &self,
         binding: &BindingKey,
-        which: GivenUp,
+        which: DeadLetterSelector,
         from: ReadFrom,
         limit: ReadLimit,
-    ) -> Pending<Vec<Seated>> {
+    ) -> StoreFuture<Vec<StoredEntry>> {
         self.own.read_dead_letters(binding, which, from, limit)
     }
 
-    fn count_dead_letters(&self, binding: &BindingKey, which: GivenUp) -> Pending<u64> {
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
         self.own.count_dead_letters(binding, which)
     }
 
-    fn usage(&self, binding: &BindingKey) -> Usage {
-        let mut all = Usage::default();
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        let mut all = StoreUsage::default();
         for usage in self.stores().map(|store| store.usage(binding)) {
             all += usage;
         }
@@ -191,7 +195,7 @@ impl Store for ReplicaQueues {
         binding: &BindingKey,
         topic: &Topic,
         received: Timestamp,
-    ) -> Option<Pending<()>> {
+    ) -> Option<StoreFuture<()>> {
         // On standby, only messages of this process are sent.
         let store = if self.is_on_standby(binding) {
             &self.own
@@ -201,7 +205,7 @@ impl Store for ReplicaQueues {
         store.retained(binding, topic, received)
     }
 
-    fn flush(&self) -> Pending<()> {
+    fn flush(&self) -> StoreFuture<()> {
         // On standby there is nothing to write.
         let open = self.stores().filter(|store| store.is_open());
         let all: Vec<_> = open.map(|store| store.flush()).collect();
@@ -223,8 +227,11 @@ impl Replicas for ReplicaQueues {
         self.stores().find_map(|store| store.problem())
     }
 
-    fn meet<'a>(&'a self, shown: &'a str) -> BoxFuture<'a, Result<Met, StoreError>> {
-        self.database.meet(&self.owner, shown)
+    fn exchange_state<'a>(
+        &'a self,
+        shown: &'a str,
+    ) -> BoxFuture<'a, Result<ClusterState, StoreError>> {
+        self.database.exchange_state(&self.owner, shown)
     }
 
     fn pause<'a>(

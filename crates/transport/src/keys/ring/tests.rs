@@ -1,7 +1,7 @@
 use std::fs;
 use std::os::unix::fs::symlink;
 
-use bridge_testkit::Authority;
+use bridge_testkit::CertificateAuthority;
 use tempfile::TempDir;
 
 use super::super::tests::{origin, proving};
@@ -84,7 +84,7 @@ async fn keys_that_are_gone_or_bad_are_told_once_and_the_old_stay_in_use() {
 
 #[tokio::test]
 async fn case_24_half_a_pair_is_not_used_and_the_old_stays_until_the_other_half_comes() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let old = authority.client_until("plant-7", 2031, 1, 1);
     let new = authority.client_until("plant-7", 2041, 1, 1);
     let mut ring = KeyRing::new(origin(Some(proving(&authority, &old)), None));

@@ -18,11 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Answer, Backoff, Link, Message, Name, QoS, Sink, Source, Subscription, SystemClock, Topic,
+    Answer, Backoff, LinkState, Message, Name, QoS, Sink, Source, Subscription, SystemClock, Topic,
     TopicFilter,
 };
 use bridge_transport::{
-    Brokers, Endpoint, Place, Protocol, Reader, SessionConfig, Writer, WriterIdentity,
+    Brokers, Endpoint, MqttReader, MqttWriter, Place, Protocol, SessionConfig, WriterIdentity,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
@@ -66,7 +66,7 @@ async fn read_from(config: SessionConfig, listener: &UnixListener, script: Scrip
         qos: QoS::ExactlyOnce,
         no_local: false,
     };
-    let reader = Reader::start(config, vec![subscription], Arc::new(SystemClock::new()));
+    let reader = MqttReader::start(config, vec![subscription], Arc::new(SystemClock::new()));
     let taking = async {
         while let Some(delivery) = reader.next().await {
             delivery.acknowledge.settled();
@@ -95,7 +95,7 @@ async fn read_from(config: SessionConfig, listener: &UnixListener, script: Scrip
 async fn write_to(config: SessionConfig, listener: &UnixListener, script: Script<'_>) {
     let protocol = config.protocol;
     let clock = Arc::new(SystemClock::new());
-    let writer = Writer::start(config, WriterIdentity::ClientId, clock);
+    let writer = MqttWriter::start(config, WriterIdentity::ClientId, clock);
     let script_is_over = Cell::new(false);
     let offering = async {
         for qos in [QoS::AtLeastOnce, QoS::ExactlyOnce, QoS::AtMostOnce]
@@ -103,7 +103,7 @@ async fn write_to(config: SessionConfig, listener: &UnixListener, script: Script
             .cycle()
         {
             if !writer.link().is_up() {
-                writer.changed(Link::Down).await;
+                writer.changed(LinkState::Down).await;
             }
             let mut message = Message::new(Topic::parse("t").unwrap(), "x");
             message.qos = qos;

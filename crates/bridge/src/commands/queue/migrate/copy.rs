@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use bridge_core::{
-    BindingKey, DeadLetterInfo, Destination, Pending, Placement, ReadLimit, Seated, Seq, Store,
-    StoreError, StoredMessage, View,
+    BindingKey, DeadLetterInfo, Placement, PutTarget, ReadLimit, Seq, Store, StoreError,
+    StoreFuture, StoredEntry, StoredMessage, View,
 };
 
 use super::progress::MessageCounter;
@@ -44,7 +44,7 @@ struct EntryReader<'a> {
     binding: &'a BindingKey,
     view: View,
     after: Option<Seq>,
-    page: VecDeque<Seated>,
+    page: VecDeque<StoredEntry>,
 }
 
 impl<'a> EntryReader<'a> {
@@ -74,14 +74,14 @@ impl<'a> EntryReader<'a> {
         Ok(self.page.front().map(|entry| entry.seq))
     }
 
-    async fn next(&mut self) -> Result<Option<Seated>, StoreError> {
+    async fn next(&mut self) -> Result<Option<StoredEntry>, StoreError> {
         self.peek().await?;
         Ok(self.page.pop_front())
     }
 }
 
 /// The message of an entry, and its circumstances.
-fn content(entry: Seated) -> Result<(Arc<StoredMessage>, Placement), StoreError> {
+fn content(entry: StoredEntry) -> Result<(Arc<StoredMessage>, Placement), StoreError> {
     let placement = match (entry.deferred, entry.dead_letter) {
         (Some(info), _) => Placement::Deferred(info),
         (None, Some(info)) => Placement::DeadLetter(DeadLetterInfo {
@@ -111,7 +111,7 @@ pub(super) async fn copy(
     let mut views: Vec<EntryReader<'_>> = all
         .map(|(binding, view)| EntryReader::new(&from, binding, view))
         .collect();
-    let mut coming: VecDeque<(u64, Pending<Seq>)> = VecDeque::new();
+    let mut coming: VecDeque<(u64, StoreFuture<Seq>)> = VecDeque::new();
     let mut bytes = 0;
     loop {
         let mut next: Option<Seq> = None;
@@ -129,7 +129,7 @@ pub(super) async fn copy(
             {
                 let (stored, placement) = content(entry)?;
                 message = Some(stored);
-                destinations.push(Destination {
+                destinations.push(PutTarget {
                     binding: view.binding.clone(),
                     placement,
                 });
@@ -211,7 +211,7 @@ mod tests {
             received,
             message: Message::new(Topic::parse("t").unwrap(), number.to_string()),
         };
-        let to = to.iter().map(|(binding, placement)| Destination {
+        let to = to.iter().map(|(binding, placement)| PutTarget {
             binding: key(binding),
             placement: placement.clone(),
         });

@@ -10,10 +10,12 @@ use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, Permission, Permit, Store as _, StoreError, SystemClock,
 };
 use bridge_lease::{
-    AcquireError, Claim, Keeper, LeaseStore as _, Owner as Holder, PostgresLease, StoreFailure,
-    Token,
+    AcquireError, FencingToken, LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore as _,
+    LeaseStoreError, PostgresLease,
 };
-use bridge_queue_postgres::{Database as _, Owner, Refused, SharedStore, Sql};
+use bridge_queue_postgres::{
+    PostgresDatabase, QueueDatabase as _, QueueOwner, SharedStore, TransactionError,
+};
 use tokio::time::{sleep, timeout};
 
 use crate::output;
@@ -31,13 +33,13 @@ const TOKEN: u64 = 1;
 /// The queues and the dead letters of one bridge.
 #[derive(Debug)]
 pub(super) struct Database {
-    sql: Arc<Sql>,
+    sql: Arc<PostgresDatabase>,
     queue: SharedQueue,
     bridge: Name,
     /// This command, as an owner of leases.
     holder: Holder,
     /// The lease of the exclusive sessions, if the configuration has any.
-    exclusive: Option<Arc<Keeper>>,
+    exclusive: Option<Arc<LeaseKeeper>>,
     clock: Arc<dyn Clock>,
 }
 
@@ -46,9 +48,9 @@ pub(super) struct Database {
 #[derive(Debug)]
 pub(super) struct StagingOwners {
     /// Has the messages of all sessions that are not exclusive.
-    ordinary: Owner,
+    ordinary: QueueOwner,
     /// Has the messages of the exclusive sessions.
-    exclusive: Owner,
+    exclusive: QueueOwner,
 }
 
 /// An open copy.
@@ -77,7 +79,7 @@ impl Database {
     pub(super) async fn new(config: &Config, queue: &SharedQueue) -> anyhow::Result<Self> {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let mut database = Self {
-            sql: Arc::new(Sql::new(queue.database.clone())),
+            sql: Arc::new(PostgresDatabase::new(queue.database.clone())),
             queue: queue.clone(),
             bridge: config.bridge_id.clone(),
             holder: Holder::new(queue.instance_id.as_str()).context("bridge.instance_id")?,
@@ -90,8 +92,14 @@ impl Database {
             let lease = PostgresLease::new(queue.database.clone(), clock.clone());
             let claim = database.claim(config.bridge_id.clone());
             acquire(&lease, &claim).await?;
-            let Claim { name, owner, .. } = claim;
-            let keeper = Keeper::start_silently(Arc::new(lease), name, owner, queue.lease, clock);
+            let LeaseClaim { name, owner, .. } = claim;
+            let keeper = LeaseKeeper::start_without_logging(
+                Arc::new(lease),
+                name,
+                owner,
+                queue.lease,
+                clock,
+            );
             keeper.changed(Permission::Withheld).await;
             database.exclusive = Some(keeper);
         }
@@ -107,7 +115,7 @@ impl Database {
 
     /// The owners of the copy with this id.
     pub(super) fn hidden(&self, id: &str) -> StagingOwners {
-        let owner = |name: String, exclusive| Owner {
+        let owner = |name: String, exclusive| QueueOwner {
             bridge: name.clone(),
             name,
             replica: self.queue.instance_id.clone(),
@@ -128,7 +136,7 @@ impl Database {
         })
     }
 
-    async fn store(&self, owner: &Owner) -> anyhow::Result<SharedStore> {
+    async fn store(&self, owner: &QueueOwner) -> anyhow::Result<SharedStore> {
         // If the database cannot be used, this says so. The store would try again without end.
         self.begin(owner).await?;
         let store = SharedStore::new(
@@ -142,9 +150,9 @@ impl Database {
         Ok(store)
     }
 
-    async fn begin(&self, owner: &Owner) -> Result<(), StoreError> {
+    async fn begin(&self, owner: &QueueOwner) -> Result<(), StoreError> {
         let opened = self.sql.open(owner).await;
-        opened.map(drop).map_err(Refused::into_error)
+        opened.map(drop).map_err(TransactionError::into_error)
     }
 
     /// The bindings of each owner of a copy.
@@ -153,7 +161,7 @@ impl Database {
         hidden: &StagingOwners,
         opened: &StagingStores,
     ) -> Result<[Vec<BindingKey>; 2], StoreError> {
-        let bindings = async |owner: &Owner, store: &SharedStore| {
+        let bindings = async |owner: &QueueOwner, store: &SharedStore| {
             // The store may not know all dead letters yet.
             let dead_letters = self.sql.totals(owner).await?;
             let dead_letters = dead_letters.into_iter().map(|(binding, _)| binding);
@@ -189,7 +197,7 @@ impl Database {
                     without_lease.push(other);
                     continue;
                 };
-                let (lease, claim) = (lease.another(), self.claim(name));
+                let (lease, claim) = (lease.with_same_connection(), self.claim(name));
                 let token = acquire(&lease, &claim).await?;
                 free.push((lease, claim, token));
             }
@@ -223,7 +231,7 @@ impl Database {
         let bridge = self.bridge.as_str();
         let heir = match &self.exclusive {
             Some(keeper) => match keeper.now() {
-                Permission::Granted { token, .. } => Owner {
+                Permission::Granted { token, .. } => QueueOwner {
                     name: bridge.to_owned(),
                     bridge: bridge.to_owned(),
                     token,
@@ -241,7 +249,7 @@ impl Database {
         self.adopt(&heir, &exclusive.name).await?;
         // An owner without waiting messages is not needed.
         let left = self.sql.leave(ordinary).await;
-        left.map_err(Refused::into_error)?;
+        left.map_err(TransactionError::into_error)?;
         self.hand_over(ordinary, &ordinary.bridge, Some(bridge))
             .await?;
         let visible = self.sql.others(&self.visible()).await?;
@@ -261,7 +269,11 @@ impl Database {
     /// Deletes a copy. This can be repeated.
     pub(super) async fn delete(&self, hidden: &StagingOwners) -> Result<(), StoreError> {
         for owner in [&hidden.ordinary, &hidden.exclusive] {
-            let opened = self.sql.open(owner).await.map_err(Refused::into_error)?;
+            let opened = self
+                .sql
+                .open(owner)
+                .await
+                .map_err(TransactionError::into_error)?;
             for block in opened.blocks {
                 let mut tries = 1;
                 while let Err(refused) = self.sql.drop_block(owner, block).await {
@@ -276,14 +288,14 @@ impl Database {
         Ok(())
     }
 
-    async fn adopt(&self, owner: &Owner, from: &str) -> Result<(), StoreError> {
+    async fn adopt(&self, owner: &QueueOwner, from: &str) -> Result<(), StoreError> {
         let adopted = self.sql.adopt(owner, from).await;
-        adopted.map(drop).map_err(Refused::into_error)
+        adopted.map(drop).map_err(TransactionError::into_error)
     }
 
     async fn hand_over(
         &self,
-        owner: &Owner,
+        owner: &QueueOwner,
         from: &str,
         to: Option<&str>,
     ) -> Result<(), StoreError> {
@@ -292,9 +304,9 @@ impl Database {
 
     /// Sees the owners that replicas see, without that of the exclusive sessions if this command has
     /// their lease.
-    fn visible(&self) -> Owner {
+    fn visible(&self) -> QueueOwner {
         let name = self.exclusive.as_ref().map(|_| self.bridge.to_string());
-        Owner {
+        QueueOwner {
             name: name.unwrap_or_default(),
             bridge: self.bridge.to_string(),
             replica: self.queue.instance_id.clone(),
@@ -303,8 +315,8 @@ impl Database {
         }
     }
 
-    fn claim(&self, name: Name) -> Claim {
-        Claim {
+    fn claim(&self, name: Name) -> LeaseClaim {
+        LeaseClaim {
             name,
             owner: self.holder.clone(),
             ttl: self.queue.lease.lease_ttl(),
@@ -314,7 +326,7 @@ impl Database {
 
 /// Acquires a lease. If its holder has ended without giving it back, this waits until it runs out.
 /// Fails if the holder renews it.
-async fn acquire(lease: &PostgresLease, claim: &Claim) -> anyhow::Result<Token> {
+async fn acquire(lease: &PostgresLease, claim: &LeaseClaim) -> anyhow::Result<FencingToken> {
     // A lease that nobody has held yet can be acquired after its `ttl`.
     let end = Instant::now() + 2 * claim.ttl;
     let mut remaining = None;
@@ -335,7 +347,7 @@ async fn acquire(lease: &PostgresLease, claim: &Claim) -> anyhow::Result<Token> 
                 }
             }
             Err(AcquireError::Store(failure))
-                if matches!(failure, StoreFailure::Unusable { .. }) || Instant::now() >= end =>
+                if matches!(failure, LeaseStoreError::Unusable { .. }) || Instant::now() >= end =>
             {
                 return Err(failure.into());
             }

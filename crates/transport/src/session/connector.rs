@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
 use super::failover::Failover;
-use super::gate::Pass;
+use super::gate::ConnectionPermit;
 use super::reconnect::{LASTING_AFTER, LossHint};
 use crate::connection::DisconnectReason;
 use crate::dial::{self, DialOptions, Stream};
@@ -26,7 +26,7 @@ const KEY_RECHECK_DELAY: Duration = Duration::from_millis(200);
 
 /// The brokers of a session, and how to connect to them.
 #[derive(Debug)]
-pub(crate) struct Approach {
+pub(crate) struct BrokerConnector {
     context: ConnectContext,
     /// The state for each broker, in the order of the configuration.
     states: Vec<BrokerState>,
@@ -40,7 +40,7 @@ struct ConnectContext {
     clock: Arc<dyn Clock>,
     counters: Arc<Counters>,
     /// The pass of the latest connection.
-    pass: Pass,
+    pass: ConnectionPermit,
     steps: Steps,
 }
 
@@ -69,7 +69,7 @@ pub(crate) enum ReconnectCause {
     FailBack,
 }
 
-impl Approach {
+impl BrokerConnector {
     pub(crate) fn new(
         config: Arc<SessionConfig>,
         role: &'static str,
@@ -102,7 +102,7 @@ impl Approach {
                 role,
                 clock,
                 counters,
-                pass: Pass::default(),
+                pass: ConnectionPermit::default(),
                 steps: Steps::default(),
             },
         }
@@ -132,12 +132,12 @@ impl Approach {
     }
 
     /// Sets the pass for the connections that are opened from now on.
-    pub(crate) fn admitted(&mut self, pass: Pass) {
+    pub(crate) fn admitted(&mut self, pass: ConnectionPermit) {
         self.context.pass = pass;
     }
 
     /// The pass of the latest connection.
-    pub(crate) const fn pass(&self) -> &Pass {
+    pub(crate) const fn pass(&self) -> &ConnectionPermit {
         &self.context.pass
     }
 

@@ -8,15 +8,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bridge_core::{Sink, Source};
-use bridge_testkit::{Authority, Cut, Mosquitto, Proxy, TlsFront, wait_until};
+use bridge_testkit::{CertificateAuthority, CutMode, Mosquitto, Proxy, TlsFront, wait_until};
 use bridge_transport::{
-    Brokers, Credentials, Password, Reader, SessionConfig, SessionKind, Writer,
+    Brokers, Credentials, MqttReader, MqttWriter, Password, SessionConfig, SessionKind,
 };
 use tempfile::TempDir;
 use tokio::task::JoinHandle;
 
 use crate::common::{DEADLINE, next, reader, session, subscribed, take, tcp, up, within, writer};
-use crate::ways::{deliver, message, proving, tls};
+use crate::connectivity::{deliver, message, proving, tls};
 
 /// Sends numbered messages from a writer to a reader until it is stopped.
 struct Traffic {
@@ -26,7 +26,7 @@ struct Traffic {
 }
 
 impl Traffic {
-    fn start(writer: &Arc<Writer>, reader: &Arc<Reader>) -> Self {
+    fn start(writer: &Arc<MqttWriter>, reader: &Arc<MqttReader>) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let sending = tokio::spawn({
             let (stop, writer) = (Arc::clone(&stop), Arc::clone(writer));
@@ -212,7 +212,7 @@ async fn a_session_that_is_not_kept_does_not_wait_for_a_destination_that_is_away
 }
 
 /// Waits until reader and writer have connected this many times.
-async fn connected(writer: &Writer, reader: &Reader, times: u64) {
+async fn connected(writer: &MqttWriter, reader: &MqttReader, times: u64) {
     wait_until("they connect anew", DEADLINE, || {
         [writer.stats(), reader.stats()]
             .iter()
@@ -224,7 +224,7 @@ async fn connected(writer: &Writer, reader: &Reader, times: u64) {
 
 #[tokio::test]
 async fn case_24_a_renewed_certificate_is_shown_when_its_key_has_come_and_not_before() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let old = authority.client_until("plant-7", 2031, 1, 1);
     let new = authority.client_until("plant-7", 2041, 1, 1);
     let (der_of_old, der_of_new) = (old.der(), new.der());
@@ -240,7 +240,7 @@ async fn case_24_a_renewed_certificate_is_shown_when_its_key_has_come_and_not_be
 
     // Only one of the two files is new, and the connection is cut.
     old.replace_certificate_with(&new);
-    proxy.cut(Cut::Reset);
+    proxy.cut(CutMode::Reset);
     up(&writer, 1).await;
     assert_eq!(writer.stats().certificate_expiry, Some(expiry));
     // The other file is replaced too.

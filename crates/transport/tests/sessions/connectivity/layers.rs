@@ -1,11 +1,13 @@
 //! MQTT works the same over all layers.
 
 use bridge_core::{Sink, Source};
-use bridge_testkit::{Authority, Mosquitto, ScriptedBroker, TlsFront, WebSocketFront, wait_until};
+use bridge_testkit::{
+    CertificateAuthority, Mosquitto, ScriptedBroker, TlsFront, WebSocketFront, wait_until,
+};
 use bridge_transport::{Brokers, Endpoint, Place};
 
 use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, within, writer};
-use crate::ways::{deliver, message, proving, tls, trusting, within_websocket};
+use crate::connectivity::{deliver, message, proving, tls, trusting, within_websocket};
 
 /// Larger than any buffer between the clients.
 const LARGE: usize = 300_000;
@@ -34,7 +36,7 @@ async fn crosses(endpoint: Endpoint, large: usize) {
 
 #[tokio::test]
 async fn messages_cross_by_tls_and_with_a_client_certificate() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder()
         .tls(&authority.server())
         .mutual_tls(&authority.server(), authority.certificate())
@@ -47,7 +49,7 @@ async fn messages_cross_by_tls_and_with_a_client_certificate() {
 
 #[tokio::test]
 async fn messages_cross_by_websocket_plain_and_in_tls() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder()
         .websocket()
         .secure_websocket(&authority.server())
@@ -77,7 +79,7 @@ async fn messages_cross_by_unix_socket() {
 
 #[tokio::test]
 async fn a_large_message_crosses_by_websocket_within_tls() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::start().await;
     let websockets = WebSocketFront::builder().start(broker.port()).await;
     let front = TlsFront::start(authority.server(), websockets.port()).await;

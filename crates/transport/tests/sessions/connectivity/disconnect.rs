@@ -2,15 +2,15 @@
 
 use bridge_core::{Sink, Source};
 use bridge_testkit::{
-    Authority, Mosquitto, Packet, Publish, RawClient, ScriptedBroker, TlsFront, WebSocketFront,
-    wait_until,
+    CertificateAuthority, Mosquitto, RawClient, RawPacket, RawPublish, ScriptedBroker, TlsFront,
+    WebSocketFront, wait_until,
 };
 use bridge_transport::{Brokers, Endpoint};
 
 use crate::common::{
     DEADLINE, gone, kept_for, reader, session, subscribed, tcp, up, within, writer,
 };
-use crate::ways::{tls, trusting, within_websocket};
+use crate::connectivity::{tls, trusting, within_websocket};
 
 /// Acknowledges messages and disconnects immediately. Afterwards the broker must have no messages
 /// left.
@@ -21,7 +21,7 @@ async fn loses_no_acknowledgement(broker: &Mosquitto, endpoint: Endpoint, client
     let reader = reader(session(Brokers::one(endpoint), client_id), client_id);
     subscribed(&reader).await;
     for n in 0..60_u8 {
-        let publish = Publish::new(client_id, vec![n]).qos(1);
+        let publish = RawPublish::new(client_id, vec![n]).qos(1);
         source.publish(publish).await.unwrap();
     }
     for _ in 0..60 {
@@ -35,7 +35,7 @@ async fn loses_no_acknowledgement(broker: &Mosquitto, endpoint: Endpoint, client
 
 #[tokio::test]
 async fn a_goodbye_loses_no_acknowledgement_by_any_way() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder()
         .tls(&authority.server())
         .websocket()
@@ -60,7 +60,7 @@ async fn a_goodbye_loses_no_acknowledgement_by_any_way() {
 
 #[tokio::test]
 async fn tls_and_websocket_are_closed_in_their_own_words_after_the_goodbye() {
-    let authority = Authority::new();
+    let authority = CertificateAuthority::new();
     let broker = ScriptedBroker::accepting().await;
     let websockets = WebSocketFront::builder().start(broker.port()).await;
     let front = TlsFront::start(authority.server(), websockets.port()).await;
@@ -74,7 +74,7 @@ async fn tls_and_websocket_are_closed_in_their_own_words_after_the_goodbye() {
     .await;
     assert!(matches!(
         broker.packets().last(),
-        Some((_, Packet::Disconnect(_)))
+        Some((_, RawPacket::Disconnect(_)))
     ));
     assert_eq!(websockets.violations(), Vec::<String>::new());
 }

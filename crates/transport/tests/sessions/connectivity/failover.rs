@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bridge_core::{Sink, Source};
-use bridge_testkit::{Behaviour, ConnAck, Cut, Mosquitto, Proxy, ScriptedBroker, wait_until};
+use bridge_testkit::{
+    Behaviour, CutMode, Mosquitto, Proxy, RawConnAck, ScriptedBroker, wait_until,
+};
 use bridge_transport::{Brokers, SessionStats};
 
 use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, up, within, writer};
-use crate::ways::{deliver, message};
+use crate::connectivity::{deliver, message};
 
 #[tokio::test]
 async fn case_12_the_next_broker_is_used_within_a_step_when_the_first_is_away() {
@@ -33,9 +35,9 @@ async fn case_12_the_next_broker_is_used_within_a_step_when_the_first_is_away() 
 
 #[tokio::test]
 async fn case_12_the_next_broker_is_used_when_the_first_refuses() {
-    let refusing = Behaviour::new().connacks(|_| ConnAck {
+    let refusing = Behaviour::new().connacks(|_| RawConnAck {
         code: 0x88,
-        ..ConnAck::default()
+        ..RawConnAck::default()
     });
     let first = ScriptedBroker::behaving(refusing).await;
     let second = ScriptedBroker::accepting().await;
@@ -149,7 +151,7 @@ async fn case_12_another_broker_has_lost_no_session_and_one_that_forgot_ours_has
         }
         ways[to].accept().await;
         ways[1 - to].refuse().await;
-        ways[1 - to].cut(Cut::Finish);
+        ways[1 - to].cut(CutMode::Finish);
         wait_until("it is at the other one", DEADLINE, || {
             reader.stats().connects == connects
         })

@@ -1,13 +1,13 @@
 //! Sessions with every kind of connection: TLS, WebSocket, Unix socket, and several brokers.
 
+mod disconnect;
 mod failover;
-mod goodbye;
 mod layers;
 mod rotation;
 
-use bridge_core::{Answer, Message, NotAdmitted, QoS, Sink};
-use bridge_testkit::{Authority, Identity};
-use bridge_transport::{ClientCertificate, Endpoint, Tls, Trust, WebSocket, Writer};
+use bridge_core::{AdmissionError, Answer, Message, QoS, Sink};
+use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles};
+use bridge_transport::{ClientCertificate, Endpoint, MqttWriter, Tls, Trust, WebSocket};
 
 use crate::common::{self, tcp, up, within};
 
@@ -28,14 +28,14 @@ pub(crate) fn within_websocket(endpoint: Endpoint) -> Endpoint {
     }
 }
 
-pub(crate) fn trusting(authority: &Authority) -> Tls {
+pub(crate) fn trusting(authority: &CertificateAuthority) -> Tls {
     Tls {
         trust: Trust::File(authority.certificate()),
         ..Tls::default()
     }
 }
 
-pub(crate) fn proving(authority: &Authority, client: &Identity) -> Tls {
+pub(crate) fn proving(authority: &CertificateAuthority, client: &CertifiedKeyFiles) -> Tls {
     Tls {
         client: Some(ClientCertificate {
             certificate: client.certificate.clone(),
@@ -51,7 +51,7 @@ pub(crate) fn message(topic: &str, payload: impl Into<Vec<u8>>) -> Message {
 }
 
 /// Publishes until the broker accepts the message, as the runtime does.
-pub(crate) async fn deliver(writer: &Writer, message: Message) {
+pub(crate) async fn deliver(writer: &MqttWriter, message: Message) {
     within("the message is delivered", async {
         loop {
             match writer.publish(message.clone().into()).await {
@@ -61,10 +61,10 @@ pub(crate) async fn deliver(writer: &Writer, message: Message) {
                         return;
                     }
                 }
-                Err(NotAdmitted::LinkDown) => {
+                Err(AdmissionError::LinkDown) => {
                     up(writer, 0).await;
                 }
-                Err(NotAdmitted::Refused(why)) => panic!("refused: {why}"),
+                Err(AdmissionError::Refused(why)) => panic!("refused: {why}"),
             }
         }
     })
