@@ -119,6 +119,13 @@ impl Observer {
         }
         samples.process(&applied.config.bridge_id, self.start_time);
         self.storage.metrics(&mut samples);
+        let problem = self.storage.replicas().and_then(|shared| shared.problem());
+        samples.gauge(
+            "bridge_database_failed",
+            "1 while the database with the queue does not answer, or cannot be used.",
+            &[],
+            problem.is_some().into(),
+        );
         if let Some(lease) = &self.lease {
             lease.metrics(&mut samples);
         }

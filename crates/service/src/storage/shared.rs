@@ -252,12 +252,6 @@ impl Storage for Replica {
     }
 
     fn metrics(&self, samples: &mut Samples) {
-        samples.gauge(
-            "bridge_database_failed",
-            "1 while the database with the queue does not answer, or cannot be used.",
-            &[],
-            self.queues.problem().is_some().into(),
-        );
         if let Some(disk) = &self.disk {
             disk.metrics(samples);
         }
