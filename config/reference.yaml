@@ -23,6 +23,7 @@ data_dir: /var/lib/bridge
 # Where messages wait. Without this section, they wait in the journal in `data_dir`. With it, they wait in a PostgreSQL
 # database that all replicas share. If a replica does not return, another one sends its messages. The leases are in the
 # same database, so remove the sections `journal` and `lease` when you add this one.
+# `store: { journal: {} }` names the default, and takes the fields of `journal`.
 # store:
 #   postgres:
 #     # Required. The database. Example. The connection to another host is encrypted, and the bridge verifies the
@@ -99,7 +100,7 @@ monitor:
   # Required. Address and port.
   listen: 127.0.0.1:9090
 
-# The lease for sessions with `session_mode: exclusive`, and required for them, unless there is a section `store`. One of
+# The lease for sessions with `session_mode: exclusive`, and required for them, unless there is `store.postgres`. One of
 # several replicas holds the lease at a time, and only that one connects these sessions.
 lease:
   # Required. Where the lease is stored:

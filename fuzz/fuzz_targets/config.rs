@@ -4,7 +4,8 @@
 
 use std::sync::LazyLock;
 
-use bridge_config::{ConfigLoader, Paint};
+use bridge_config::Paint;
+use bridge_service::Registry;
 use tempfile::TempDir;
 
 static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().expect("a folder"));
@@ -12,7 +13,7 @@ static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().expect("
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let path = FOLDER.path().join("bridge.yaml");
     std::fs::write(&path, input).expect("a file");
-    let (config, report) = ConfigLoader::default().examine(&path);
+    let (config, report) = Registry::default().examine(&path);
     let said = report.render(Paint::Plain);
     assert!(config.is_some() || said.contains("error"), "{said}");
     assert_eq!(report.to_json()["valid"], config.is_some());

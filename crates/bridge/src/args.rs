@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bridge_config::{Config, ConfigErrors};
+use bridge_config::ConfigErrors;
 use bridge_core::quantity::parse_duration;
 use bridge_dlq_admin::types::MAX_WAIT_SECONDS;
+use bridge_service::Config;
 use clap::Args;
 
 use crate::registry::registry;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use bridge_config::{Identity, Suffix};
 use bridge_core::Name;
+use bridge_service::{Identity, Suffix};
 use serde_json::{Value, json};
 
 /// One line for each session whose client id has a suffix, and so is not in the configuration file.

@@ -85,7 +85,7 @@ impl bridge_service::Log for ProcessLog {
         lost_lines()
     }
 
-    fn set_level(&self, level: bridge_config::LogLevel) {
+    fn set_level(&self, level: bridge_service::LogLevel) {
         let Some(set) = &self.set_filter else { return };
         let filter = level.as_str().parse().map_err(anyhow::Error::from);
         if let Err(failure) = filter.and_then(set) {

@@ -2,13 +2,16 @@
 //! so the value of a variable can never become YAML.
 
 use super::nonce::Nonce;
-use super::problem::Problem;
+use super::parse_error::ParseError;
 
 /// What the configuration needs from the machine.
-pub(crate) trait Host {
+pub trait Host {
     /// The environment variable `name`; `Err` if it is not valid UTF-8.
     fn variable(&self, name: &str) -> Option<Result<String, ()>>;
     /// The hostname.
+    ///
+    /// # Errors
+    /// Why the operating system has none.
     fn hostname(&self) -> Result<String, String>;
     /// Digits that no other replica has. They stay the same while the process runs.
     fn nonce(&self) -> Nonce;
@@ -20,7 +23,7 @@ pub(crate) trait Host {
 pub(crate) fn substitute(
     text: &str,
     host: &dyn Host,
-) -> Result<Option<String>, (std::ops::Range<usize>, Problem)> {
+) -> Result<Option<String>, (std::ops::Range<usize>, ParseError)> {
     if !text.contains('$') {
         return Ok(None);
     }
@@ -44,7 +47,7 @@ pub(crate) fn substitute(
             continue;
         };
         let Some((reference, after)) = inner.split_once('}') else {
-            return Err((at..text.len(), Problem::VariableUnclosed));
+            return Err((at..text.len(), ParseError::VariableUnclosed));
         };
         let range = at..at + reference.len() + 3;
         let (name, default) = match reference.split_once(":-") {
@@ -55,17 +58,17 @@ pub(crate) fn substitute(
         let valid = first.is_some_and(|c| c.is_ascii_alphabetic() || c == '_')
             && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         if !valid {
-            return Err((range, Problem::VariableName));
+            return Err((range, ParseError::VariableName));
         }
         match (host.variable(name), default) {
             (Some(Err(())), _) => {
-                return Err((range, Problem::VariableNotUtf8(name.to_owned())));
+                return Err((range, ParseError::VariableNotUtf8(name.to_owned())));
             }
             (Some(Ok(value)), None) => out.push_str(&value),
             // As in a shell: the default also stands in for an empty value.
             (Some(Ok(value)), Some(_)) if !value.is_empty() => out.push_str(&value),
             (_, Some(default)) => out.push_str(default),
-            (None, None) => return Err((range, Problem::VariableUnset(name.to_owned()))),
+            (None, None) => return Err((range, ParseError::VariableUnset(name.to_owned()))),
         }
         found = true;
         rest = after;

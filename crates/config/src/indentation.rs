@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::problem::Problem;
+use super::parse_error::ParseError;
 
 /// A line that is not empty.
 struct Line<'a> {
@@ -31,7 +31,7 @@ pub(crate) fn tab(text: &str, at: usize) -> Option<Range<usize>> {
 
 /// Returns what is wrong with the indentation if the parser fails at byte `at`; `None` if the
 /// indentation is not the cause.
-pub(crate) fn wrong(text: &str, at: usize) -> Option<(Range<usize>, Problem)> {
+pub(crate) fn wrong(text: &str, at: usize) -> Option<(Range<usize>, ParseError)> {
     let lines = lines(text);
     let last = lines.iter().rposition(|line| line.start <= at)?;
     let line = lines.get(last)?;
@@ -44,7 +44,7 @@ pub(crate) fn wrong(text: &str, at: usize) -> Option<(Range<usize>, Problem)> {
     let step = step(&lines);
     for line in [line, above] {
         if line.indent % step != 0 {
-            let problem = Problem::Indentation {
+            let problem = ParseError::Indentation {
                 spaces: line.indent,
                 step,
             };
@@ -55,16 +55,16 @@ pub(crate) fn wrong(text: &str, at: usize) -> Option<(Range<usize>, Problem)> {
         return None;
     }
     let (place, problem) = if above.text.contains(": ") {
-        (line, Problem::TooDeep { line: above.number })
+        (line, ParseError::TooDeep { line: above.number })
     } else {
-        (above, Problem::NoColon)
+        (above, ParseError::NoColon)
     };
     Some((place.start..place.start + place.text.len(), problem))
 }
 
 /// Returns the value on the line of byte `at` if it begins like a list or a map but is meant as
 /// text, such as `{topic}/x`.
-pub(crate) fn unquoted(text: &str, at: usize) -> Option<(Range<usize>, Problem)> {
+pub(crate) fn unquoted(text: &str, at: usize) -> Option<(Range<usize>, ParseError)> {
     let start = text.get(..at)?.rfind('\n').map_or(0, |newline| newline + 1);
     let line = text.get(start..)?.lines().next()?;
     let (key, value) = line.split_once(": ")?;
@@ -79,7 +79,7 @@ pub(crate) fn unquoted(text: &str, at: usize) -> Option<(Range<usize>, Problem)>
         return None;
     }
     let from = start + key.len() + 2;
-    let problem = Problem::NeedsQuotes(value.to_owned());
+    let problem = ParseError::NeedsQuotes(value.to_owned());
     Some((from..from + value.len(), problem))
 }
 
@@ -162,7 +162,7 @@ sessions:
         let (at, problem) = crate::yaml::parse(&source).err().unwrap();
         assert_eq!(
             (source.place(at.start).line, problem),
-            (3, Problem::TabIndent)
+            (3, ParseError::TabIndent)
         );
     }
 
@@ -179,7 +179,10 @@ sessions:
     fn a_name_without_its_colon_is_named() {
         let text = "sessions:\n  plant\n    url: x\n";
         let (at, problem) = wrong(text, text.rfind(':').unwrap()).unwrap();
-        assert_eq!((text.get(at), problem), (Some("plant"), Problem::NoColon));
+        assert_eq!(
+            (text.get(at), problem),
+            (Some("plant"), ParseError::NoColon)
+        );
     }
 
     #[test]
@@ -188,7 +191,7 @@ sessions:
         let source = |text| crate::source::Source::new("x".to_owned(), text);
         let parsed = crate::yaml::parse(&source(at("client_id: {topic}/x")));
         let (span, problem) = parsed.err().unwrap();
-        assert_eq!(problem, Problem::NeedsQuotes("{topic}/x".to_owned()));
+        assert_eq!(problem, ParseError::NeedsQuotes("{topic}/x".to_owned()));
         assert_eq!(&at("client_id: {topic}/x")[span], "{topic}/x");
         assert!(crate::yaml::parse(&source(at("client_id: {a: b}"))).is_ok());
     }

@@ -17,7 +17,7 @@ use super::nonce::{Circumstances, Nonce};
 /// The hostname and the nonce are determined once, so that a reload of the configuration does not
 /// change the client ids.
 #[derive(Debug, Default)]
-pub(crate) struct Machine {
+pub struct Machine {
     hostname: OnceLock<Result<String, String>>,
     nonce: OnceLock<Nonce>,
 }
@@ -54,14 +54,16 @@ impl Host for Machine {
 
 /// The real machine, which also notes whether an environment variable was read.
 #[derive(Debug)]
-pub(crate) struct WatchedMachine<'a>(Cell<bool>, &'a Machine);
+pub struct WatchedMachine<'a>(Cell<bool>, &'a Machine);
 
 impl<'a> WatchedMachine<'a> {
-    pub(crate) const fn new(machine: &'a Machine) -> Self {
+    /// Watches `machine`.
+    pub const fn new(machine: &'a Machine) -> Self {
         Self(Cell::new(false), machine)
     }
 
-    pub(crate) fn has_read_variables(&self) -> bool {
+    /// Whether a variable was read.
+    pub fn has_read_variables(&self) -> bool {
         self.0.get()
     }
 }

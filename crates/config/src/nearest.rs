@@ -31,6 +31,21 @@ pub(crate) fn nearest<'a, T: AsRef<str> + ?Sized>(
         .map(|(_, name)| name)
 }
 
+/// The remedy for a name that is close to one of `known`.
+pub fn did_you_mean<T: AsRef<str>>(wrong: &str, known: &[T]) -> Option<String> {
+    nearest(wrong, known).map(|name| format!("did you mean `{}`?", name.as_ref()))
+}
+
+/// The names for a message: `a`, `b` and `c`.
+pub fn listed<T: AsRef<str>>(names: &[T]) -> String {
+    let quoted: Vec<String> = names.iter().map(|n| format!("`{}`", n.as_ref())).collect();
+    match quoted.split_last() {
+        None => String::new(),
+        Some((last, [])) => last.clone(),
+        Some((last, rest)) => format!("{} and {last}", rest.join(", ")),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -10,7 +10,7 @@ const SPREAD: u32 = 0x9e37_79b9;
 
 /// Eight digits that are different in every process that reads the same file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Nonce {
+pub struct Nonce {
     digits: String,
     /// Why the digits are not random; `None` if they are.
     mixed: Option<String>,
@@ -19,7 +19,7 @@ pub(crate) struct Nonce {
 impl Nonce {
     /// Returns a random nonce. Without a source of randomness, the nonce is made of values that
     /// differ between replicas, even if they start at the same moment.
-    pub(crate) fn draw<E: ToString>(
+    pub fn draw<E: ToString>(
         random: Result<u32, E>,
         otherwise: impl FnOnce() -> Circumstances,
     ) -> Self {
@@ -34,24 +34,25 @@ impl Nonce {
     }
 
     /// The eight digits.
-    pub(crate) fn digits(&self) -> &str {
+    pub fn digits(&self) -> &str {
         &self.digits
     }
 
     /// Why the digits are not random; `None` if they are.
-    pub(crate) fn mixed(&self) -> Option<&str> {
+    pub fn mixed(&self) -> Option<&str> {
         self.mixed.as_deref()
     }
 }
 
 /// Values that differ between two replicas, even if they start at the same moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Circumstances {
-    pub(crate) wall: Timestamp,
+pub struct Circumstances {
+    /// The wall clock.
+    pub wall: Timestamp,
     /// The process id. In containers it is often the same in all replicas.
-    pub(crate) process: u32,
+    pub process: u32,
     /// Empty if it is not known.
-    pub(crate) hostname: OsString,
+    pub hostname: OsString,
 }
 
 impl Circumstances {

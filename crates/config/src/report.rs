@@ -3,36 +3,80 @@
 use std::fmt::{self, Write as _};
 use std::ops::Range;
 
+use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
 use serde_json::{Map, Value, json};
 
-use super::problem::Problem;
-use super::source::{Place, Source};
+use super::parse_error::ParseError;
+use super::source::{LineColumn, Source};
 
-/// A problem and its position.
+/// A longer line is cut around the mark.
+const WIDTH: usize = 170;
+
+/// An error or a warning, and its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Diagnostic {
-    pub(crate) place: Place,
-    pub(crate) span: Range<usize>,
+pub struct Diagnostic {
+    /// Whether the configuration can still be used.
+    pub severity: Severity,
+    /// What is wrong.
+    pub message: String,
+    /// Details, one sentence each.
+    pub notes: Vec<String>,
+    /// What would be right.
+    pub remedy: Option<String>,
     /// The path of the field, as in `routes.telemetry.bindings.cloud.topic`; empty for the whole
     /// file.
-    pub(crate) path: String,
-    pub(crate) problem: Problem,
+    pub path: String,
+    place: LineColumn,
+    pub(crate) span: Range<usize>,
+}
+
+/// How serious a [`Diagnostic`] is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Severity {
+    /// The configuration cannot be used.
+    Error,
+    /// The configuration may not do what was meant.
+    Warning,
+    /// A warning that the session also logs for each of its connections.
+    SessionWarning,
 }
 
 impl Diagnostic {
-    pub(crate) fn new(source: &Source, span: &Range<usize>, path: &str, problem: Problem) -> Self {
+    /// A diagnostic for [`Cursor::report`](crate::Cursor::report). `remedy` may be empty.
+    pub fn new(severity: Severity, message: impl fmt::Display, remedy: &str) -> Self {
+        Self {
+            severity,
+            message: message.to_string(),
+            notes: Vec::new(),
+            remedy: (!remedy.is_empty()).then(|| remedy.to_owned()),
+            path: String::new(),
+            place: LineColumn::default(),
+            span: 0..0,
+        }
+    }
+
+    /// Adds details.
+    pub fn with_notes(self, notes: Vec<String>) -> Self {
+        Self { notes, ..self }
+    }
+
+    pub(crate) fn at(self, source: &Source, span: Range<usize>, path: &str) -> Self {
         Self {
             place: source.place(span.start),
-            span: span.clone(),
+            span,
             path: path.to_owned(),
-            problem,
+            ..self
         }
+    }
+
+    fn is_warning(&self) -> bool {
+        self.severity != Severity::Error
     }
 
     /// On one line, for a log.
     fn on_a_line(&self, file: &str) -> String {
-        let Place { line, column } = self.place;
-        let problem = printable(&self.problem.to_string());
+        let LineColumn { line, column } = self.place;
+        let problem = printable(&self.message);
         let place = format!("{file}:{line}:{column}");
         if self.path.is_empty() {
             format!("{place}: {problem}")
@@ -42,15 +86,15 @@ impl Diagnostic {
     }
 
     fn to_json(&self) -> Value {
-        let warning = self.problem.is_warning();
+        let warning = self.is_warning();
         json!({
             "severity": if warning { "warning" } else { "error" },
             "line": self.place.line,
             "column": self.place.column,
             "field": self.path,
-            "message": self.problem.to_string(),
-            "notes": self.problem.notes(),
-            "remedy": self.problem.remedy(),
+            "message": self.message,
+            "notes": self.notes,
+            "remedy": self.remedy,
         })
     }
 }
@@ -72,7 +116,7 @@ pub struct Warning {
 impl Warning {
     /// Whether the session logs the same warning for each of its connections.
     pub const fn is_told_by_its_session(&self) -> bool {
-        self.diagnostic.problem.is_told_by_its_session()
+        matches!(self.diagnostic.severity, Severity::SessionWarning)
     }
 }
 
@@ -147,8 +191,9 @@ impl Report {
     }
 
     /// A report of one problem.
-    pub(crate) fn single(source: Source, span: &Range<usize>, problem: Problem) -> Self {
-        let diagnostic = Diagnostic::new(&source, span, "", problem);
+    pub(crate) fn single(source: Source, span: Range<usize>, error: &ParseError) -> Self {
+        let diagnostic =
+            Diagnostic::new(Severity::Error, error, &error.remedy()).at(&source, span, "");
         Self::new(source, vec![diagnostic])
     }
 
@@ -157,12 +202,14 @@ impl Report {
         self.source.name()
     }
 
-    pub(crate) fn errors(&self) -> impl Iterator<Item = &Diagnostic> {
-        self.diagnostics.iter().filter(|d| !d.problem.is_warning())
+    /// The errors, in the order of the file.
+    pub fn errors(&self) -> impl Iterator<Item = &Diagnostic> {
+        self.diagnostics.iter().filter(|d| !d.is_warning())
     }
 
-    pub(crate) fn warnings(&self) -> impl Iterator<Item = &Diagnostic> {
-        self.diagnostics.iter().filter(|d| d.problem.is_warning())
+    /// The warnings, in the order of the file.
+    pub fn warnings(&self) -> impl Iterator<Item = &Diagnostic> {
+        self.diagnostics.iter().filter(|d| d.is_warning())
     }
 
     /// Each error on a line of its own, for a log.
@@ -174,13 +221,13 @@ impl Report {
     /// Each error on a line of its own, and its remedy.
     pub fn errors_with_remedies(&self) -> impl Iterator<Item = (String, Option<String>)> {
         let errors = self.errors();
-        errors.map(move |error| (error.on_a_line(self.file()), error.problem.remedy()))
+        errors.map(move |error| (error.on_a_line(self.file()), error.remedy.clone()))
     }
 
     /// The position of each error, without its message.
-    pub(crate) fn error_places(&self) -> Vec<String> {
+    pub fn error_places(&self) -> Vec<String> {
         let lines = self.errors().map(|Diagnostic { place, path, .. }| {
-            let Place { line, column } = place;
+            let LineColumn { line, column } = place;
             format!(
                 "{}:{line}:{column}: {}: an error, not shown because the file uses environment variables; \
                  `mqtt-bridge check` shows it",
@@ -211,7 +258,7 @@ impl Report {
     }
 
     /// The warnings, each with the name of its file.
-    pub(crate) fn to_warnings(&self) -> Vec<Warning> {
+    pub fn to_warnings(&self) -> Vec<Warning> {
         self.warnings()
             .map(|diagnostic| Warning {
                 file: self.file().to_owned(),
@@ -225,7 +272,7 @@ impl Report {
         let mut out = String::new();
         for diagnostic in &self.diagnostics {
             out.push_str(&self.render_one(diagnostic, paint));
-            out.push('\n');
+            out.push_str("\n\n");
         }
         let counts: Vec<String> = [
             (self.errors().count(), "error"),
@@ -242,55 +289,40 @@ impl Report {
     }
 
     fn render_one(&self, diagnostic: &Diagnostic, paint: Paint) -> String {
-        let Place { line, column } = diagnostic.place;
-        let title = if diagnostic.problem.is_warning() {
-            paint.yellow("warning")
+        let level = if diagnostic.is_warning() {
+            Level::WARNING
         } else {
-            paint.red("error")
+            Level::ERROR
         };
-        let message = paint.bold(&printable(&format!(": {}", diagnostic.problem)));
-        let file = self.file();
-        // Writing into a String cannot fail.
-        let mut out = format!("{title}{message}\n");
-        let number = line.to_string();
-        let margin = " ".repeat(number.len());
-        let bar = paint.blue("|");
-        if self.source.text().is_empty() {
-            let _ = writeln!(out, "{margin}{} {file}", paint.blue("-->"));
+        let group = Group::with_title(level.primary_title(printable(&diagnostic.message)));
+        let group = if self.source.text().is_empty() {
+            group.element(Origin::path(self.file()))
         } else {
+            // Only this line is given to the renderer, with its secrets masked.
+            let LineColumn { line, column } = diagnostic.place;
             let text = self.source.line(diagnostic.span.start);
-            let (text, column_shown) = shortened(&text, column);
-            let available = text.chars().count() + 1 - column_shown.min(text.chars().count());
-            let width = self.source.width(&diagnostic.span).min(available).max(1);
-            let mark = "^".repeat(width);
-            let mark = if diagnostic.problem.is_warning() {
-                paint.yellow(&mark)
-            } else {
-                paint.red(&mark)
+            let byte = |column: usize| {
+                text.char_indices()
+                    .nth(column - 1)
+                    .map_or(text.len(), |(at, _)| at)
             };
-            let indent = " ".repeat(column_shown - 1);
-            let _ = writeln!(out, "{margin}{} {file}:{line}:{column}", paint.blue("-->"));
-            let _ = writeln!(out, "{margin} {bar}");
-            let _ = writeln!(out, "{} {bar} {text}", paint.blue(&number));
-            let _ = writeln!(out, "{margin} {bar} {indent}{mark}");
-        }
-        if !diagnostic.path.is_empty() {
-            let path = printable(&diagnostic.path);
-            let _ = writeln!(out, "{margin} {} field: {path}", paint.blue("="));
-        }
-        for note in diagnostic.problem.notes() {
-            let note = printable(&note);
-            let _ = writeln!(out, "{margin} {} note: {note}", paint.blue("="));
-        }
-        if let Some(remedy) = diagnostic.problem.remedy() {
-            let _ = writeln!(
-                out,
-                "{margin} {} help: {}",
-                paint.blue("="),
-                printable(&remedy)
-            );
-        }
-        out
+            let mark = byte(column)..byte(column + self.source.width(&diagnostic.span));
+            let snippet = Snippet::source(text + "\n")
+                .line_start(line)
+                .path(self.file());
+            group.element(snippet.annotation(AnnotationKind::Primary.span(mark)))
+        };
+        let field = Some(&diagnostic.path).filter(|path| !path.is_empty());
+        let field = field.map(|path| (Level::NOTE.with_name("field"), path));
+        let notes = diagnostic.notes.iter().map(|note| (Level::NOTE, note));
+        let remedy = diagnostic.remedy.iter().map(|remedy| (Level::HELP, remedy));
+        let lines = field.into_iter().chain(notes).chain(remedy);
+        let group = group.elements(lines.map(|(level, text)| level.message(printable(text))));
+        let renderer = match paint {
+            Paint::Plain => Renderer::plain(),
+            Paint::Coloured => Renderer::styled(),
+        };
+        renderer.term_width(WIDTH).render(&[group])
     }
 }
 
@@ -298,15 +330,4 @@ impl Report {
 fn printable(text: &str) -> String {
     let shown = |c: char| if c.is_control() { '·' } else { c };
     text.chars().map(shown).collect()
-}
-
-/// Cuts a very long line around the column that has to be shown.
-fn shortened(line: &str, column: usize) -> (String, usize) {
-    const WIDTH: usize = 160;
-    if line.chars().count() <= WIDTH {
-        return (line.to_owned(), column.max(1));
-    }
-    let skip = column.saturating_sub(WIDTH / 2);
-    let text: String = line.chars().skip(skip).take(WIDTH).collect();
-    (text, (column - skip).max(1))
 }

@@ -1,183 +1,272 @@
-//! The JSON Schema of the configuration, for editors.
+//! The JSON Schema of a struct. The file is checked against it, and editors get it.
 
+use schemars::JsonSchema;
+use schemars::generate::SchemaSettings;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
-
-use super::fields::{Field, Kind, Presence, ROOT, Section};
-use super::transports::Transports;
-use super::{fields, transports};
-
-/// Generates the schema (draft 2020-12) from the descriptions of the fields.
-pub(crate) fn json_schema(known: &Transports) -> Value {
-    let mut root = section(&ROOT, known);
-    if let Value::Object(object) = &mut root {
-        object.insert(
-            "$schema".to_owned(),
-            json!("https://json-schema.org/draft/2020-12/schema"),
-        );
-        object.insert("title".to_owned(), json!("bridge"));
-    }
-    root
-}
-
-fn section(section: &Section, known: &Transports) -> Value {
-    let own = object(section.doc, section.fields, known);
-    let fields_of = match section {
-        _ if std::ptr::eq(section, &raw const fields::SESSION) => transports::session_fields,
-        _ if std::ptr::eq(section, &raw const fields::BINDING) => transports::binding_fields,
-        _ => return own,
-    };
-    let others = known.iter().map(|transport| {
-        let description = transport.description();
-        let mut other = object(
-            &format!("For {}.", description.name),
-            &fields_of(description),
-            known,
-        );
-        if let Some(Value::Object(url)) = other.pointer_mut("/properties/url") {
-            let schemes: Vec<_> = description
-                .schemes
-                .iter()
-                .map(|scheme| scheme.name.replace('+', r"\+"))
-                .collect();
-            let pattern = format!("^({})://|^{VARIABLE}", schemes.join("|"));
-            url.insert("items".to_owned(), json!({ "pattern": pattern }));
-            url.insert("pattern".to_owned(), json!(pattern));
-        }
-        other
-    });
-    json!({ "anyOf": std::iter::once(own).chain(others).collect::<Value>() })
-}
-
-fn object(doc: &str, fields: &[&Field], known: &Transports) -> Value {
-    let properties: Map<String, Value> = fields
-        .iter()
-        .map(|f| (f.name.to_owned(), field(f, known)))
-        .collect();
-    let required: Vec<&str> = fields
-        .iter()
-        .filter(|field| field.presence == Presence::Required)
-        .map(|field| field.name)
-        .collect();
-    let mut object = json!({
-        "type": "object",
-        "description": doc,
-        "additionalProperties": false,
-        "patternProperties": { "^x-": {} },
-        "properties": properties,
-    });
-    if !required.is_empty()
-        && let Value::Object(object) = &mut object
-    {
-        object.insert("required".to_owned(), json!(required));
-    }
-    object
-}
-
-fn field(field: &Field, known: &Transports) -> Value {
-    let mut schema = kind(&field.kind, known);
-    if let Value::Object(object) = &mut schema {
-        let description = match field.kind {
-            Kind::Choice(words) => {
-                let words: Vec<String> = words
-                    .words()
-                    .iter()
-                    .map(|(word, doc)| format!("`{word}`: {doc}"))
-                    .collect();
-                format!("{}. {}.", field.doc, words.join("; "))
-            }
-            _ => field.doc.to_owned(),
-        };
-        object.insert("description".to_owned(), json!(description));
-        if let Presence::Default(text) = field.presence {
-            let value = match field.kind {
-                Kind::Flag => json!(text == "true"),
-                Kind::Count { .. } => text.parse::<u64>().map_or(json!(text), |n| json!(n)),
-                Kind::Choice(_) => word(text),
-                _ => json!(text),
-            };
-            object.insert("default".to_owned(), value);
-        }
-    }
-    schema
-}
-
-/// YAML reads some words of a choice as numbers, for example `5` and `1.2`.
-fn word(text: &str) -> Value {
-    if let Ok(number) = text.parse::<u64>() {
-        return json!(number);
-    }
-    text.parse::<f64>()
-        .map_or(json!(text), |number| json!(number))
-}
 
 /// A value that is not text may also be written as a variable.
 const VARIABLE: &str = r"\$\{";
 
-fn kind(kind: &Kind, known: &Transports) -> Value {
-    match kind {
-        Kind::Text | Kind::Secret => json!({ "type": "string" }),
-        Kind::Flag => json!({ "anyOf": [
-            { "type": "boolean" },
-            { "type": "string", "pattern": VARIABLE },
-        ] }),
-        Kind::Count { min, max } => json!({ "anyOf": [
-            { "type": "integer", "minimum": min, "maximum": max },
-            { "type": "string", "pattern": VARIABLE },
-        ] }),
-        Kind::Duration { min, max } => json!({
-            "type": "string",
-            "pattern": format!(r"^([0-9]+(ms|s|m|h|d))+$|{VARIABLE}"),
-            "$comment": format!("from {min} to {max}"),
-        }),
-        Kind::Size { min, max } => json!({
-            "type": "string",
-            "pattern": format!(r"^[0-9]+ ?(B|KiB|MiB|GiB|kB|MB|GB)$|{VARIABLE}"),
-            "$comment": format!("from {min} to {max}"),
-        }),
-        Kind::Rate { min, max } => json!({
-            "type": "string",
-            "pattern": format!(r"^[0-9]+/s$|{VARIABLE}"),
-            "$comment": format!("from {min} to {max}"),
-        }),
-        Kind::Choice(words) => {
-            let words = words.words();
-            // A number in quotes is accepted as well.
-            let quoted = words.iter().map(|(text, _)| json!(text));
-            let mut words: Vec<Value> = words.iter().map(|(text, _)| word(text)).collect();
-            for text in quoted {
-                if !words.contains(&text) {
-                    words.push(text);
-                }
-            }
-            json!({ "anyOf": [
-                { "enum": words },
-                { "type": "string", "pattern": VARIABLE },
-            ] })
-        }
-        Kind::Texts(_) => texts(),
-        Kind::OneOrMore(_) => json!({ "anyOf": [{ "type": "string" }, texts()] }),
-        Kind::Pairs { .. } => json!({
-            "type": "object",
-            "minProperties": 1,
-            "additionalProperties": { "type": "string" },
-        }),
-        Kind::Section(inner) => section(inner, known),
-        Kind::SectionOrOff(inner) => {
-            json!({ "anyOf": [{ "enum": ["off"] }, section(inner, known)] })
-        }
-        Kind::Named(inner, _) => json!({
-            "type": "object",
-            "minProperties": 1,
-            "propertyNames": { "pattern": "^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$" },
-            "additionalProperties": section(inner, known),
-        }),
+/// A struct that can be read from the file.
+pub trait Settings: DeserializeOwned + JsonSchema + 'static {}
+
+impl<T: DeserializeOwned + JsonSchema + 'static> Settings for T {}
+
+/// The fields of one section.
+#[derive(Debug, Clone)]
+pub struct Schema(pub(crate) Value);
+
+/// The value of a keyword; `null` if the schema does not have it.
+pub(crate) fn keyword<'a>(schema: &'a Value, name: &str) -> &'a Value {
+    schema.get(name).unwrap_or(&Value::Null)
+}
+
+/// The fields of a section, each with its schema.
+pub(crate) fn properties(schema: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    let properties = keyword(schema, "properties").as_object();
+    properties.into_iter().flatten()
+}
+
+/// The texts in the list of a keyword.
+pub(crate) fn texts<'a>(schema: &'a Value, name: &str) -> impl Iterator<Item = &'a str> {
+    let items = keyword(schema, name).as_array().into_iter().flatten();
+    items.filter_map(Value::as_str)
+}
+
+/// Whether a section that is left out can be made of defaults.
+pub(crate) fn has_only_defaults(schema: &Value) -> bool {
+    schema.get("properties").is_some() && texts(schema, "required").next().is_none()
+}
+
+/// A doc comment as a part of a sentence.
+pub(crate) fn as_clause(doc: &Value) -> String {
+    let doc = doc.as_str().unwrap_or_default();
+    let doc = doc.strip_suffix('.').unwrap_or(doc).replace('\n', " ");
+    match doc.split_at_checked(1) {
+        // An abbreviation keeps its capital letters.
+        Some((first, rest)) if !rest.starts_with(char::is_uppercase) => first.to_lowercase() + rest,
+        _ => doc,
     }
 }
 
-fn texts() -> Value {
-    json!({
-        "type": "array",
-        "minItems": 1,
-        "items": { "type": "string" },
-    })
+impl Schema {
+    /// The fields of `T`.
+    pub fn of<T: JsonSchema>() -> Self {
+        let settings = SchemaSettings::draft2020_12().with(|settings| {
+            settings.inline_subschemas = true;
+        });
+        let schema = settings.into_generator().subschema_for::<T>();
+        let mut schema = schema.to_value();
+        simplify(&mut schema);
+        Self(schema)
+    }
+
+    /// The names of the fields.
+    pub fn fields(&self) -> impl Iterator<Item = &str> {
+        properties(&self.0).map(|(name, _)| name.as_str())
+    }
+
+    /// Adds the fields of another struct that is read from the same section.
+    pub fn and(mut self, other: &Self) -> Self {
+        let fields = properties(&self.0).chain(properties(&other.0));
+        let fields = fields.map(|(name, field)| (name.clone(), field.clone()));
+        let required = texts(&self.0, "required").chain(texts(&other.0, "required"));
+        let (fields, required) = (fields.collect(), required.collect());
+        self.set("/properties", fields);
+        self.set("/required", required);
+        self
+    }
+
+    /// Removes an optional field.
+    pub fn without(mut self, field: &str) -> Self {
+        if let Some(Value::Object(fields)) = self.0.get_mut("properties") {
+            fields.remove(field);
+        }
+        self
+    }
+
+    /// Says that the field `url` has one of these schemes.
+    pub fn with_schemes(mut self, schemes: &[&str]) -> Self {
+        let schemes = schemes.join("|").replace('+', r"\+");
+        let pattern = format!("^({schemes})://|^{VARIABLE}");
+        self.set("/properties/url/items/pattern", json!(pattern));
+        self
+    }
+
+    /// Says what the [`Sections`](crate::types::Sections) in `field` contain: one of `kinds`.
+    pub fn with_sections(mut self, field: &str, kinds: impl IntoIterator<Item = Self>) -> Self {
+        let kinds: Value = kinds.into_iter().map(|kind| kind.0).collect();
+        let pointer = format!("/properties/{field}/additionalProperties");
+        self.set(&pointer, json!({ "anyOf": kinds }));
+        self
+    }
+
+    /// Says that `field` contains one of the named sections of `one_of`.
+    pub fn with_choice(mut self, field: &str, one_of: &Self) -> Self {
+        let sections = keyword(&one_of.0, "properties").clone();
+        self.set(&format!("/properties/{field}/properties"), sections);
+        self.set(&format!("/properties/{field}/maxProperties"), json!(1));
+        self
+    }
+
+    /// A section with optional sections that have these names.
+    pub fn of_named<'a>(sections: impl IntoIterator<Item = (&'a str, Self)>) -> Self {
+        let sections = sections.into_iter();
+        let sections: Value = sections.map(|(name, schema)| (name, schema.0)).collect();
+        Self(json!({ "type": "object", "properties": sections }))
+    }
+
+    /// The JSON Schema (draft 2020-12) for editors. It also allows variables and `x-` keys.
+    pub fn publish(mut self, title: &str) -> Value {
+        publish(&mut self.0);
+        let draft = "https://json-schema.org/draft/2020-12/schema";
+        self.set("/$schema", json!(draft));
+        self.set("/title", json!(title));
+        self.0
+    }
+
+    fn set(&mut self, pointer: &str, value: Value) {
+        if let Some((parent, name)) = pointer.rsplit_once('/')
+            && let Some(Value::Object(parent)) = self.0.pointer_mut(parent)
+        {
+            parent.insert(name.to_owned(), value);
+        }
+    }
+}
+
+fn for_each_child(schema: &mut Map<String, Value>, change: fn(&mut Value)) {
+    for (keyword, value) in schema {
+        match (keyword.as_str(), value) {
+            ("properties", Value::Object(fields)) => fields.values_mut().for_each(change),
+            ("anyOf", Value::Array(kinds)) => kinds.iter_mut().for_each(change),
+            ("items" | "additionalProperties", value) => change(value),
+            _ => {}
+        }
+    }
+}
+
+/// Brings the output of schemars into one form: nothing is `null`, a choice is an `enum`, and a
+/// field with a default is not required.
+fn simplify(schema: &mut Value) {
+    let Value::Object(schema) = schema else {
+        return;
+    };
+    if let Some(Value::Array(kinds)) = schema.remove("anyOf")
+        && let Some(Value::Object(first)) = kinds.into_iter().next()
+    {
+        for (keyword, value) in first {
+            schema.entry(keyword).or_insert(value);
+        }
+    }
+    if let Some(first) = schema.get("type").and_then(|types| types.get(0)).cloned() {
+        schema.insert("type".to_owned(), first);
+    }
+    let mut doc = schema
+        .get("description")
+        .and_then(Value::as_str)
+        .unwrap_or_default()
+        .replace('\n', " ");
+    if let Some(Value::Array(variants)) = schema.remove("oneOf") {
+        let mut words = Vec::new();
+        for variant in &variants {
+            words.extend(texts(variant, "enum"));
+            if let Some(word) = keyword(variant, "const").as_str() {
+                words.push(word);
+                doc = format!(
+                    "{doc}\n`{word}`: {}.",
+                    as_clause(keyword(variant, "description"))
+                );
+            }
+        }
+        schema.insert("enum".to_owned(), json!(words));
+    }
+    if !doc.is_empty() {
+        schema.insert("description".to_owned(), json!(doc));
+    }
+    if let Some(Value::Array(words)) = schema.get_mut("enum") {
+        words.retain(Value::is_string);
+    }
+    // `#[serde(default)]` gives these, and the file may not have them.
+    schema.retain(|name, value| name != "default" || !(value.is_null() || *value == json!([])));
+    for_each_child(schema, simplify);
+    let mut required = match schema.remove("required") {
+        Some(Value::Array(required)) => required,
+        _ => Vec::new(),
+    };
+    let fields = schema.get_mut("properties").and_then(Value::as_object_mut);
+    for (name, field) in fields.into_iter().flatten() {
+        let is_required = required.iter().any(|required| required == name);
+        let default = if is_required && keyword(field, "type") == "boolean" {
+            Some(json!(false))
+        } else {
+            let is_implied = is_required || field.get("x-off").is_some();
+            (is_implied && has_only_defaults(field)).then(|| json!({}))
+        };
+        if let (Some(default), Value::Object(field)) = (default, &mut *field) {
+            field.entry("default").or_insert(default);
+        }
+        if field.get("default").is_some() {
+            required.retain(|required| required != name);
+        }
+    }
+    if !required.is_empty() {
+        schema.insert("required".to_owned(), required.into());
+    }
+}
+
+fn publish(value: &mut Value) {
+    let Value::Object(schema) = value else {
+        return;
+    };
+    for_each_child(schema, publish);
+    let format = schema.remove("format").unwrap_or_default();
+    let kind = schema.get("type").cloned().unwrap_or_default();
+    let mut other = None;
+    if let Some(Value::Array(words)) = schema.get_mut("enum") {
+        // YAML reads some words as numbers, for example `5` and `1.2`.
+        let numbers = words.iter().filter_map(|word| word.as_str()?.parse().ok());
+        let numbers: Vec<_> = numbers.map(Value::Number).collect();
+        words.extend(numbers);
+        schema.remove("type");
+    }
+    if kind == "boolean" || kind == "integer" || schema.contains_key("enum") {
+        other = Some(json!({ "type": "string", "pattern": VARIABLE }));
+    }
+    if let Some(range) = schema.remove("x-range") {
+        let rest = match format.as_str() {
+            Some("rate") => "[0-9]*/s",
+            Some("size") => "[0-9.]* *([KMGTPEkmgtpe][Ii]?[Bb]?|[Bb])",
+            _ => ".*[a-z]",
+        };
+        let bound = |index| range.get(index).and_then(Value::as_str).unwrap_or_default();
+        let comment = format!("from {} to {}", bound(0_usize), bound(1));
+        schema.insert("$comment".to_owned(), json!(comment));
+        let pattern = format!(r"^\+?[0-9]{rest}$|{VARIABLE}");
+        schema.insert("pattern".to_owned(), json!(pattern));
+    }
+    if schema.remove("x-item").is_some() {
+        let minimum = if kind == "array" {
+            "minItems"
+        } else {
+            "minProperties"
+        };
+        schema.insert(minimum.to_owned(), json!(1));
+    }
+    if schema.remove("x-single").is_some() {
+        other = schema.get("items").cloned();
+    }
+    if schema.remove("x-off").is_some() {
+        other = Some(json!({ "enum": ["off"] }));
+    }
+    if schema.contains_key("properties") {
+        schema.insert("additionalProperties".to_owned(), json!(false));
+        schema.insert("patternProperties".to_owned(), json!({ "^x-": {} }));
+    }
+    if let Some(other) = other {
+        let notes = ["description", "default"].into_iter();
+        let mut outer: Map<_, _> = notes.filter_map(|name| schema.remove_entry(name)).collect();
+        outer.insert("anyOf".to_owned(), json!([schema, other]));
+        *value = outer.into();
+    }
 }

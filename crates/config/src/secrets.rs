@@ -58,7 +58,7 @@ pub fn is_credential_header(name: &str) -> bool {
     .any(|word| name.contains(word))
 }
 
-fn is_reference(text: &str) -> bool {
+pub(crate) fn is_reference(text: &str) -> bool {
     text.strip_prefix("${")
         .and_then(|rest| rest.strip_suffix('}'))
         .is_some_and(|name| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_'))

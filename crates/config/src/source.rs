@@ -6,44 +6,24 @@ use std::io::Read as _;
 use std::ops::Range;
 use std::path::Path;
 
-use super::problem::Problem;
-use super::report::Report;
+use super::parse_error::ParseError;
+use super::report::{ConfigErrors, Report};
 
 /// The largest file that is read. A configuration with a thousand routes is much smaller.
 pub(crate) const MAX_BYTES: u64 = 1024 * 1024;
 
 /// A file's name and text.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Source {
+pub struct Source {
     name: String,
     text: String,
     /// The parts of the text that are never shown.
     secret: Vec<Range<usize>>,
 }
 
-/// A text that cannot be used, and the byte where it is wrong.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Unusable {
-    pub(crate) source: Source,
-    pub(crate) at: usize,
-    pub(crate) problem: Problem,
-}
-
-impl Unusable {
-    /// The report of this one problem.
-    pub(crate) fn report(self) -> Report {
-        let Self {
-            source,
-            at,
-            problem,
-        } = self;
-        Report::single(source, &(at..at), problem)
-    }
-}
-
 /// A line and a column, both from 1; the column counts characters.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Place {
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) struct LineColumn {
     pub(crate) line: usize,
     pub(crate) column: usize,
 }
@@ -65,43 +45,47 @@ impl Source {
     }
 
     /// Reads `path`.
-    pub(crate) fn read(path: &Path) -> Result<Self, Box<Unusable>> {
+    ///
+    /// # Errors
+    /// The file cannot be read, is larger than 1 MiB, or is not UTF-8.
+    pub fn read(path: &Path) -> Result<Self, ConfigErrors> {
         let name = path.display().to_string();
-        let fail = |problem| {
-            Box::new(Unusable {
-                source: Self::new(name.clone(), String::new()),
-                at: 0,
-                problem,
-            })
+        let fail = |error| {
+            let source = Self::new(name.clone(), String::new());
+            ConfigErrors(Report::single(source, 0..0, &error))
         };
         let file =
-            File::open(path).map_err(|error| fail(Problem::CannotRead(error.to_string())))?;
+            File::open(path).map_err(|error| fail(ParseError::CannotRead(error.to_string())))?;
         if file.metadata().is_ok_and(|metadata| metadata.is_dir()) {
-            return Err(fail(Problem::Directory));
+            return Err(fail(ParseError::Directory));
         }
         let mut bytes = Vec::new();
         file.take(MAX_BYTES + 1)
             .read_to_end(&mut bytes)
-            .map_err(|error| fail(Problem::CannotRead(error.to_string())))?;
+            .map_err(|error| fail(ParseError::CannotRead(error.to_string())))?;
         if u64::try_from(bytes.len()).is_ok_and(|length| length > MAX_BYTES) {
-            return Err(fail(Problem::TooLarge));
+            return Err(fail(ParseError::TooLarge));
         }
         Self::decode(name, bytes)
     }
 
     /// Takes `bytes` as UTF-8, with or without a byte order mark.
-    pub(crate) fn decode(name: String, bytes: Vec<u8>) -> Result<Self, Box<Unusable>> {
+    ///
+    /// # Errors
+    /// The bytes are not UTF-8.
+    pub fn decode(name: String, bytes: Vec<u8>) -> Result<Self, ConfigErrors> {
         let text = match String::from_utf8(bytes) {
             Ok(text) => text,
             Err(error) => {
                 let valid = error.utf8_error().valid_up_to();
                 let text = String::from_utf8_lossy(error.as_bytes()).into_owned();
                 // Up to this byte, the lossy text is the same as the original text.
-                return Err(Box::new(Unusable {
-                    source: Self::new(name, text).masking_words(),
-                    at: valid,
-                    problem: Problem::NotUtf8,
-                }));
+                let source = Self::new(name, text).masking_words();
+                return Err(ConfigErrors(Report::single(
+                    source,
+                    valid..valid,
+                    &ParseError::NotUtf8,
+                )));
             }
         };
         let text = match text.strip_prefix('\u{feff}') {
@@ -173,12 +157,12 @@ impl Source {
     }
 
     /// The position of the byte `at`.
-    pub(crate) fn place(&self, at: usize) -> Place {
+    pub(crate) fn place(&self, at: usize) -> LineColumn {
         let before = self.text.get(..at).unwrap_or(&self.text);
         let line = before.matches('\n').count() + 1;
         let start = before.rfind('\n').map_or(0, |newline| newline + 1);
         let column = before.get(start..).unwrap_or_default().chars().count() + 1;
-        Place { line, column }
+        LineColumn { line, column }
     }
 
     /// The line that contains the byte `at`. Secrets and control characters are replaced one for

@@ -10,7 +10,7 @@ use std::ops::Range;
 use granit_parser::{Event, Parser, ScalarStyle, Span, StrInput};
 
 use super::indentation;
-use super::problem::Problem;
+use super::parse_error::ParseError;
 use super::source::Source;
 
 /// The largest number of nodes, with all aliases replaced.
@@ -53,7 +53,7 @@ pub(crate) struct Entry {
 }
 
 /// A problem, and the bytes where it is.
-pub(crate) type Located = (Range<usize>, Problem);
+pub(crate) type Located = (Range<usize>, ParseError);
 
 impl Value {
     /// The size and the height of a node with this value.
@@ -132,14 +132,16 @@ fn is_null(text: &str) -> bool {
 pub(crate) fn parse(source: &Source) -> Result<Node, Located> {
     let tab = |at: &Range<usize>| indentation::tab(source.text(), at.start);
     read(source).map_err(|(at, problem)| match problem {
-        Problem::Syntax(_) if tab(&at).is_some() => (tab(&at).unwrap_or(at), Problem::TabIndent),
-        Problem::Syntax(info)
+        ParseError::Syntax(_) if tab(&at).is_some() => {
+            (tab(&at).unwrap_or(at), ParseError::TabIndent)
+        }
+        ParseError::Syntax(info)
             if info.contains("expected key") || info.contains("mapping values") =>
         {
             let text = source.text();
             let meant = indentation::unquoted(text, at.start);
             let meant = meant.or_else(|| indentation::wrong(text, at.start));
-            meant.unwrap_or((at, Problem::Syntax(info)))
+            meant.unwrap_or((at, ParseError::Syntax(info)))
         }
         problem => (at, problem),
     })
@@ -157,17 +159,17 @@ fn read(source: &Source) -> Result<Node, Located> {
         match event {
             Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd => {}
             Event::StreamEnd => break,
-            _ if root.is_some() => return Err((span, Problem::ManyDocuments)),
+            _ if root.is_some() => return Err((span, ParseError::ManyDocuments)),
             event => root = Some(events.node(&event, span)?),
         }
     }
     match root {
         Some(node) if node.is_null() && source.text().trim().is_empty() => {
-            Err((0..0, Problem::Empty))
+            Err((0..0, ParseError::Empty))
         }
-        Some(node) if node.is_null() => Err((node.span, Problem::Empty)),
+        Some(node) if node.is_null() => Err((node.span, ParseError::Empty)),
         Some(node) => Ok(node),
-        None => Err((0..0, Problem::Empty)),
+        None => Err((0..0, ParseError::Empty)),
     }
 }
 
@@ -184,11 +186,11 @@ impl<'a> Events<'a> {
             None => Ok(None),
             Some(Err(error)) => {
                 let at = error.marker().byte_offset().unwrap_or(self.length);
-                Err((at..at, Problem::Syntax(error.info())))
+                Err((at..at, ParseError::Syntax(error.info())))
             }
             Some(Ok((_, span))) if span.tag_start.is_some() => {
                 let tag = span.tag_span().unwrap_or(span);
-                Err((self.range(tag), Problem::Tag))
+                Err((self.range(tag), ParseError::Tag))
             }
             Some(Ok((event, span))) => Ok(Some((event, self.range(span)))),
         }
@@ -211,7 +213,7 @@ impl<'a> Events<'a> {
                 let node = self
                     .anchors
                     .get(anchor)
-                    .ok_or_else(|| (span.clone(), Problem::AliasOfItself))?
+                    .ok_or_else(|| (span.clone(), ParseError::AliasOfItself))?
                     .clone();
                 self.count(node.size, &span)?;
                 return Ok(node);
@@ -238,7 +240,7 @@ impl<'a> Events<'a> {
                 };
                 (Value::Map(entries), *anchor, end)
             }
-            _ => return Err((span, Problem::Syntax("unexpected content".to_owned()))),
+            _ => return Err((span, ParseError::Syntax("unexpected content".to_owned()))),
         };
         let (size, height) = value.measure();
         let node = Node {
@@ -248,7 +250,7 @@ impl<'a> Events<'a> {
             height,
         };
         if height > MAX_HEIGHT {
-            return Err((node.span, Problem::TooManyNodes));
+            return Err((node.span, ParseError::TooManyNodes));
         }
         if anchor != 0 {
             self.count(size, &node.span)?;
@@ -264,7 +266,7 @@ impl<'a> Events<'a> {
         map: &Range<usize>,
     ) -> Result<Entry, Located> {
         let Value::Scalar { text: key, .. } = self.node(event, key_span.clone())?.value else {
-            return Err((key_span, Problem::KeyNotText));
+            return Err((key_span, ParseError::KeyNotText));
         };
         let (event, value_span) = self.inside(map)?;
         Ok(Entry {
@@ -276,14 +278,19 @@ impl<'a> Events<'a> {
 
     /// The next event of a collection that began at `span`.
     fn inside(&mut self, span: &Range<usize>) -> Result<(Event<'a>, Range<usize>), Located> {
-        let end = || (span.clone(), Problem::Syntax("unexpected end".to_owned()));
+        let end = || {
+            (
+                span.clone(),
+                ParseError::Syntax("unexpected end".to_owned()),
+            )
+        };
         self.next()?.ok_or_else(end)
     }
 
     fn count(&mut self, more: usize, span: &Range<usize>) -> Result<(), Located> {
         self.nodes = self.nodes.saturating_add(more);
         if self.nodes > MAX_NODES {
-            return Err((span.clone(), Problem::TooManyNodes));
+            return Err((span.clone(), ParseError::TooManyNodes));
         }
         Ok(())
     }

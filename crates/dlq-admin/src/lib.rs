@@ -39,6 +39,7 @@ mod page;
 mod problem;
 mod rates;
 mod request;
+mod settings;
 pub mod types;
 
 pub use admin::{Admin, AdminOptions};
@@ -52,4 +53,5 @@ pub use listener::TlsFiles;
 pub use local::Offline;
 pub use monitor::Monitor;
 pub use openapi::openapi;
+pub use settings::{AdminAccess, AdminSecret, AdminSection, MonitorSection};
 pub use types::{PlannedBinding, PlannedSession, ReloadPlan};

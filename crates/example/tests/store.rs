@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Message, Store, Topic};
 use bridge_runtime::InjectTarget;
 use bridge_service::{
-    Config, Environment, Registry, Samples, Service, ServiceError, Storage, StoreContext,
-    StoreProvider,
+    Environment, Registry, Samples, Service, ServiceError, Storage, StoreContext, StoreProvider,
+    StoreSettings,
 };
 use bridge_testkit::store_conformance::StoreUnderTest;
 use bridge_testkit::{MemoryStore, PortLease, wait_until};
@@ -16,15 +17,32 @@ use bridge_testkit::{MemoryStore, PortLease, wait_until};
 #[derive(Debug, Clone, Default)]
 struct InMemory(Arc<MemoryStore>);
 
+/// The section `store.memory`.
+#[derive(PartialEq, serde::Deserialize, schemars::JsonSchema)]
+struct MemorySettings {
+    /// The name of the store in the log.
+    label: String,
+}
+
 impl StoreProvider for InMemory {
-    fn serves(&self, _: &Config) -> bool {
-        true
+    fn name(&self) -> &'static str {
+        "memory"
+    }
+
+    fn schema(&self) -> Schema {
+        Schema::of::<MemorySettings>()
+    }
+
+    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
+        section.parse::<MemorySettings>().map(StoreSettings::new)
     }
 
     fn open<'a>(
         &'a self,
-        _: &'a StoreContext<'a>,
+        context: &'a StoreContext<'a>,
     ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+        let settings = context.config.store.settings.get::<MemorySettings>();
+        assert!(settings.is_some_and(|settings| settings.label == "test"));
         Box::pin(async { Ok(Arc::new(self.clone()) as _) })
     }
 }
@@ -58,6 +76,7 @@ async fn two_bridges_in_one_process_each_keep_their_messages_in_their_own_store(
         let yaml = format!(
             "bridge: {{ id: test }}\n\
              data_dir: .\n\
+             store: {{ memory: {{ label: test }} }}\n\
              sessions:\n  \
                plant: {{ url: 'mqtt://127.0.0.1:{port}', client_id: plant }}\n  \
                cloud: {{ url: 'mqtt://127.0.0.1:{port}', client_id: cloud }}\n\
@@ -67,6 +86,8 @@ async fn two_bridges_in_one_process_each_keep_their_messages_in_their_own_store(
                  bindings: {{ cloud: {{ session: cloud, topic: 'out/{{topic}}' }} }}\n"
         );
         std::fs::write(&file, yaml).unwrap();
+        let refused = Registry::default().load(&file).unwrap_err().to_string();
+        assert!(refused.contains("unknown field `memory`"), "{refused}");
         let environment = Environment {
             registry: Registry::default().with_store(Arc::new(store.clone())),
             ..Environment::default()

@@ -36,6 +36,7 @@ mod keeper;
 mod observation;
 mod owner;
 mod postgres;
+mod section;
 mod settings;
 mod state;
 mod store;
@@ -44,6 +45,7 @@ pub use file::FileLease;
 pub use keeper::{LeaseKeeper, LeaseStats, Role};
 pub use owner::{InvalidOwner, LeaseOwner};
 pub use postgres::PostgresLease;
+pub use section::{LeaseConfig, LeaseLocation, LeaseSection, LeaseTimes};
 pub use settings::{InvalidLeaseSettings, LeaseSettings};
 pub use store::{
     AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseStore, LeaseStoreError, RenewError,

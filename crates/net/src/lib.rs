@@ -8,6 +8,7 @@
 //! | opening a connection: DNS, TCP, proxy, TLS | [`dial`] |
 //! | passwords, certificates, and their renewal | [`keys`] |
 //! | requests and responses | [`http`] |
+//! | TLS, proxy and login in the configuration file | [`settings`] |
 //! | the parts of a URL | [`url`] |
 //! | a timeout that measures progress | [`Activity`] |
 //!
@@ -28,6 +29,7 @@
 pub mod dial;
 pub mod http;
 pub mod keys;
+pub mod settings;
 pub mod url;
 
 mod address;

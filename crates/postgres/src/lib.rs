@@ -4,7 +4,9 @@
 //! nobody has verified. A [`Connector`] finds the host that accepts writes.
 
 mod connect;
+mod section;
 mod settings;
 
 pub use connect::{Connection, Connector, Failure, Prepare, cause};
+pub use section::DatabaseSection;
 pub use settings::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};

@@ -24,6 +24,7 @@ mod pressure;
 mod refusal_log;
 mod runtime;
 mod session;
+mod settings;
 mod settlement;
 mod spec;
 mod tap;
@@ -46,6 +47,7 @@ pub use runtime::{
     Annotate, BindingStatus, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError,
     RuntimeStatus, ShutdownReport, StatusReader,
 };
+pub use settings::{BindingSection, RouteSection, SourceSection};
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,

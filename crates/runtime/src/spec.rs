@@ -4,9 +4,12 @@
 use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 use std::time::Duration;
 
+use bridge_config::types::{duration, rate, size};
 use bridge_core::{
     Envelope, Message, Name, QoS, Quantity, Subscription, Topic, TopicFilter, TopicTemplate,
 };
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 /// One route: what it reads from its source, and where it sends it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -74,16 +77,20 @@ pub struct BindingSpec {
 }
 
 /// How waiting messages are sent after an outage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 pub struct CatchUp {
-    /// The highest number of waiting messages per second. `None`: no limit.
+    /// How many messages per second are sent of those that have waited for more than a few seconds;
+    /// no limit if left out.
+    #[schemars(transform = rate("1/s", "1000000/s"))]
     pub rate: Option<NonZeroU32>,
-    /// Whether waiting or new messages are sent first.
+    /// Which messages go first while the queue is long.
+    #[schemars(extend("default" = "oldest_first"))]
     pub order: CatchUpOrder,
 }
 
 /// Which messages are sent first while the queue is long.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum CatchUpOrder {
     /// New messages are sent after the waiting ones.
     #[default]
@@ -131,15 +138,21 @@ impl RetainPolicy {
 }
 
 /// How many messages may wait in a binding's queue, and what happens if it is full (I13).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct QueueBounds {
-    /// The highest number of messages.
+    /// How many messages may wait.
+    #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 1_000_000))]
     pub max_entries: u64,
-    /// The highest number of bytes, by [`Message::size`].
+    /// How many bytes may wait.
+    #[schemars(transform = size("1 KiB", "1024 GiB"), extend("default" = "1 GiB"))]
     pub max_bytes: u64,
-    /// What happens if the queue is full.
+    /// What happens when the queue is full.
+    #[schemars(extend("default" = "backpressure"))]
     pub on_full: OnFull,
-    /// A message that has waited longer expires when it would be sent.
+    /// Messages that have waited longer expire: see `on_expired`; they leave the queue when the
+    /// destination is connected again, or when the queue is full and a new message needs their room;
+    /// no limit if left out.
+    #[schemars(transform = duration("1s", "365d"))]
     pub max_age: Option<Duration>,
 }
 
@@ -205,7 +218,8 @@ impl DeadLetterBounds {
 }
 
 /// What happens to a new dead letter if there is no room.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum OnDeadLettersFull {
     /// The new one is dropped and counted. The first ones are kept, because they usually show the
     /// cause.
@@ -216,7 +230,8 @@ pub enum OnDeadLettersFull {
 }
 
 /// What happens to a new message if the queue is full.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum OnFull {
     /// Nothing more is received from the source until there is room.
     #[default]
@@ -228,7 +243,8 @@ pub enum OnFull {
 }
 
 /// What happens to a message whose expiry interval ends while it waits (I08).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum OnExpired {
     /// It is dropped and counted.
     #[default]
@@ -238,7 +254,8 @@ pub enum OnExpired {
 }
 
 /// What happens to the waiting messages of a binding that is removed while the bridge runs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum OnRemoved {
     /// They stay on disk, and are sent if the binding returns.
     #[default]

@@ -11,13 +11,14 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_config::{Config, ConfigErrors, Warning};
+use bridge_config::{ConfigErrors, Warning};
 use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::{ConfigStatus, ReloadError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{error, info, warn};
 
+use crate::config::Config;
 use crate::metrics::Samples;
 use crate::registry::Registry;
 

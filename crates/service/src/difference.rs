@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use bridge_config::Config;
 use bridge_core::{BindingKey, Name};
 use bridge_dlq_admin::{PlannedBinding, PlannedSession, ReloadPlan};
 use bridge_runtime::{BindingSpec, OnRemoved, RouteSpec};
 use bridge_transport_kit::Side;
 
+use crate::config::Config;
 use crate::sessions::{keeps, roles, wanted};
 
 /// All differences between two configurations.
@@ -81,7 +81,10 @@ impl Difference {
         let restart = [
             ("bridge.id", old.bridge_id != new.bridge_id),
             ("data_dir", old.data_dir != new.data_dir),
-            ("store", old.shared_queue != new.shared_queue),
+            (
+                "store",
+                old.store != new.store || old.shared_queue != new.shared_queue,
+            ),
             ("journal", old.journal != new.journal),
             ("trail", old.trail != new.trail),
             ("admin", old.admin != new.admin),

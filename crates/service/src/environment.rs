@@ -3,13 +3,13 @@
 use std::fmt;
 use std::sync::Arc;
 
-use bridge_config::LogLevel;
 use bridge_core::{BoxFuture, Clock, Name};
 use bridge_dlq_admin::LogEvent;
 use bridge_lease::LeaseStore;
 use bridge_runtime::{Annotate, Control};
 use tokio::runtime::Handle;
 
+use crate::config::LogLevel;
 use crate::config_file::ConfigFile;
 use crate::registry::Registry;
 

@@ -22,6 +22,9 @@ pub enum ServiceError {
         /// What is wrong with it.
         source: OpenError,
     },
+    /// The configuration was read with another registry, which has this store.
+    #[error("the registry has no store `{0}`")]
+    UnknownStore(&'static str),
     /// A store cannot be opened or closed.
     #[error(transparent)]
     Store(#[from] StoreError),

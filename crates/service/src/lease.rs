@@ -4,15 +4,15 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 
-use bridge_config::{Config, LeaseStore as Configured};
 use bridge_core::{Clock, Name, Permit};
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_lease::{
-    FileLease, InvalidOwner, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStats, LeaseStore,
-    PostgresLease, Role,
+    FileLease, InvalidOwner, LeaseKeeper, LeaseLocation, LeaseOwner, LeaseSettings, LeaseStats,
+    LeaseStore, PostgresLease, Role,
 };
 use tracing::info;
 
+use crate::config::Config;
 use crate::metrics::{Metric, Samples};
 
 /// The lease, and the sessions that need it.
@@ -38,8 +38,8 @@ impl Lease {
             return Ok(None);
         };
         let store = store.unwrap_or_else(|| match &lease.store {
-            Configured::File(path) => Arc::new(FileLease::new(path, clock.clone())),
-            Configured::Postgres(settings) => {
+            LeaseLocation::File(path) => Arc::new(FileLease::new(path, clock.clone())),
+            LeaseLocation::Postgres(settings) => {
                 Arc::new(PostgresLease::new(settings.as_ref().clone(), clock.clone()))
             }
         });

@@ -10,6 +10,7 @@
 //! ```
 
 mod clock;
+mod config;
 mod config_file;
 mod difference;
 mod environment;
@@ -24,14 +25,17 @@ mod service;
 mod sessions;
 mod storage;
 
-pub use bridge_config::Config;
+pub use bridge_transport::Mqtt;
 #[cfg(feature = "http")]
 pub use bridge_transport_http::Http;
 #[cfg(feature = "kafka")]
 pub use bridge_transport_kafka::Kafka;
+pub use bridge_transport_kit::{Identity, Mode, Suffix};
 #[cfg(feature = "redis")]
 pub use bridge_transport_redis::Redis;
 pub use clock::TrackedClock;
+pub use config::store::{JournalSettings, SharedQueue, StoreConfig, StoreSettings};
+pub use config::{Config, LogLevel};
 pub use config_file::{ConfigFile, log_warnings};
 pub use difference::Difference;
 pub use environment::{Environment, Log, TraceExporter};

@@ -5,7 +5,6 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-use bridge_config::Config;
 use bridge_core::{BoxFuture, Name, Replicas, Timestamp};
 use bridge_dlq_admin::{
     BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, ReloadError, ReloadPlan,
@@ -15,6 +14,7 @@ use bridge_runtime::{Obstacle, RuntimeStatus, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};
 use prometheus::proto::MetricFamily;
 
+use crate::config::Config;
 use crate::config_file::{ConfigFile, Reloaded};
 use crate::difference::Difference;
 use crate::environment::{Environment, Log};

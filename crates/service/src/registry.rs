@@ -1,65 +1,130 @@
-//! The transports and the stores that a program has.
+//! The transports and the stores that a program has. The registry reads configuration files.
 
-use std::ops::Deref;
+use std::path::Path;
 use std::sync::Arc;
 
-use bridge_config::{Config, ConfigLoader};
-use bridge_transport_kit::Transport;
+use bridge_config::{ConfigErrors, Host, Machine, Report, Source, Warning, WatchedMachine};
+use bridge_transport_kit::TransportProvider;
 
+use crate::config::{self, Config};
+use crate::error::ServiceError;
 use crate::storage::StoreProvider;
 use crate::storage::journal::JournalProvider;
 use crate::storage::postgres::PostgresProvider;
 
-/// The transports other than MQTT that this build has.
-const TRANSPORTS: &[&dyn Transport] = &[
+/// The transports that this build has. The last one reports URLs whose scheme is unknown.
+const TRANSPORTS: &[&dyn TransportProvider] = &[
     #[cfg(feature = "http")]
     &bridge_transport_http::Http,
     #[cfg(feature = "kafka")]
     &bridge_transport_kafka::Kafka,
     #[cfg(feature = "redis")]
     &bridge_transport_redis::Redis,
+    &bridge_transport::Mqtt,
 ];
 
-/// The transports and the stores of a program. It reads configuration files as a [`ConfigLoader`].
+/// The transports and the stores of a program.
+///
+/// All files that a registry and its clones read get the same hostname and the same nonce in their
+/// client ids, so a reload has to use the registry of the start.
 #[derive(Debug, Clone)]
 pub struct Registry {
-    loader: Arc<ConfigLoader>,
+    transports: Vec<&'static dyn TransportProvider>,
     stores: Vec<Arc<dyn StoreProvider>>,
+    machine: Arc<Machine>,
 }
 
 impl Registry {
     /// The built-in transports and stores, and `transports`. These replace built-in ones that have
     /// the same scheme.
-    pub fn new(transports: &[&'static dyn Transport]) -> Self {
+    pub fn new(transports: &[&'static dyn TransportProvider]) -> Self {
         Self {
-            loader: Arc::new(ConfigLoader::new([transports, TRANSPORTS].concat())),
+            transports: [transports, TRANSPORTS].concat(),
             stores: vec![Arc::new(PostgresProvider), Arc::new(JournalProvider)],
+            machine: Arc::default(),
         }
     }
 
-    /// Adds a store. It is asked before the others whether it serves a configuration.
+    /// Adds a store, which a file chooses by its name under `store`. It replaces a store that has
+    /// the same name.
     pub fn with_store(mut self, store: Arc<dyn StoreProvider>) -> Self {
         self.stores.insert(0, store);
         self
     }
 
-    /// The store for a configuration.
-    pub(crate) fn store(&self, config: &Config) -> &dyn StoreProvider {
-        let store = self.stores.iter().find(|store| store.serves(config));
-        store.map_or(&JournalProvider, |store| &**store)
+    /// The JSON Schema (draft 2020-12) of the file, for editors.
+    pub fn json_schema(&self) -> serde_json::Value {
+        config::schema(&self.transports, &self.stores).publish("bridge")
+    }
+
+    /// Reads and checks the file at `path`.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has errors.
+    pub fn load(&self, path: &Path) -> Result<(Config, Vec<Warning>), ConfigErrors> {
+        match self.examine(path) {
+            (Some(config), report) => Ok((config, report.to_warnings())),
+            (None, report) => Err(ConfigErrors(report)),
+        }
+    }
+
+    /// Like [`Self::load`], for a file that is going to replace the file at `place`: relative paths
+    /// begin at the folder of `place`.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has errors.
+    pub fn load_for(&self, path: &Path, place: &Path) -> Result<Config, ConfigErrors> {
+        let (config, report) = self.examine_source(Source::read(path), place, &*self.machine);
+        config.ok_or(ConfigErrors(report))
+    }
+
+    /// Like [`Self::load_for`], for a text from a client that may not see the environment of this
+    /// process.
+    ///
+    /// # Errors
+    /// One line for each error. If the text uses environment variables, the lines only say where
+    /// the errors are, because a message could contain the value of a variable.
+    pub fn parse_for(&self, text: Vec<u8>, place: &Path) -> Result<Config, Vec<String>> {
+        let host = WatchedMachine::new(&self.machine);
+        let source = Source::decode("configuration".to_owned(), text);
+        match self.examine_source(source, place, &host) {
+            (Some(config), _) => Ok(config),
+            (None, report) if host.has_read_variables() => Err(report.error_places()),
+            (None, report) => Err(report.error_lines()),
+        }
+    }
+
+    /// Like [`Self::load`], but always returns the whole report.
+    pub fn examine(&self, path: &Path) -> (Option<Config>, Report) {
+        self.examine_source(Source::read(path), path, &*self.machine)
+    }
+
+    /// Checks a text as if it were the file at `path`.
+    pub(crate) fn examine_source(
+        &self,
+        source: Result<Source, ConfigErrors>,
+        path: &Path,
+        host: &dyn Host,
+    ) -> (Option<Config>, Report) {
+        let folder = path.parent().unwrap_or(Path::new(""));
+        match source {
+            Ok(source) => bridge_config::examine(source, folder, host, |root| {
+                config::read(root, &self.transports, &self.stores)
+            }),
+            Err(ConfigErrors(report)) => (None, report),
+        }
+    }
+
+    /// The store that a configuration names.
+    pub(crate) fn store(&self, config: &Config) -> Result<&dyn StoreProvider, ServiceError> {
+        let name = config.store.name;
+        let store = self.stores.iter().find(|store| store.name() == name);
+        Ok(&**store.ok_or(ServiceError::UnknownStore(name))?)
     }
 }
 
 impl Default for Registry {
     fn default() -> Self {
         Self::new(&[])
-    }
-}
-
-impl Deref for Registry {
-    type Target = ConfigLoader;
-
-    fn deref(&self) -> &ConfigLoader {
-        &self.loader
     }
 }

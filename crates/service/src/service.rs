@@ -6,17 +6,18 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-use bridge_config::{Config, Suffix};
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Permit, Store};
 use bridge_dlq_admin::{Admin, Monitor};
 use bridge_runtime::{Control, Runtime, RuntimeParts, ShutdownReport};
 use bridge_trail::{Trail, TrailThread};
+use bridge_transport_kit::Suffix;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tracing::{error, info, warn};
 
 use crate::clock::{ClockRecorder, TrackedClock};
+use crate::config::Config;
 use crate::difference::Difference;
 use crate::environment::Environment;
 use crate::error::ServiceError;
@@ -95,7 +96,7 @@ impl Service {
             clock: &clock,
             lease: &|| Some(lease.as_ref()?.start()),
         };
-        let storage = environment.registry.store(&config).open(&context).await?;
+        let storage = environment.registry.store(&config)?.open(&context).await?;
         let monitor = match config.monitor {
             Some(address) => Some(handle.spawn(Monitor::bind(address)).await??),
             None => None,

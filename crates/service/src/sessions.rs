@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_config::Config;
 use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
 use bridge_runtime::{RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
@@ -13,6 +12,8 @@ use bridge_transport_kit::{
 };
 use futures_util::future::join_all;
 use tokio::time::timeout;
+
+use crate::config::Config;
 
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);

@@ -9,16 +9,31 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use bridge_config::Config;
+use bridge_config::{Cursor, Schema};
 use bridge_core::{BindingKey, BoxFuture, Clock, Permit, Replicas, Store};
 
+use crate::config::Config;
+use crate::config::store::StoreSettings;
 use crate::error::ServiceError;
 use crate::metrics::Samples;
 
 /// A kind of store in the [`Registry`](crate::Registry).
 pub trait StoreProvider: Send + Sync + fmt::Debug {
-    /// Whether the messages of this configuration wait in this store.
-    fn serves(&self, config: &Config) -> bool;
+    /// The key that chooses this store under `store` in the configuration file.
+    fn name(&self) -> &'static str;
+
+    /// The fields of `store.<name>`. The default is none.
+    fn schema(&self) -> Schema {
+        Schema::of_named([])
+    }
+
+    /// Reads `store.<name>`; `None` after an error was reported. [`Self::open`] finds the result in
+    /// [`Config::store`].
+    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
+        section
+            .check_keys(&self.schema())
+            .then(|| StoreSettings::new(()))
+    }
 
     /// Opens the store. A store that works with the data folder also locks it. The future may be
     /// dropped before its end.

@@ -6,11 +6,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_config::{Identity, Lease, LeaseStore, LogLevel, Mode, SharedQueue};
 use bridge_core::{
     BindingKey, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate, process_task,
 };
-use bridge_lease::LeaseSettings;
+use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
 use bridge_queue::{Journal, JournalOptions};
@@ -18,7 +17,10 @@ use bridge_runtime::{
     BindingSpec, CatchUp, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec, JobKind,
     OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
-use bridge_service::{Config, Environment, Interruption, Observer, Registry, Service};
+use bridge_service::{
+    Config, Environment, Identity, Interruption, JournalSettings, LogLevel, Mode, Observer,
+    Registry, Service, SharedQueue, StoreConfig,
+};
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network as Lines, SessionConfig, SessionKind};
 use prometheus::TextEncoder;
@@ -313,19 +315,20 @@ impl Bridge {
         Config {
             bridge_id: name("bridge"),
             data_dir: DATA_DIR.into(),
+            store: StoreConfig::default(),
             shared_queue: self.database.as_ref().map(|_| SharedQueue {
                 database: PostgresSettings::parse("postgres://bridge@database/bridge").unwrap(),
                 instance_id: self.instance_id(),
                 lease: LeaseSettings::default(),
             }),
-            journal: bridge_config::JournalOptions {
+            journal: JournalSettings {
                 segment_size: self.journal.segment_bytes,
             },
             trail: None,
             sessions: sessions.collect(),
             identities: exclusive.collect(),
-            lease: self.pair.then(|| Lease {
-                store: LeaseStore::File(DATA_DIR.into()),
+            lease: self.pair.then(|| LeaseConfig {
+                store: LeaseLocation::File(DATA_DIR.into()),
                 name: name(PAIR),
                 instance_id: self.instance_id(),
                 settings: LeaseSettings::default(),

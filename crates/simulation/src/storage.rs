@@ -7,7 +7,7 @@ use bridge_core::{BoxFuture, Store};
 use bridge_lease::LeaseStore;
 use bridge_queue::Journal;
 use bridge_service::{
-    Config, Replica, ServiceError, SharedDatabase, Storage, StoreContext, StoreProvider,
+    Replica, ServiceError, SharedDatabase, Storage, StoreConfig, StoreContext, StoreProvider,
 };
 use tokio::task::{AbortHandle, JoinHandle};
 
@@ -52,8 +52,9 @@ impl Storage for SimJournal {
 }
 
 impl StoreProvider for SimStore {
-    fn serves(&self, _: &Config) -> bool {
-        true
+    /// Both kinds take the place of the default store.
+    fn name(&self) -> &'static str {
+        StoreConfig::default().name
     }
 
     fn open<'a>(

@@ -7,7 +7,10 @@ use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use bridge_config::types::{duration, size};
 use bridge_core::Timestamp;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use tracing::error;
 
 use crate::block::{self, PathDictionary, TrailBlock};
@@ -25,11 +28,13 @@ const FILE_MODE: u32 = 0o640;
 const FOLDER_MODE: u32 = 0o750;
 
 /// How much of the trail is kept.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct TrailRetention {
-    /// A file is deleted when all its records are older than this.
+    /// How long the record of a message is kept; a file is deleted when all its records are older.
+    #[schemars(transform = duration("1h", "3650d"), extend("default" = "7d"))]
     pub keep: Duration,
-    /// The oldest file is deleted when the trail is larger than this.
+    /// The disk space for the records; the bridge deletes the oldest ones first.
+    #[schemars(transform = size("1 MiB", "1024 GiB"), extend("default" = "1 GiB"))]
     pub max_bytes: u64,
 }
 

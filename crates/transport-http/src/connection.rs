@@ -4,10 +4,12 @@ use std::time::Duration;
 
 use bridge_net::dial::DialTarget;
 use bridge_net::http::{HttpConnection, read_body};
-use bridge_transport_kit::{LinkFault, SessionSettings};
+use bridge_transport_kit::LinkFault;
 use bytes::Bytes;
 use hyper::{Request, Response};
 use tokio::time::Instant;
+
+use crate::settings::HttpSettings;
 
 /// The rest of a longer body is not read.
 const LONGEST_BODY: usize = 64 * 1024;
@@ -22,7 +24,7 @@ pub(crate) struct PooledConnection {
 
 impl PooledConnection {
     pub(crate) async fn open(
-        settings: &SessionSettings,
+        settings: &HttpSettings,
         target: DialTarget<'_>,
     ) -> Result<Self, LinkFault> {
         Ok(Self {
@@ -42,7 +44,7 @@ impl PooledConnection {
     /// Sends a request. If the body of the response breaks off, its status still counts.
     pub(crate) async fn exchange(
         &mut self,
-        settings: &SessionSettings,
+        settings: &HttpSettings,
         request: Request<Bytes>,
     ) -> Result<Response<Vec<u8>>, LinkFault> {
         let limit = settings.answer_timeout_for(request.body().len() as u64);

@@ -1,12 +1,10 @@
 //! Makes a message of a request, and answers when all bindings have settled it (I07).
 
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 use bridge_core::{Message, Topic, TopicFilter};
 use bridge_net::http::RequestBody;
-use bridge_transport_kit::fields::USERNAME;
-use bridge_transport_kit::{SessionSettings, SettleState, SourceInbox, headers};
+use bridge_transport_kit::{SettleState, SourceInbox, headers};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Body as _;
@@ -19,10 +17,10 @@ use subtle::ConstantTimeEq as _;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout, timeout_at};
 
-use crate::fields::{MAX_BODY_SIZE, SETTLE_TIMEOUT};
 use crate::idempotency::{KeyedRequest, KnownKeys};
 use crate::login::Authorization;
 use crate::request::is_of_the_message;
+use crate::settings::HttpSettings;
 
 /// How many bytes of bodies may be on their way into the inbox.
 const BODY_BYTES: usize = 256 << 20;
@@ -47,7 +45,7 @@ const TOO_LARGE: Declined = (
 );
 
 pub(crate) struct HttpEndpoint {
-    settings: Arc<SessionSettings>,
+    settings: Arc<HttpSettings>,
     filters: Vec<TopicFilter>,
     inbox: SourceInbox,
     authorization: Authorization,
@@ -57,7 +55,7 @@ pub(crate) struct HttpEndpoint {
 
 impl HttpEndpoint {
     pub(crate) fn new(
-        settings: Arc<SessionSettings>,
+        settings: Arc<HttpSettings>,
         filters: Vec<TopicFilter>,
         inbox: SourceInbox,
     ) -> Self {
@@ -91,7 +89,7 @@ impl HttpEndpoint {
         let response = match status {
             StatusCode::SERVICE_UNAVAILABLE => response.header(RETRY_AFTER, 5),
             StatusCode::METHOD_NOT_ALLOWED => response.header(ALLOW, "POST, PUT"),
-            StatusCode::UNAUTHORIZED if self.settings.has(&USERNAME) => {
+            StatusCode::UNAUTHORIZED if self.settings.options.login.username.is_some() => {
                 response.header(WWW_AUTHENTICATE, "Basic realm=\"bridge\"")
             }
             StatusCode::UNAUTHORIZED => response.header(WWW_AUTHENTICATE, "Bearer"),
@@ -112,10 +110,7 @@ impl HttpEndpoint {
         }
         let topic = self.topic(head.uri.path())?;
         let (payload, memory) = self.read(body).await?;
-        let patience = self
-            .settings
-            .duration(&SETTLE_TIMEOUT)
-            .unwrap_or(Duration::from_secs(10));
+        let patience = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
         let key = head
             .headers
@@ -177,7 +172,7 @@ impl HttpEndpoint {
 
     /// Reads a body. Also returns its part of the memory for all bodies.
     async fn read(&self, mut body: RequestBody) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
-        let limit = self.settings.number(&MAX_BODY_SIZE).unwrap_or(4 << 20);
+        let limit = self.settings.options.max_body_size;
         let reserve = |bytes: usize| {
             u32::try_from(bytes)
                 .ok()

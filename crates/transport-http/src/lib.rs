@@ -2,7 +2,7 @@
 //!
 //! | to find | look at |
 //! |---|---|
-//! | the fields and their checks | `fields` |
+//! | the fields and their checks | `settings` |
 //! | how a message becomes a request | `request` |
 //! | what a response means for the message | `response` |
 //! | basic, bearer and OAuth 2 | `login` |
@@ -11,19 +11,43 @@
 
 mod connection;
 mod endpoint;
-mod fields;
 mod idempotency;
 mod listener;
 mod login;
 mod request;
 mod response;
 mod sender;
+mod settings;
 
 use std::sync::Arc;
 
+use bridge_config::Cursor;
 use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
 use bridge_transport_kit::{
-    Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
+    Batching, Description, LinkFault, Receiver, Roles, Sender, Transport, UrlScheme,
+};
+
+use self::settings::HttpSettings;
+pub use self::settings::{HttpBinding, HttpOptions};
+
+static DESCRIPTION: Description = Description {
+    name: "HTTP",
+    schemes: &[
+        UrlScheme {
+            name: "http",
+            port: 80,
+            encrypted: false,
+        },
+        UrlScheme {
+            name: "https",
+            port: 443,
+            encrypted: true,
+        },
+    ],
+    several_urls: false,
+    proxy: true,
+    target: "path",
+    batching: Batching::Single,
 };
 
 /// The transport for `http://` and `https://`.
@@ -31,15 +55,18 @@ use bridge_transport_kit::{
 pub struct Http;
 
 impl Transport for Http {
+    type Options = HttpOptions;
+    type Binding = HttpBinding;
+
     fn description(&self) -> &'static Description {
-        &fields::DESCRIPTION
+        &DESCRIPTION
     }
 
-    fn check_session(&self, settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
-        fields::check(settings, roles)
+    fn check_session(&self, section: &Cursor<'_>, settings: &HttpSettings, roles: Roles) {
+        settings::check(section, settings, roles);
     }
 
-    fn check_binding(&self, path: &Topic, envelope: &Envelope) -> Result<(), Mistake> {
+    fn check_binding(&self, section: &Cursor<'_>, path: &Topic, envelope: &Envelope) {
         let headers = envelope.headers.iter().map(|(name, _)| ("headers", name));
         for (field, name) in
             headers.chain(envelope.id_header.iter().map(|name| ("id_header", name)))
@@ -49,11 +76,10 @@ impl Transport for Http {
                 .is_ok_and(|name| request::is_of_the_message(&name))
             {
                 let problem = format!("a message cannot have the header `{name}`");
-                return Err(Mistake::new(
-                    field,
+                return section.key(field).error(
                     problem,
                     "use a name such as X-Tenant; credentials, `Host` and `User-Agent` belong to the session",
-                ));
+                );
             }
         }
         let remedy = if path.as_str().contains("://") {
@@ -61,20 +87,20 @@ impl Transport for Http {
         } else if path.as_str().contains('?') {
             "write the query as `query: { name: value }`"
         } else {
-            return Ok(());
+            return;
         };
-        Err(Mistake::new("path", "this is more than a path", remedy))
+        section
+            .key("path")
+            .error("this is more than a path", remedy);
     }
 
-    fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
+    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
         if filter.as_str().starts_with('/') {
-            return Err(Mistake::new(
-                "topics",
+            item.error(
                 "the topic of a request is its path below the URL, without the first `/`",
                 "remove this `/`",
-            ));
+            );
         }
-        Ok(())
     }
 
     fn advice(&self, roles: Roles) -> Option<&'static str> {
@@ -87,14 +113,14 @@ impl Transport for Http {
 
     fn connect(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<HttpSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(sender::HttpSender::connect(settings).await?) as _) })
     }
 
     fn receiver(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<HttpSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(listener::HttpListener {

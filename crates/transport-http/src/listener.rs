@@ -7,7 +7,7 @@ use std::time::Duration;
 use bridge_core::{BoxFuture, TopicFilter};
 use bridge_net::http::{ServerLimits, serve};
 use bridge_net::keys::{Reload, ServerCertificate};
-use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SessionSettings, SourceInbox};
+use bridge_transport_kit::{LinkFault, Receiver, RefusedFilters, SourceInbox};
 use tokio::net::TcpListener;
 use tokio::task::spawn_blocking;
 use tokio::time::sleep;
@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use crate::endpoint::HttpEndpoint;
+use crate::settings::HttpSettings;
 
 const LIMITS: ServerLimits = ServerLimits {
     // Further connections wait, so that the journal and the other sessions can still open files.
@@ -32,7 +33,7 @@ const LIMITS: ServerLimits = ServerLimits {
 const RELOAD_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(crate) struct HttpListener {
-    pub(crate) settings: Arc<SessionSettings>,
+    pub(crate) settings: Arc<HttpSettings>,
     pub(crate) filters: Vec<TopicFilter>,
 }
 

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use bridge_net::dial::DialTarget;
 use bridge_net::url::HttpUrl;
-use bridge_transport_kit::fields::{PASSWORD, USERNAME};
+use bridge_transport_kit::LinkFault;
 use bridge_transport_kit::keys::{Secret, Tls};
-use bridge_transport_kit::{LinkFault, SessionSettings};
 use bytes::Bytes;
 use data_encoding::BASE64;
 use hyper::Request;
@@ -16,9 +15,7 @@ use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use crate::connection::PooledConnection;
-use crate::fields::{
-    AUDIENCE, CLIENT_AUTHENTICATION, CLIENT_ID, CLIENT_SECRET, SCOPE, TOKEN, TOKEN_URL,
-};
+use crate::settings::{ClientAuthentication, HttpSettings, OAuth2Settings};
 
 /// After this time, files with secrets are read again.
 pub(crate) const READ_AGAIN: Duration = Duration::from_secs(10);
@@ -35,7 +32,7 @@ impl Authorization {
     /// if it is the value that the server has `refused`.
     pub(crate) async fn get(
         &self,
-        settings: &SessionSettings,
+        settings: &HttpSettings,
         refused: Option<&HeaderValue>,
     ) -> Result<Option<HeaderValue>, LinkFault> {
         let mut current = self.0.lock().await;
@@ -55,24 +52,26 @@ impl Authorization {
     }
 }
 
-async fn obtain(settings: &SessionSettings) -> Result<(Option<String>, Duration), LinkFault> {
-    if let Some(Ok(url)) = settings.text(&TOKEN_URL).map(HttpUrl::parse) {
-        let token = fetch_token(settings, &url).await;
+async fn obtain(settings: &HttpSettings) -> Result<(Option<String>, Duration), LinkFault> {
+    let options = &settings.options;
+    if let Some(oauth2) = &options.oauth2 {
+        let url = HttpUrl::parse(&oauth2.token_url).map_err(LinkFault::away)?;
+        let token = fetch_token(settings, oauth2, &url).await;
         let (token, lifetime) = token
             .map_err(|fault| LinkFault::Away(format!("no OAuth 2 token from {url}: {fault}")))?;
         return Ok((Some(format!("Bearer {token}")), lifetime));
     }
-    let text = match settings.text(&USERNAME) {
+    let text = match &options.login.username {
         Some(user) => Some(basic(
             user,
             settings
-                .secret(&PASSWORD)
+                .secret(options.login.password())
                 .await?
                 .as_ref()
                 .map_or("", Secret::expose),
         )),
         None => settings
-            .secret(&TOKEN)
+            .secret(options.token())
             .await?
             .map(|token| format!("Bearer {}", token.expose())),
     };
@@ -88,11 +87,12 @@ fn basic(user: &str, password: &str) -> String {
 
 /// Asks for a token. Returns it with the time after which it should be renewed.
 async fn fetch_token(
-    settings: &SessionSettings,
+    settings: &HttpSettings,
+    oauth2: &OAuth2Settings,
     url: &HttpUrl,
 ) -> Result<(String, Duration), LinkFault> {
-    let secret = settings.secret(&CLIENT_SECRET).await?;
-    let request = token_request(settings, url, secret.as_ref().map_or("", Secret::expose))
+    let secret = settings.secret(oauth2.secret()).await?;
+    let request = token_request(oauth2, url, secret.as_ref().map_or("", Secret::expose))
         .map_err(LinkFault::away)?;
     let tls = url.tls.is_some().then(|| Tls {
         server_name: None,
@@ -128,20 +128,20 @@ async fn fetch_token(
 
 /// RFC 6749 §4.4.2 and §2.3.1.
 fn token_request(
-    settings: &SessionSettings,
+    oauth2: &OAuth2Settings,
     url: &HttpUrl,
     secret: &str,
 ) -> hyper::http::Result<Request<Bytes>> {
-    let id = settings.text(&CLIENT_ID).unwrap_or_default();
+    let id = oauth2.client_id.as_str();
     let mut form = form_urlencoded::Serializer::new(String::new());
     form.append_pair("grant_type", "client_credentials");
-    for field in [&SCOPE, &AUDIENCE] {
-        form.extend_pairs(settings.text(field).map(|value| (field.name, value)));
+    for (name, value) in [("scope", &oauth2.scope), ("audience", &oauth2.audience)] {
+        form.extend_pairs(value.as_ref().map(|value| (name, value)));
     }
     let mut request = Request::post(url.path.expose())
         .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
         .header(ACCEPT, "application/json");
-    if settings.text(&CLIENT_AUTHENTICATION) == Some("body") {
+    if oauth2.client_authentication == ClientAuthentication::Body {
         form.extend_pairs([("client_id", id), ("client_secret", secret)]);
     } else {
         let encoded =

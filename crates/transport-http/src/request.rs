@@ -1,14 +1,14 @@
 //! Makes a request of a message.
 
 use bridge_core::Outgoing;
-use bridge_transport_kit::{SessionSettings, headers};
+use bridge_transport_kit::headers;
 use bytes::Bytes;
 use hyper::Request;
 use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Builder;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use crate::fields::{HEADERS, METHOD};
+use crate::settings::HttpSettings;
 
 /// The characters that are encoded in a query and in the name of a header.
 const IN_WORD: &AsciiSet = &NON_ALPHANUMERIC
@@ -80,8 +80,8 @@ pub(crate) fn is_of_the_message(name: &HeaderName) -> bool {
 }
 
 /// A request with the headers of the session.
-pub(crate) fn of_session(settings: &SessionSettings) -> Builder {
-    let fixed = settings.pairs(&HEADERS).iter();
+pub(crate) fn of_session(settings: &HttpSettings) -> Builder {
+    let fixed = settings.options.headers.iter();
     fixed.fold(Request::builder(), |request, (name, value)| {
         request.header(name, value.expose())
     })
@@ -89,16 +89,16 @@ pub(crate) fn of_session(settings: &SessionSettings) -> Builder {
 
 /// The request for a message, without its login.
 pub(crate) fn of(
-    settings: &SessionSettings,
+    settings: &HttpSettings,
     outgoing: &Outgoing,
 ) -> Result<Request<Bytes>, NoRequest> {
     if outgoing.message.properties.user_properties.len() > MOST_HEADERS {
         return Err(NoRequest::TooManyHeaders);
     }
     let mut request = of_session(settings)
-        .method(outgoing.parameter(METHOD.name).unwrap_or("POST"))
+        .method(outgoing.parameter("method").unwrap_or("POST"))
         .uri(target(settings.url.path.expose(), outgoing)?);
-    let fixed = settings.pairs(&HEADERS);
+    let fixed = &settings.options.headers;
     for (name, value) in headers::of(&outgoing.message.properties) {
         let is_fixed = fixed
             .iter()

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use bridge_core::{Answer, Reason, Refusal};
-use bridge_transport_kit::{LinkFault, SessionSettings};
+use bridge_transport_kit::LinkFault;
 use hyper::Response;
 use hyper::header::{DATE, HeaderValue, LOCATION, RETRY_AFTER};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
 
-use crate::fields::HEADERS;
+use crate::settings::HttpSettings;
 
 /// Shorter texts, such as the path `/v1`, are not treated as secrets.
 const SHORTEST_SECRET: usize = 8;
@@ -42,7 +42,7 @@ pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Ans
 /// Removes the secrets of the session from the body of an error: many servers repeat the request.
 pub(crate) fn hide_secrets(
     response: &mut Response<Vec<u8>>,
-    settings: &SessionSettings,
+    settings: &HttpSettings,
     login: Option<&HeaderValue>,
 ) {
     if response.status().is_success() {
@@ -50,7 +50,8 @@ pub(crate) fn hide_secrets(
     }
     let of_url = settings.url.path.expose().split(['/', '?', '&', '=']);
     let of_headers = settings
-        .pairs(&HEADERS)
+        .options
+        .headers
         .iter()
         .map(|(_, value)| value.expose());
     let of_login = login.and_then(|login| login.to_str().ok()?.rsplit(' ').next());

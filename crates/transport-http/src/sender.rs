@@ -5,7 +5,7 @@ use std::hash::BuildHasher as _;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal, Unanswered};
-use bridge_transport_kit::{BatchSlot, LinkFault, Sender, SessionSettings};
+use bridge_transport_kit::{BatchSlot, LinkFault, Sender};
 use bytes::Bytes;
 use hyper::header::{AUTHORIZATION, HeaderValue};
 use hyper::{Method, StatusCode};
@@ -14,13 +14,14 @@ use tokio::time::Instant;
 
 use crate::connection::PooledConnection;
 use crate::login::{Authorization, READ_AGAIN};
+use crate::settings::HttpSettings;
 use crate::{request, response};
 
 /// How many messages without a response are remembered.
 const MAX_UNANSWERED: usize = 1_024;
 
 pub(crate) struct HttpSender {
-    settings: Arc<SessionSettings>,
+    settings: Arc<HttpSettings>,
     authorization: Authorization,
     /// When a new token last got a 401. For a while, further ones are no reason to renew it.
     renewed_in_vain: Mutex<Option<Instant>>,
@@ -32,7 +33,7 @@ pub(crate) struct HttpSender {
 
 impl HttpSender {
     /// Checks that the server accepts connections, and gets a token.
-    pub(crate) async fn connect(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
+    pub(crate) async fn connect(settings: Arc<HttpSettings>) -> Result<Self, LinkFault> {
         let sender = Self {
             settings,
             authorization: Authorization::default(),

@@ -4,16 +4,16 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bridge_transport_kit::fields::{PASSWORD, USERNAME};
+use bridge_config::Cursor;
+use bridge_transport_kit::LinkFault;
 use bridge_transport_kit::keys::{TlsVersion, Trust};
-use bridge_transport_kit::{LinkFault, Mistake, SessionSettings};
 use rdkafka::client::Client;
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::error::{KafkaError, KafkaResult, RDKafkaErrorCode};
 use rdkafka::{ClientConfig, ClientContext};
 use tracing::{debug, error};
 
-use crate::{PROPERTIES, SASL_MECHANISM};
+use crate::{KafkaSettings, SaslMechanism};
 
 /// The properties that the guarantees depend on, or that have a field of their own.
 const RESERVED: [&str; 22] = [
@@ -41,39 +41,34 @@ const RESERVED: [&str; 22] = [
     "transactional.id",
 ];
 
-pub(crate) fn check(settings: &SessionSettings) -> Vec<Mistake> {
-    let mut mistakes = Vec::new();
+pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
     if settings.urls().any(|url| url.path.expose() != "/") {
-        mistakes.push(Mistake::new(
-            "url",
+        section.key("url").error(
             "the URL of a Kafka broker has no path",
             "name the topic in the route",
-        ));
+        );
     }
-    if settings.has(&USERNAME) != settings.has(&PASSWORD) {
-        mistakes.push(Mistake::new(
-            "username",
-            "a login needs a user name and a password",
-            "write both",
-        ));
+    let login = &settings.options.login;
+    if login.username.is_some() != login.password().is_some() {
+        section
+            .key("username")
+            .error("a login needs a user name and a password", "write both");
     }
     if settings.tls.as_ref().is_some_and(|tls| {
         tls.server_name.is_some() || !tls.alpn.is_empty() || tls.minimum != TlsVersion::V1_2
     }) {
-        mistakes.push(Mistake::new(
-            "tls",
+        section.key("tls").error(
             "librdkafka does not support `server_name`, `alpn` and `minimum_version`",
             "remove them",
-        ));
+        );
     }
-    for (name, value) in settings.pairs(&PROPERTIES) {
+    for (name, value) in &*settings.options.properties {
         // librdkafka also accepts the properties of a topic with this prefix.
         if RESERVED.contains(&name.trim_start_matches("topic.")) {
-            mistakes.push(Mistake::new(
-                "properties",
+            section.key("properties").error(
                 format!("the bridge needs its own value of `{name}`"),
                 "remove it",
-            ));
+            );
         } else if ClientConfig::new()
             .set(name, value.expose())
             .create_native_config()
@@ -81,19 +76,17 @@ pub(crate) fn check(settings: &SessionSettings) -> Vec<Mistake> {
         {
             let problem =
                 format!("librdkafka does not know `{name}`, or does not accept its value");
-            mistakes.push(Mistake::new(
-                "properties",
+            section.key("properties").error(
                 problem,
                 "see CONFIGURATION.md of librdkafka; some names differ from the Java client",
-            ));
+            );
         }
     }
-    mistakes
 }
 
 /// The settings for librdkafka, with those of a `role`. The user's `properties` come last.
 pub(crate) async fn config(
-    settings: &SessionSettings,
+    settings: &KafkaSettings,
     role: &[(&str, &str)],
 ) -> Result<ClientConfig, LinkFault> {
     // Started by librdkafka, OpenSSL would free its memory when the process exits. A thread of
@@ -118,14 +111,17 @@ pub(crate) async fn config(
         "plaintext"
     }
     .to_owned();
-    if let Some((user, password)) = settings
-        .text(&USERNAME)
-        .zip(settings.secret(&PASSWORD).await?)
-    {
+    let login = &settings.options.login;
+    let password = settings.secret(login.password()).await?;
+    if let Some((user, password)) = login.username.as_ref().zip(password) {
         protocol.insert_str(0, "sasl_");
         config.set(
             "sasl.mechanism",
-            settings.text(&SASL_MECHANISM).unwrap_or("PLAIN"),
+            match settings.options.sasl_mechanism {
+                SaslMechanism::Plain => "PLAIN",
+                SaslMechanism::ScramSha256 => "SCRAM-SHA-256",
+                SaslMechanism::ScramSha512 => "SCRAM-SHA-512",
+            },
         );
         config
             .set("sasl.username", user)
@@ -149,7 +145,8 @@ pub(crate) async fn config(
         }
     }
     let properties = settings
-        .pairs(&PROPERTIES)
+        .options
+        .properties
         .iter()
         .map(|(name, value)| (name.as_str(), value.expose()));
     for (name, value) in role.iter().copied().chain(properties) {
@@ -161,13 +158,13 @@ pub(crate) async fn config(
 /// Collects the errors that librdkafka reports from its threads.
 #[derive(Clone)]
 pub(crate) struct ClientErrors {
-    pub(crate) settings: Arc<SessionSettings>,
+    pub(crate) settings: Arc<KafkaSettings>,
     latest: Arc<Mutex<Option<String>>>,
     unchecked: Arc<AtomicBool>,
 }
 
 impl ClientErrors {
-    pub(crate) fn new(settings: Arc<SessionSettings>) -> Self {
+    pub(crate) fn new(settings: Arc<KafkaSettings>) -> Self {
         Self {
             settings,
             latest: Arc::default(),

@@ -10,15 +10,16 @@ mod sender;
 
 use std::sync::Arc;
 
+use bridge_config::Cursor;
+use bridge_config::types::{Pairs, at_least_one};
 use bridge_core::{BoxFuture, Envelope, Topic, TopicFilter};
-use bridge_transport_kit::fields::Presence::{Default, Optional, Required};
-use bridge_transport_kit::fields::{
-    Field, GROUP, Kind, PASSWORD, PASSWORD_FILE, START, USERNAME, field,
-};
+use bridge_transport_kit::keys::Secret;
 use bridge_transport_kit::{
-    Batching, Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
-    UrlScheme,
+    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
+    Transport, UrlScheme,
 };
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 static DESCRIPTION: Description = Description {
     name: "Kafka",
@@ -35,56 +36,55 @@ static DESCRIPTION: Description = Description {
         },
     ],
     several_urls: true,
-    session_fields: &[
-        &USERNAME,
-        &PASSWORD,
-        &PASSWORD_FILE,
-        &SASL_MECHANISM,
-        &GROUP,
-        &START,
-        &PROPERTIES,
-    ],
-    target: &field(
-        "topic",
-        Kind::Text,
-        Required,
-        "the Kafka topic, for example `telemetry` or `plant.{topic[1]}`",
-    ),
-    binding_fields: &[&KEY, &PARTITION],
+    proxy: false,
+    target: "topic",
     batching: Batching::Ordered,
 };
 
-static SASL_MECHANISM: Field = field(
-    "sasl_mechanism",
-    Kind::Choice(&[
-        ("PLAIN", (), "sends the password"),
-        ("SCRAM-SHA-256", (), "proves the password"),
-        ("SCRAM-SHA-512", (), "proves the password"),
-    ]),
-    Default("PLAIN"),
-    "how the bridge logs in with `username` and its password",
-);
-static PROPERTIES: Field = field(
-    "properties",
-    Kind::Pairs {
-        what: "property",
-        secret: true,
-    },
-    Optional,
-    "further settings of librdkafka, for example `compression.type: zstd`",
-);
-static KEY: Field = field(
-    "key",
-    Kind::Text,
-    Default("{topic}"),
-    "a template for the key; records with the same key keep their order; an empty result means no key",
-);
-static PARTITION: Field = field(
-    "partition",
-    Kind::Text,
-    Optional,
-    "a template for the number of the partition; without it the key decides, as in the Java client",
-);
+type KafkaSettings = bridge_transport_kit::SessionSettings<KafkaOptions>;
+
+/// A session with a Kafka cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct KafkaOptions {
+    #[serde(flatten)]
+    login: LoginSettings,
+    /// How the bridge logs in with `username` and its password.
+    #[schemars(extend("default" = "PLAIN"))]
+    sasl_mechanism: SaslMechanism,
+    #[serde(flatten)]
+    consumer: ConsumerGroup,
+    /// Further settings of librdkafka, for example `compression.type: zstd`.
+    #[serde(default)]
+    #[schemars(transform = at_least_one("property"))]
+    properties: Pairs<Secret>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+enum SaslMechanism {
+    /// Sends the password.
+    #[serde(rename = "PLAIN")]
+    Plain,
+    /// Proves the password.
+    #[serde(rename = "SCRAM-SHA-256")]
+    ScramSha256,
+    /// Proves the password.
+    #[serde(rename = "SCRAM-SHA-512")]
+    ScramSha512,
+}
+
+/// The fields of a binding that sends to Kafka.
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+pub struct KafkaBinding {
+    /// The Kafka topic, for example `telemetry` or `plant.{topic[1]}`.
+    topic: String,
+    /// A template for the key; records with the same key keep their order; an empty result means no
+    /// key.
+    #[schemars(extend("default" = "{topic}"))]
+    key: String,
+    /// A template for the number of the partition; without it the key decides, as in the Java
+    /// client.
+    partition: Option<String>,
+}
 
 /// The header of a message whose record has no value. In a compacted topic, this deletes its key.
 const TOMBSTONE: &str = "kafka-tombstone";
@@ -95,61 +95,59 @@ const NAME_RULE: &str = "a Kafka topic has up to 249 letters, digits, `.`, `_` a
 pub struct Kafka;
 
 impl Transport for Kafka {
+    type Options = KafkaOptions;
+    type Binding = KafkaBinding;
+
     fn description(&self) -> &'static Description {
         &DESCRIPTION
     }
 
-    fn check_session(&self, settings: &SessionSettings, _: Roles) -> Vec<Mistake> {
-        client::check(settings)
+    fn check_session(&self, section: &Cursor<'_>, settings: &KafkaSettings, _: Roles) {
+        client::check(section, settings);
     }
 
-    fn check_binding(&self, example: &Topic, envelope: &Envelope) -> Result<(), Mistake> {
+    fn group(&self, settings: &KafkaSettings) -> Option<String> {
+        Some(settings.options.consumer.name(settings))
+    }
+
+    fn check_binding(&self, section: &Cursor<'_>, example: &Topic, envelope: &Envelope) {
         if !is_topic_name(example.as_str()) {
             let problem = format!("this gives topics such as `{example}`, but {NAME_RULE}");
-            return Err(Mistake::new(
-                "topic",
+            section.key("topic").error(
                 problem,
-                "write a fixed name, or single levels as in `plant.{topic[1]}`; the key contains the whole topic",
-            ));
+                "write a fixed name, or single levels as in `plant.{topic[1]}`; the key contains the whole topic");
         }
         let partition = envelope
             .parameters
             .iter()
-            .find(|(name, _)| name == PARTITION.name);
+            .find(|(name, _)| name == "partition");
         if partition
             .and_then(|(_, template)| template.constant())
             .is_some_and(|text| partition_number(text).is_none())
         {
-            return Err(Mistake::new(
-                "partition",
+            section.key("partition").error(
                 "this is not the number of a partition",
                 "write it like \"0\" or \"{topic[1]}\"",
-            ));
+            );
         }
-        Ok(())
     }
 
-    fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
+    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
         if !is_topic_name(filter.as_str()) {
-            return Err(Mistake::new(
-                "topics",
-                NAME_RULE,
-                "list the name of each topic, without wildcards",
-            ));
+            item.error(NAME_RULE, "list the name of each topic, without wildcards");
         }
-        Ok(())
     }
 
     fn connect(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<KafkaSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(sender::KafkaSender::connect(settings).await?) as _) })
     }
 
     fn receiver(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<KafkaSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(receiver::KafkaReceiver::new(settings, filters)))

@@ -6,9 +6,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use bridge_core::{BoxFuture, Message, Topic, TopicFilter};
-use bridge_transport_kit::fields::START;
 use bridge_transport_kit::{
-    LinkFault, Receiver, RefusedFilters, SessionSettings, SourceInbox, headers,
+    LinkFault, Receiver, RefusedFilters, SourceInbox, StartPosition, headers,
 };
 use rdkafka::config::RDKafkaLogLevel;
 use rdkafka::consumer::{BaseConsumer, CommitMode, Consumer as _, ConsumerContext, Rebalance};
@@ -17,6 +16,7 @@ use rdkafka::message::{BorrowedMessage, Headers as _};
 use rdkafka::{ClientConfig, ClientContext, Message as _, Offset, TopicPartitionList};
 use tracing::{debug, warn};
 
+use crate::KafkaSettings;
 use crate::TOMBSTONE;
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere, topic_error};
 use crate::offsets::Offsets;
@@ -35,7 +35,7 @@ type GroupConsumer = BaseConsumer<GroupContext>;
 
 #[derive(Clone)]
 pub(crate) struct KafkaReceiver {
-    settings: Arc<SessionSettings>,
+    settings: Arc<KafkaSettings>,
     topics: Vec<TopicFilter>,
 }
 
@@ -47,7 +47,7 @@ struct GroupContext {
 }
 
 impl KafkaReceiver {
-    pub(crate) fn new(settings: Arc<SessionSettings>, topics: &[TopicFilter]) -> Self {
+    pub(crate) fn new(settings: Arc<KafkaSettings>, topics: &[TopicFilter]) -> Self {
         Self {
             settings,
             topics: topics.to_vec(),
@@ -59,7 +59,7 @@ impl KafkaReceiver {
         &self,
         work: impl FnOnce(&Self, &GroupConsumer, &ClientConfig) -> Result<T, LinkFault> + Send + 'static,
     ) -> Result<T, LinkFault> {
-        let group = self.settings.group();
+        let group = self.settings.options.consumer.name(&self.settings);
         let role = [
             ("group.id", group.as_str()),
             ("auto.offset.reset", "earliest"),
@@ -273,7 +273,7 @@ impl ClientContext for GroupContext {
 impl ConsumerContext for GroupContext {
     fn pre_rebalance(&self, consumer: &GroupConsumer, rebalance: &Rebalance<'_>) {
         if let Rebalance::Assign(partitions) = rebalance
-            && self.errors.settings.text(&START) == Some("latest")
+            && self.errors.settings.options.consumer.start == StartPosition::Latest
         {
             let topics: BTreeSet<_> = partitions
                 .to_topic_map()

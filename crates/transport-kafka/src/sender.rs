@@ -7,14 +7,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Answer, BoxFuture, Outgoing, Refusal};
-use bridge_transport_kit::{BatchSlot, LinkFault, Sender, SessionSettings, headers};
+use bridge_transport_kit::{BatchSlot, LinkFault, Sender, headers};
 use rdkafka::error::RDKafkaErrorCode as Code;
 use rdkafka::message::{Header, OwnedHeaders};
 use rdkafka::producer::{FutureProducer, FutureRecord, Producer as _};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::client::{self, ClientErrors, blocking, drop_elsewhere};
-use crate::{KEY, NAME_RULE, PARTITION, is_topic_name, partition_number};
+use crate::{KafkaSettings, NAME_RULE, is_topic_name, partition_number};
 
 const PRODUCER: [(&str, &str); 6] = [
     ("acks", "all"),
@@ -38,7 +38,7 @@ pub(crate) struct KafkaSender {
 }
 
 impl KafkaSender {
-    pub(crate) async fn connect(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
+    pub(crate) async fn connect(settings: Arc<KafkaSettings>) -> Result<Self, LinkFault> {
         let sender = Self {
             errors: ClientErrors::new(settings),
             producer: Mutex::default(),
@@ -126,7 +126,7 @@ impl KafkaSender {
         // The records are prepared first, so that they all reach librdkafka within `linger.ms`.
         let keys: Vec<_> = slots
             .iter()
-            .map(|slot| headers::to_bytes(slot.outgoing.parameter(KEY.name).unwrap_or_default()))
+            .map(|slot| headers::to_bytes(slot.outgoing.parameter("key").unwrap_or_default()))
             .collect();
         let records: Vec<_> = slots
             .iter()
@@ -216,7 +216,7 @@ fn impossible(outgoing: &Outgoing) -> Option<String> {
         return Some(format!("not sent: {NAME_RULE}"));
     }
     let partition = outgoing
-        .parameter(PARTITION.name)
+        .parameter("partition")
         .filter(|text| !text.is_empty())?;
     partition_number(partition)
         .is_none()
@@ -235,9 +235,7 @@ fn record<'a>(outgoing: &'a Outgoing, key: &'a [u8]) -> FutureRecord<'a, [u8], [
     }
     FutureRecord {
         topic: message.topic.as_str(),
-        partition: outgoing
-            .parameter(PARTITION.name)
-            .and_then(partition_number),
+        partition: outgoing.parameter("partition").and_then(partition_number),
         payload: (!is_tombstone).then_some(&message.payload),
         key: (!key.is_empty()).then_some(key),
         timestamp: None,

@@ -14,10 +14,9 @@ use bridge_core::{
 };
 use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{ScriptedPermit, wait_until};
-use bridge_transport_kafka::Kafka;
+use bridge_transport_kafka::{Kafka, KafkaOptions};
 use bridge_transport_kit::{
-    Address, BatchSink, ReceiverSource, SessionSettings, SessionWriter as _, Setting,
-    Transport as _,
+    Address, BatchSink, ReceiverSource, SessionSettings, SessionWriter as _, Transport as _,
 };
 use rdkafka::consumer::{BaseConsumer, Consumer as _};
 use rdkafka::mocking::MockCluster;
@@ -27,7 +26,7 @@ use rdkafka::{ClientConfig, Offset, TopicPartitionList};
 
 fn cluster() -> (
     MockCluster<'static, DefaultProducerContext>,
-    Arc<SessionSettings>,
+    Arc<SessionSettings<KafkaOptions>>,
 ) {
     let cluster = MockCluster::new(3).unwrap();
     cluster.create_topic("t", 1, 3).unwrap();
@@ -46,6 +45,7 @@ fn cluster() -> (
         "k".parse().unwrap(),
         &Kafka.description().schemes[0],
         address,
+        bridge_config::from_yaml("{}").unwrap(),
     );
     (
         cluster,
@@ -186,9 +186,7 @@ async fn i07_an_offset_is_committed_when_all_records_before_it_have_settled() {
 #[tokio::test]
 async fn i07_start_latest_is_committed_before_the_first_record_arrives() {
     let (cluster, mut settings) = cluster();
-    Arc::make_mut(&mut settings)
-        .values
-        .insert("start", Setting::Text("latest".to_owned()));
+    Arc::make_mut(&mut settings).options = bridge_config::from_yaml("start: latest").unwrap();
     let (clock, committed) = (
         Arc::new(SystemClock::new()),
         observer(&cluster.bootstrap_servers()),

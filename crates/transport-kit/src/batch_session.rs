@@ -5,36 +5,32 @@ use std::sync::Arc;
 use bridge_core::{Answer, BoxFuture, Clock, Outgoing, Permit};
 use tokio::time::Instant;
 
-use crate::fields::GROUP;
 use crate::{
     BatchSink, BatchSlot, LinkFault, ProbeReport, ReceiverSource, Roles, Sender, Session,
     SessionInfo, SessionReader, SessionSettings, SessionUse, SessionWriter, Side, Transport,
 };
 
 /// A session that writes with a [`BatchSink`], and reads with a [`ReceiverSource`].
-#[derive(Debug, Clone)]
-pub struct BatchSession {
+#[derive(Debug)]
+pub struct BatchSession<T: Transport> {
     /// The transport.
-    pub transport: &'static dyn Transport,
+    pub transport: &'static T,
     /// The settings.
-    pub settings: Arc<SessionSettings>,
+    pub settings: Arc<SessionSettings<T::Options>>,
 }
 
-impl Session for BatchSession {
+impl<T: Transport> Session for BatchSession<T> {
     fn info(&self, _: Roles) -> SessionInfo {
         let description = self.transport.description();
-        let mut fields = description.session_fields.iter();
-        let has_group = fields.any(|field| field.name == GROUP.name);
         SessionInfo {
             transport: description.name,
             urls: self.settings.urls().map(ToString::to_string).collect(),
-            group: has_group.then(|| self.settings.group()),
+            group: self.transport.group(&self.settings),
             ..SessionInfo::default()
         }
     }
 
     fn keeps(&self, side: Side, usage: &SessionUse, new: (&dyn Session, &SessionUse)) -> bool {
-        // The settings contain the scheme, which decides the transport.
         let settings = new.0.downcast_ref::<Self>().map(|new| &new.settings);
         settings == Some(&self.settings)
             && (side == Side::Writer || usage.wanted.filters() == new.1.wanted.filters())
@@ -81,7 +77,7 @@ impl Session for BatchSession {
     }
 }
 
-impl BatchSession {
+impl<T: Transport> BatchSession<T> {
     /// Tests the sides that the routes use, and notes each result in `report`.
     async fn fill(
         &self,

@@ -9,18 +9,21 @@
 //! [`BatchSink`] and [`ReceiverSource`] add reconnects, back-off, batches, the log and the state of the
 //! link. Nothing here counts attempts or gives up a message (I19).
 //!
-//! The service knows every session only as a [`Session`]. [`BatchSession`] is that for a
-//! [`Transport`]; MQTT has its own, because its sessions need more rules (decision 22).
+//! The service knows every transport only as a [`TransportProvider`], and every session only as a
+//! [`Session`]. The kit implements both for a [`Transport`]; MQTT implements them itself, because its
+//! sessions need more rules (decision 22).
 //!
 //! The chapter "Write a transport" of the book has a complete example.
 
-pub mod fields;
 pub mod headers;
 
 mod batch_session;
 mod health;
+mod identity;
 mod inbox;
 mod probe;
+mod provider;
+mod sections;
 mod session;
 mod settings;
 mod sink;
@@ -30,16 +33,23 @@ mod transport;
 mod wanted;
 
 pub use batch_session::BatchSession;
+pub use bridge_net::settings::LoginSettings;
 pub use bridge_net::{Activity, Address, MonitoredStream, keys};
+pub use identity::{Identity, Mode, Suffix};
 pub use inbox::{SettleState, SourceInbox};
 pub use probe::{BrokerLimits, ProbeReport};
+pub use provider::{
+    BindingTarget, BridgeContext, ConfiguredSession, RouteContext, SessionSection, SourceUse,
+    TransportProvider, accept_template,
+};
+pub use sections::{ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition};
 pub use session::{Roles, Session, SessionInfo, SessionReader, SessionUse, SessionWriter, Side};
-pub use settings::{SessionSettings, Setting, Url};
+pub use settings::{SessionSettings, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;
 pub use stats::SessionStats;
 pub use transport::{
-    BatchSlot, Batching, Description, LinkFault, Mistake, Receiver, RefusedFilters, Sender,
-    Transport, UrlScheme,
+    BatchSlot, Batching, Description, LinkFault, Receiver, RefusedFilters, Sender, Transport,
+    UrlScheme,
 };
 pub use wanted::DesiredSubscriptions;

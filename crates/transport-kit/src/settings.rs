@@ -1,6 +1,5 @@
 //! The checked settings of a session.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -9,13 +8,12 @@ use bridge_net::IdleTimeout;
 use bridge_net::dial::{DialTarget, HttpProxy, MaybeTlsStream, TcpDialer};
 use tokio::time::timeout;
 
-use crate::fields::{Field, GROUP};
 use crate::keys::{Password, Secret, Tls};
 use crate::{Address, LinkFault, UrlScheme};
 
 /// The settings of one session. A reload reconnects the session if they change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SessionSettings {
+pub struct SessionSettings<O: ?Sized = dyn fmt::Debug + Send + Sync> {
     /// The name of the session.
     pub name: Name,
     /// The name of the bridge, which all its replicas have.
@@ -28,7 +26,7 @@ pub struct SessionSettings {
     pub more_urls: Vec<Url>,
     /// The encryption, if the scheme means TLS.
     pub tls: Option<Tls>,
-    /// The HTTP proxy, if the transport has the field [`PROXY`](crate::fields::PROXY) and it is set.
+    /// The HTTP proxy, if the transport [supports one](crate::Description::proxy) and it is set.
     pub proxy: Option<HttpProxy>,
     /// Opens the connections of the session.
     pub dialer: TcpDialer,
@@ -42,28 +40,8 @@ pub struct SessionSettings {
     pub backoff: Backoff,
     /// How many received messages may be unsettled.
     pub receive_maximum: usize,
-    /// The transport's own fields by their names, with defaults. The fields inside a section are
-    /// here too, so all names have to differ.
-    pub values: BTreeMap<&'static str, Setting>,
-}
-
-/// The value of a field.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Setting {
-    /// A text, or the word of a choice.
-    Text(String),
-    /// A list of texts.
-    Texts(Vec<String>),
-    /// A secret, or its file.
-    Secret(Password),
-    /// `true` or `false`.
-    Flag(bool),
-    /// A count, a number of bytes, or a rate per second.
-    Number(u64),
-    /// A duration.
-    Duration(Duration),
-    /// Names with their values.
-    Pairs(Vec<(String, Secret)>),
+    /// The transport's own fields.
+    pub options: O,
 }
 
 /// The URL of a session.
@@ -84,9 +62,10 @@ impl fmt::Display for Url {
     }
 }
 
-impl SessionSettings {
-    /// Settings for a program that has no configuration file. They contain no [`SessionSettings::values`].
-    pub fn new(name: Name, scheme: &'static UrlScheme, address: Address) -> Self {
+impl<O> SessionSettings<O> {
+    /// Settings for a program that has no configuration file.
+    /// [`bridge_config::from_yaml`] makes `options` with their defaults.
+    pub fn new(name: Name, scheme: &'static UrlScheme, address: Address, options: O) -> Self {
         Self {
             bridge: name.clone(),
             instance: name.to_string(),
@@ -105,10 +84,12 @@ impl SessionSettings {
             answer_timeout: Duration::from_secs(20),
             backoff: Backoff::default(),
             receive_maximum: 1_000,
-            values: BTreeMap::new(),
+            options,
         }
     }
+}
 
+impl<O: ?Sized> SessionSettings<O> {
     /// All URLs.
     pub fn urls(&self) -> impl Iterator<Item = &Url> {
         std::iter::once(&self.url).chain(&self.more_urls)
@@ -138,71 +119,15 @@ impl SessionSettings {
         !address.is_loopback() || proxy.is_some_and(|proxy| !proxy.address.is_loopback())
     }
 
-    /// Whether the field has a value.
-    pub fn has(&self, field: &Field) -> bool {
-        self.values.contains_key(field.name)
-    }
-
-    /// The value of a text or of a choice.
-    pub fn text(&self, field: &Field) -> Option<&str> {
-        match self.values.get(field.name)? {
-            Setting::Text(text) => Some(text),
-            _ => None,
-        }
-    }
-
-    /// The value of a list of texts.
-    pub fn texts(&self, field: &Field) -> &[String] {
-        match self.values.get(field.name) {
-            Some(Setting::Texts(texts)) => texts,
-            _ => &[],
-        }
-    }
-
-    /// Whether a flag is `true`.
-    pub fn flag(&self, field: &Field) -> bool {
-        self.values.get(field.name) == Some(&Setting::Flag(true))
-    }
-
-    /// The value of a count, a size or a rate.
-    pub fn number(&self, field: &Field) -> Option<u64> {
-        match self.values.get(field.name)? {
-            Setting::Number(number) => Some(*number),
-            _ => None,
-        }
-    }
-
-    /// The value of a duration.
-    pub fn duration(&self, field: &Field) -> Option<Duration> {
-        match self.values.get(field.name)? {
-            Setting::Duration(duration) => Some(*duration),
-            _ => None,
-        }
-    }
-
-    /// The names and values of a field of pairs.
-    pub fn pairs(&self, field: &Field) -> &[(String, Secret)] {
-        match self.values.get(field.name) {
-            Some(Setting::Pairs(pairs)) => pairs,
-            _ => &[],
-        }
-    }
-
-    /// The current value of a secret. If it is in a file, the file is read now.
+    /// The current value of a password. If it is in a file, the file is read now.
     ///
     /// # Errors
-    /// The file cannot be read.
-    pub async fn secret(&self, field: &Field) -> Result<Option<Secret>, LinkFault> {
-        match self.values.get(field.name) {
-            Some(Setting::Secret(password)) => Ok(Some(password.read().await?)),
-            _ => Ok(None),
+    /// The file is unreadable, empty or not UTF-8.
+    pub async fn secret(&self, password: Option<Password>) -> Result<Option<Secret>, LinkFault> {
+        match password {
+            Some(password) => Ok(Some(password.read().await?)),
+            None => Ok(None),
         }
-    }
-
-    /// The name of the consumer group.
-    pub fn group(&self) -> String {
-        self.text(&GROUP)
-            .map_or_else(|| format!("{}.{}", self.bridge, self.name), str::to_owned)
     }
 
     /// Waits for `answer`, at most for `answer_timeout`.

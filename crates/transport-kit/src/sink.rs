@@ -15,7 +15,8 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, shorten, without_panic};
 use crate::{
-    BatchSlot, Batching, LinkFault, Sender, SessionSettings, SessionStats, SessionWriter, Transport,
+    BatchSession, BatchSlot, Batching, LinkFault, Sender, SessionSettings, SessionStats,
+    SessionWriter, Transport,
 };
 
 /// How many admitted messages may wait for their batch, and the largest number in one batch.
@@ -29,6 +30,17 @@ const CLOSING: Duration = Duration::from_secs(2);
 
 type SendRequest = (Outgoing, oneshot::Sender<Answer>);
 
+/// A transport with its settings, without their types.
+trait Connect: std::fmt::Debug + Send + Sync {
+    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>>;
+}
+
+impl<T: Transport> Connect for BatchSession<T> {
+    fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
+        self.transport.connect(self.settings.clone())
+    }
+}
+
 /// A destination session: it connects, collects messages into batches, and waits after a fault.
 #[derive(Debug)]
 pub struct BatchSink {
@@ -39,7 +51,8 @@ pub struct BatchSink {
 
 #[derive(Debug)]
 struct SinkDriver {
-    transport: &'static dyn Transport,
+    session: Box<dyn Connect>,
+    batching: Batching,
     permit: Option<Arc<dyn Permit>>,
     health: Health,
     /// The link, and while it is up the channel for messages. After a fault the channel is new, so
@@ -51,14 +64,18 @@ struct SinkDriver {
 
 impl BatchSink {
     /// Starts to connect. With a `permit`, a batch is sent only while the permit is granted.
-    pub fn start(
-        transport: &'static dyn Transport,
-        settings: Arc<SessionSettings>,
+    pub fn start<T: Transport>(
+        transport: &'static T,
+        settings: Arc<SessionSettings<T::Options>>,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Self {
         let driver = Arc::new(SinkDriver {
-            transport,
+            session: Box::new(BatchSession {
+                transport,
+                settings: settings.clone(),
+            }),
+            batching: transport.description().batching,
             permit,
             health: Health::new(settings, "writer", clock),
             link: watch::Sender::new((LinkState::Down, None)),
@@ -172,7 +189,7 @@ impl SinkDriver {
             Some(sender) => sender,
             None => {
                 settings
-                    .connect_in_time(without_panic(self.transport.connect(settings.clone())))
+                    .connect_in_time(without_panic(self.session.connect()))
                     .await?
             }
         };
@@ -198,7 +215,7 @@ impl SinkDriver {
         token: Option<u64>,
         batch_bytes: &mut u64,
     ) -> Instant {
-        let (batch_size, most_calls) = match self.transport.description().batching {
+        let (batch_size, most_calls) = match self.batching {
             Batching::Ordered => (usize::from(WINDOW), 1),
             Batching::Single => (1, CALLS),
         };

@@ -33,9 +33,9 @@ pub struct ReceiverSource {
 
 impl ReceiverSource {
     /// Creates the source; `None` if the transport is only a destination.
-    pub fn start(
-        transport: &dyn Transport,
-        settings: Arc<SessionSettings>,
+    pub fn start<T: Transport>(
+        transport: &T,
+        settings: Arc<SessionSettings<T::Options>>,
         filters: Vec<TopicFilter>,
         clock: Arc<dyn Clock>,
     ) -> Option<Self> {

@@ -5,43 +5,56 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bridge_config::{Cursor, Settings};
 use bridge_core::{Answer, BoxFuture, Envelope, Outgoing, Topic, TopicFilter};
 use bridge_net::IdleTimeout;
 use bridge_net::dial::DialError;
 use bridge_net::http::HttpError;
+use serde::Serialize;
 
-use crate::fields::Field;
 use crate::keys::KeyError;
 use crate::{Roles, SessionSettings, SourceInbox};
 
 /// One protocol. The checks do no I/O: they run whenever the configuration is read.
-pub trait Transport: Send + Sync + fmt::Debug {
-    /// The name, the URL schemes and the fields of the transport.
+pub trait Transport: Send + Sync + fmt::Debug + 'static {
+    /// The fields of a session, beside those that every session has.
+    type Options: Settings + PartialEq + fmt::Debug + Send + Sync;
+
+    /// The fields of a binding, beside those that every binding has: the
+    /// [target](Description::target), and templates, [pairs](bridge_config::types::Pairs) of them,
+    /// choices and numbers. These become [`Outgoing::parameters`], a pair under the name
+    /// `<field>.<name>`.
+    type Binding: Settings + Serialize;
+
+    /// The name and the URL schemes of the transport.
     fn description(&self) -> &'static Description;
 
-    /// Checks the rules between the fields of a session. The types of the fields are already checked.
-    fn check_session(&self, settings: &SessionSettings, roles: Roles) -> Vec<Mistake> {
-        let _ = (settings, roles);
-        Vec::new()
+    /// Checks the rules between the fields of a session, and reports errors in `section`. Each field
+    /// alone is already checked.
+    fn check_session(
+        &self,
+        section: &Cursor<'_>,
+        settings: &SessionSettings<Self::Options>,
+        roles: Roles,
+    ) {
+        let _ = (section, settings, roles);
     }
 
     /// Checks a binding. `example` is the result of its [target](Description::target) for a topic
     /// that its route takes.
-    ///
-    /// # Errors
-    /// The server could never accept such a message.
-    fn check_binding(&self, example: &Topic, envelope: &Envelope) -> Result<(), Mistake> {
-        let _ = (example, envelope);
-        Ok(())
+    fn check_binding(&self, section: &Cursor<'_>, example: &Topic, envelope: &Envelope) {
+        let _ = (section, example, envelope);
     }
 
     /// Checks a filter of a route that reads from this transport.
-    ///
-    /// # Errors
-    /// The transport cannot read with this filter.
-    fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
-        let _ = filter;
-        Ok(())
+    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
+        let _ = (item, filter);
+    }
+
+    /// The consumer group of a session, if the protocol has groups.
+    fn group(&self, settings: &SessionSettings<Self::Options>) -> Option<String> {
+        let _ = settings;
+        None
     }
 
     /// What `mqtt-bridge check --connect` should say about things that it cannot check.
@@ -53,13 +66,13 @@ pub trait Transport: Send + Sync + fmt::Debug {
     /// Connects to a destination and logs in. The caller limits the time.
     fn connect(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<SessionSettings<Self::Options>>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>>;
 
     /// Creates a receiver, which does not connect yet. `None` if the transport is only a destination.
     fn receiver(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<SessionSettings<Self::Options>>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         let _ = (settings, filters);
@@ -76,14 +89,11 @@ pub struct Description {
     pub schemes: &'static [UrlScheme],
     /// Whether a session may have a list of URLs.
     pub several_urls: bool,
-    /// The fields of a session, beside those that every session has. See [`SessionSettings::values`].
-    pub session_fields: &'static [&'static Field],
-    /// The field of a binding that says where a message goes, for example `stream`. It is a topic
-    /// template, and its result is the topic of the [`Outgoing`] message.
-    pub target: &'static Field,
-    /// Further fields of a binding: templates, pairs of them, choices and counts. They become
-    /// [`Outgoing::parameters`], a pair under the name `<field>.<name>`.
-    pub binding_fields: &'static [&'static Field],
+    /// Whether a session may have the section `proxy`. [`SessionSettings::dial`] uses it.
+    pub proxy: bool,
+    /// The field of a [binding](Transport::Binding) that says where a message goes, for example
+    /// `stream`. It is a topic template, and its result is the topic of the [`Outgoing`] message.
+    pub target: &'static str,
     /// How messages are given to [`Sender::send`].
     pub batching: Batching,
 }
@@ -115,31 +125,6 @@ impl Batching {
         match self {
             Self::Ordered => NonZeroU16::MIN.saturating_add(crate::sink::WINDOW - 1),
             Self::Single => NonZeroU16::MIN,
-        }
-    }
-}
-
-/// Something that is wrong in the configuration. The texts must not contain a secret.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Mistake {
-    /// The name of the field at which the mistake is shown.
-    pub field: &'static str,
-    /// What is wrong.
-    pub problem: String,
-    /// What would be right.
-    pub remedy: String,
-    /// Whether the bridge can run in spite of the mistake.
-    pub is_warning: bool,
-}
-
-impl Mistake {
-    /// A mistake that prevents the start.
-    pub fn new(field: &'static str, problem: impl Into<String>, remedy: impl Into<String>) -> Self {
-        Self {
-            field,
-            problem: problem.into(),
-            remedy: remedy.into(),
-            is_warning: false,
         }
     }
 }

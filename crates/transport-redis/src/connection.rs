@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use bridge_transport_kit::fields::{PASSWORD, USERNAME};
-use bridge_transport_kit::{Activity, LinkFault, SessionSettings};
+use bridge_transport_kit::{Activity, LinkFault};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Cmd, FromRedisValue, Pipeline, RedisConnectionInfo, ServerError, Value,
@@ -12,8 +11,10 @@ use redis::{
 };
 use tokio_util::task::AbortOnDropHandle;
 
+use crate::RedisSettings;
+
 pub(crate) struct RedisConnection {
-    pub(crate) settings: Arc<SessionSettings>,
+    pub(crate) settings: Arc<RedisSettings>,
     commands: MultiplexedConnection,
     pub(crate) activity: Activity,
     /// Whether a pipeline waits for its replies.
@@ -23,7 +24,7 @@ pub(crate) struct RedisConnection {
 
 impl RedisConnection {
     /// Connects, logs in and selects the database.
-    pub(crate) async fn open(settings: Arc<SessionSettings>) -> Result<Self, LinkFault> {
+    pub(crate) async fn open(settings: Arc<RedisSettings>) -> Result<Self, LinkFault> {
         let (activity, stream) = Activity::watch(settings.dial().await?);
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
@@ -38,11 +39,11 @@ impl RedisConnection {
             _task: AbortOnDropHandle::new(tokio::spawn(task)),
         };
         // The library could log in, but its error would not contain the words of the server.
-        if let Some(password) = settings.secret(&PASSWORD).await? {
+        if let Some(password) = settings.secret(settings.options.login.password()).await? {
             connection
                 .ask::<()>(
                     cmd("AUTH")
-                        .arg(settings.text(&USERNAME))
+                        .arg(settings.options.login.username.as_deref())
                         .arg(password.expose()),
                 )
                 .await?;
@@ -102,7 +103,7 @@ impl RedisConnection {
 }
 
 /// The number of the database; `None` if the path of the URL is not a number.
-pub(crate) fn database(settings: &SessionSettings) -> Option<u32> {
+pub(crate) fn database(settings: &RedisSettings) -> Option<u32> {
     match settings.url.path.expose().strip_prefix('/')? {
         "" => Some(0),
         number => number.parse().ok(),

@@ -1,11 +1,11 @@
 //! Converts between messages and the entries of a stream.
 
 use bridge_core::{Message, Outgoing, Topic};
-use bridge_transport_kit::{LinkFault, SessionSettings, headers};
+use bridge_transport_kit::{LinkFault, headers};
 use redis::{Cmd, Value, cmd};
 
+use crate::RedisSettings;
 use crate::connection::unexpected;
-use crate::{MAX_LENGTH, PAYLOAD_FIELD};
 
 /// An entry of a stream.
 pub(crate) struct StreamEntry {
@@ -36,7 +36,7 @@ impl StreamEntry {
             .sum()
     }
 
-    pub(crate) fn into_message(mut self, settings: &SessionSettings, topic: Topic) -> Message {
+    pub(crate) fn into_message(mut self, settings: &RedisSettings, topic: Topic) -> Message {
         let wanted = payload_field(settings).as_bytes();
         let payload = match self.fields.iter().position(|(name, _)| name == wanted) {
             Some(index) => self.fields.remove(index).1,
@@ -55,11 +55,11 @@ impl StreamEntry {
 }
 
 /// The command that adds a message to its stream.
-pub(crate) fn add(settings: &SessionSettings, outgoing: &Outgoing) -> Cmd {
+pub(crate) fn add(settings: &RedisSettings, outgoing: &Outgoing) -> Cmd {
     let (message, payload_field) = (&outgoing.message, payload_field(settings));
     let mut command = cmd("XADD");
     command.arg(message.topic.as_str());
-    if let Some(length) = outgoing.parameter(MAX_LENGTH.name) {
+    if let Some(length) = outgoing.parameter("max_length") {
         command.arg(("MAXLEN", "~", length));
     }
     command.arg("*").arg(payload_field).arg(&*message.payload);
@@ -75,8 +75,8 @@ pub(crate) fn add(settings: &SessionSettings, outgoing: &Outgoing) -> Cmd {
     command
 }
 
-fn payload_field(settings: &SessionSettings) -> &str {
-    settings.text(&PAYLOAD_FIELD).unwrap_or("payload")
+fn payload_field(settings: &RedisSettings) -> &str {
+    &settings.options.payload_field
 }
 
 fn json_object(fields: Vec<(Vec<u8>, Vec<u8>)>) -> Vec<u8> {

@@ -14,16 +14,17 @@ mod receiver;
 mod sender;
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use bridge_config::Cursor;
+use bridge_config::types::duration;
 use bridge_core::{BoxFuture, TopicFilter};
-use bridge_transport_kit::fields::Presence::{Default, Optional};
-use bridge_transport_kit::fields::{
-    Field, GROUP, Kind, PASSWORD, PASSWORD_FILE, PROXY, START, USERNAME, field,
-};
 use bridge_transport_kit::{
-    Batching, Description, LinkFault, Mistake, Receiver, Roles, Sender, SessionSettings, Transport,
-    UrlScheme,
+    Batching, ConsumerGroup, Description, LinkFault, LoginSettings, Receiver, Roles, Sender,
+    Transport, UrlScheme,
 };
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 
 use self::connection::RedisConnection;
 
@@ -42,88 +43,81 @@ static DESCRIPTION: Description = Description {
         },
     ],
     several_urls: false,
-    session_fields: &[
-        &USERNAME,
-        &PASSWORD,
-        &PASSWORD_FILE,
-        &PROXY,
-        &PAYLOAD_FIELD,
-        &GROUP,
-        &START,
-        &CLAIM_AFTER,
-    ],
-    target: &field(
-        "stream",
-        Kind::Text,
-        Default("{topic}"),
-        "the key of the stream, with the placeholders of `topic`",
-    ),
-    binding_fields: &[&MAX_LENGTH],
+    proxy: true,
+    target: "stream",
     batching: Batching::Ordered,
 };
 
-static PAYLOAD_FIELD: Field = field(
-    "payload_field",
-    Kind::Text,
-    Default("payload"),
-    "the field of an entry that contains the payload; an entry without it becomes a JSON object of its fields",
-);
-static CLAIM_AFTER: Field = field(
-    "claim_after",
-    Kind::Duration {
-        min: "1s",
-        max: "1d",
-    },
-    Default("30s"),
-    "as a source: the bridge takes over entries that another consumer of the group has not touched for this time",
-);
-static MAX_LENGTH: Field = field(
-    "max_length",
-    Kind::Count {
-        min: 1,
-        max: 1_000_000_000_000,
-    },
-    Optional,
-    "Redis deletes the oldest entries when the stream has about this many, also unread ones; no limit if left out",
-);
+type RedisSettings = bridge_transport_kit::SessionSettings<RedisOptions>;
+
+/// A session with a Redis server.
+#[derive(Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct RedisOptions {
+    #[serde(flatten)]
+    login: LoginSettings,
+    /// The field of an entry that contains the payload; an entry without it becomes a JSON object of
+    /// its fields.
+    #[schemars(length(min = 1), extend("default" = "payload"))]
+    payload_field: String,
+    #[serde(flatten)]
+    consumer: ConsumerGroup,
+    /// As a source: the bridge takes over entries that another consumer of the group has not touched
+    /// for this time.
+    #[schemars(transform = duration("1s", "1d"), extend("default" = "30s"))]
+    pub claim_after: Duration,
+}
+
+/// The fields of a binding that sends to Redis.
+#[derive(Debug, Deserialize, Serialize, JsonSchema)]
+pub struct RedisBinding {
+    /// The key of the stream, with the placeholders of `topic`.
+    #[schemars(extend("default" = "{topic}"))]
+    stream: String,
+    /// Redis deletes the oldest entries when the stream has about this many, also unread ones; no
+    /// limit if left out.
+    #[schemars(range(min = 1, max = 1_000_000_000_000_u64))]
+    max_length: Option<u64>,
+}
 
 /// The transport for `redis://` and `rediss://`.
 #[derive(Debug)]
 pub struct Redis;
 
 impl Transport for Redis {
+    type Options = RedisOptions;
+    type Binding = RedisBinding;
+
     fn description(&self) -> &'static Description {
         &DESCRIPTION
     }
 
-    fn check_session(&self, settings: &SessionSettings, _: Roles) -> Vec<Mistake> {
-        let mut mistakes = Vec::new();
+    fn check_session(&self, section: &Cursor<'_>, settings: &RedisSettings, _: Roles) {
         if connection::database(settings).is_none() {
-            mistakes.push(Mistake::new(
-                "url",
+            section.key("url").error(
                 "the path is not the number of a database",
                 "write it like redis://localhost:6379/0",
-            ));
+            );
         }
-        if settings.has(&USERNAME) && !settings.has(&PASSWORD) {
-            mistakes.push(Mistake::new(
-                "username",
+        let login = &settings.options.login;
+        if login.username.is_some() && login.password().is_none() {
+            section.key("username").error(
                 "a user needs a password",
                 "add `password_file` or `password`",
-            ));
+            );
         }
-        mistakes
     }
 
-    fn check_filter(&self, filter: &TopicFilter) -> Result<(), Mistake> {
+    fn group(&self, settings: &RedisSettings) -> Option<String> {
+        Some(settings.options.consumer.name(settings))
+    }
+
+    fn check_filter(&self, item: &Cursor<'_>, filter: &TopicFilter) {
         if filter.as_str().contains(['+', '#', '*']) {
-            return Err(Mistake::new(
-                "topics",
+            item.error(
                 "Redis has no wildcards for streams",
                 "list the key of each stream",
-            ));
+            );
         }
-        Ok(())
     }
 
     fn advice(&self, _: Roles) -> Option<&'static str> {
@@ -134,14 +128,14 @@ impl Transport for Redis {
 
     fn connect(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<RedisSettings>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async { Ok(Box::new(RedisConnection::open(settings).await?) as _) })
     }
 
     fn receiver(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<RedisSettings>,
         filters: &[TopicFilter],
     ) -> Option<Box<dyn Receiver>> {
         Some(Box::new(receiver::RedisReceiver::new(settings, filters)))

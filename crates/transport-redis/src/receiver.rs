@@ -9,15 +9,14 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Topic, TopicFilter};
-use bridge_transport_kit::fields::START;
 use bridge_transport_kit::{
-    LinkFault, Receiver, RefusedFilters, SessionSettings, SettleState, SourceInbox,
+    LinkFault, Receiver, RefusedFilters, SettleState, SourceInbox, StartPosition,
 };
 use redis::{Cmd, Value, cmd};
 use tokio::time::{Instant, timeout};
 use tracing::{error, warn};
 
-use crate::CLAIM_AFTER;
+use crate::RedisSettings;
 use crate::connection::{RedisConnection, unexpected, words};
 use crate::entry::StreamEntry;
 
@@ -33,7 +32,7 @@ const BEGINNING: &str = "0-0";
 const END: &str = "18446744073709551615-0";
 
 pub(crate) struct RedisReceiver {
-    settings: Arc<SessionSettings>,
+    settings: Arc<RedisSettings>,
     streams: Vec<StreamState>,
 }
 
@@ -71,7 +70,7 @@ struct Member<'a> {
 }
 
 impl RedisReceiver {
-    pub(crate) fn new(settings: Arc<SessionSettings>, filters: &[TopicFilter]) -> Self {
+    pub(crate) fn new(settings: Arc<RedisSettings>, filters: &[TopicFilter]) -> Self {
         let stream = |filter: &TopicFilter| {
             Some(StreamState {
                 filter: filter.clone(),
@@ -92,12 +91,10 @@ impl RedisReceiver {
         let member = Member {
             redis: RedisConnection::open(settings.clone()).await?,
             inbox,
-            group: settings.group(),
+            group: settings.options.consumer.name(settings),
             name: &settings.instance,
             count: AtomicUsize::new(1),
-            claim_after: settings
-                .duration(&CLAIM_AFTER)
-                .unwrap_or(Duration::from_secs(30)),
+            claim_after: settings.options.claim_after,
         };
         for stream in &mut *streams {
             stream.step = ReadStep::Join;
@@ -199,7 +196,8 @@ impl Member<'_> {
             if stream.has_joined {
                 error!(event = "group_lost", session = %self.redis.settings.name, stream = %stream.key, "Redis no longer has the consumer group, so entries may be lost; check who deletes the stream, and `appendonly`");
             }
-            let start = if !stream.has_joined && self.redis.settings.text(&START) == Some("latest")
+            let start = if !stream.has_joined
+                && self.redis.settings.options.consumer.start == StartPosition::Latest
             {
                 "$"
             } else {

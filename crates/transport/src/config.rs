@@ -9,6 +9,8 @@ use std::time::Duration;
 
 use bridge_core::{Backoff, Name, Topic};
 use bridge_mqtt::Protocol;
+use schemars::JsonSchema;
+use serde::Deserialize;
 
 pub use bridge_net::Address;
 pub use bridge_net::dial::HttpProxy;
@@ -129,20 +131,23 @@ impl SessionConfig {
 }
 
 /// What happens to a message that is larger than the session accepts (MQTT 5 §3.1.2.11.4).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 pub enum Oversized {
     /// The broker gets the limit and does not send the message. The bridge cannot notice this.
     #[default]
+    #[serde(rename = "withhold")]
     Withheld,
     /// The broker sends the message. The session acknowledges, counts and logs it, but does not
     /// keep it.
+    #[serde(rename = "report")]
     Reported,
 }
 
 /// What happens to a message whose QoS is higher than the broker's Maximum QoS (MQTT 5 §3.2.2.3.4).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum QosUnavailable {
-    /// The session refuses the message for good, without sending it.
+    /// The session refuses the message without sending it, and it becomes a dead letter.
     #[default]
     Refuse,
     /// The message is sent with the highest QoS that the broker supports, and counted.
@@ -151,9 +156,10 @@ pub enum QosUnavailable {
 
 /// What happens to a retained message if the broker does not support retained messages (MQTT 5
 /// §3.2.2.3.5).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
 pub enum RetainUnavailable {
-    /// The session refuses the message for good, without sending it.
+    /// The session refuses the message without sending it, and it becomes a dead letter.
     #[default]
     Refuse,
     /// The message is sent without the retain flag, and counted.

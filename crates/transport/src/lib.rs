@@ -16,6 +16,7 @@
 //! | to find | look at |
 //! |---|---|
 //! | the settings of a session | [`SessionConfig`], `config` |
+//! | the fields in the configuration file, and their rules | [`Mqtt`], `settings` |
 //! | how the service starts and tests a session | `adapter`, `probe` |
 //! | opening a connection: the fence and WebSocket | `dial`; TCP, proxy and TLS are in `bridge_net` |
 //! | passwords, certificates, and their renewal | `keys` |
@@ -54,12 +55,12 @@ mod link;
 mod probe;
 mod reader;
 mod session;
+mod settings;
 mod stats;
 mod trial;
 mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
-pub use bridge_net::keys::certificate_unusable;
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionStats};
 pub use config::{
     Address, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint, HttpProxy, Network,
@@ -67,5 +68,6 @@ pub use config::{
     SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
 pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};
+pub use settings::Mqtt;
 pub use trial::Trial;
 pub use writer::{MqttWriter, WriterIdentity};

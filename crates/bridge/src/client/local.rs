@@ -6,12 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bridge_config::Config;
 use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, Offline};
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
 use bridge_runtime::{OfflineRuntime, Trail};
-use bridge_service::{TRAIL, TrackedClock};
+use bridge_service::{Config, TRAIL, TrackedClock};
 
 use super::admin::{AdminClient, block_on};
 use super::error::Failure;

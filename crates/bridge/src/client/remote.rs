@@ -7,7 +7,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail};
-use bridge_config::{self as config, AdminAccess, AdminSecret};
+use bridge_dlq_admin::{AdminAccess, AdminSecret};
 use bridge_transport::Secret;
 
 use super::admin::{AdminClient, block_on};
@@ -76,7 +76,7 @@ fn place(args: &ConnectionArgs) -> anyhow::Result<(Place, FromConfig)> {
         return Ok((of_url(&url, from)?, None));
     }
     let path = args.config_file_or(&format!("--url or --config, or set {URL} or"))?;
-    let access = config::admin(&path)?;
+    let access = AdminAccess::read(&path)?;
     let AdminAccess {
         listen,
         encrypted,

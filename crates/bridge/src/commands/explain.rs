@@ -4,13 +4,14 @@ use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bridge_config::{Config, Paint, is_credential_header, show_duration, show_size};
+use bridge_config::{Paint, is_credential_header};
+use bridge_core::quantity::{show_duration, show_size};
 use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter};
 use bridge_runtime::{
     BindingSpec, CatchUpOrder, DeliveryMode, OnDeadLettersFull, OnExpired, OnFull, RetainPolicy,
     RouteSpec,
 };
-use bridge_service::session_use;
+use bridge_service::{Config, session_use};
 use bridge_transport_kit::SessionInfo;
 use clap::Args;
 use serde_json::{Value, json};

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
-use bridge_config as config;
+use bridge_dlq_admin::MonitorSection;
 use clap::{Args, ValueEnum};
 
 use self::exchange::Answer;
@@ -50,7 +50,7 @@ enum ReadinessLevel {
 pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let monitor = match &args.url {
         Some(url) => of_url(url)?,
-        None => of_config(args, config::monitor(&args.config.path())?)?,
+        None => of_config(args, MonitorSection::read_address(&args.config.path())?)?,
     };
     let level = args.level.to_possible_value().unwrap_or_default();
     let path = format!("/readyz?level={}", level.get_name());

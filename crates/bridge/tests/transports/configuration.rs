@@ -7,6 +7,9 @@ mod yaml;
 
 use std::process::Command;
 
+use bridge_config::Schema;
+use bridge_transport_kit::Transport;
+
 use crate::PROGRAM;
 
 const SCHEMA: &str = include_str!("../../../../spec/configuration.json");
@@ -30,21 +33,25 @@ fn the_schema_is_published_as_it_is() {
     );
 }
 
+/// The fields that only this transport has.
+fn own_fields<T: Transport>(_: &T) -> Schema {
+    Schema::of::<T::Options>().and(&Schema::of::<T::Binding>())
+}
+
 #[test]
 fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
-    use bridge_transport_kit::Transport as _;
-    for (text, description) in [
+    for (text, fields) in [
         (
             include_str!("../../../../config/http.yaml"),
-            bridge_service::Http.description(),
+            own_fields(&bridge_service::Http),
         ),
         (
             include_str!("../../../../config/kafka.yaml"),
-            bridge_service::Kafka.description(),
+            own_fields(&bridge_service::Kafka),
         ),
         (
             include_str!("../../../../config/redis.yaml"),
-            bridge_service::Redis.description(),
+            own_fields(&bridge_service::Redis),
         ),
     ] {
         assert!(check(text).starts_with("ok: "), "{}", check(text));
@@ -55,12 +62,8 @@ fn every_sample_is_good_matches_the_schema_and_shows_every_field() {
             &yaml::document(&text.replace(", client_id: plant-7", "")),
         )
         .unwrap_err();
-        for field in description
-            .session_fields
-            .iter()
-            .chain(description.binding_fields)
-        {
-            assert!(text.contains(field.name), "{}", field.name);
+        for field in fields.fields() {
+            assert!(text.contains(field), "{field}");
         }
     }
 }

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_core::{Answer, BoxFuture, Message, Refusal};
-use bridge_transport_kit::fields::{Kind, Presence, field};
 use bridge_transport_kit::{
     BatchSlot, Batching, Description, LinkFault, Sender, SessionSettings, Transport, UrlScheme,
 };
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
 use tokio::sync::Mutex;
@@ -21,33 +22,41 @@ static DESCRIPTION: Description = Description {
         encrypted: false,
     }],
     several_urls: false,
-    session_fields: &[],
-    target: &field(
-        "list",
-        Kind::Text,
-        Presence::Default("{topic}"),
-        "the list at the server",
-    ),
-    binding_fields: &[],
+    proxy: false,
+    target: "list",
     batching: Batching::Ordered,
 };
+
+/// A session has no fields of its own.
+#[derive(Debug, PartialEq, Deserialize, JsonSchema)]
+struct JsonLinesOptions {}
+
+#[derive(Deserialize, Serialize, JsonSchema)]
+struct JsonLinesBinding {
+    /// The list at the server.
+    #[schemars(extend("default" = "{topic}"))]
+    list: String,
+}
 
 #[derive(Debug)]
 struct JsonLines;
 
 struct Connection {
-    settings: Arc<SessionSettings>,
+    settings: Arc<SessionSettings<JsonLinesOptions>>,
     stream: Mutex<BufReader<TcpStream>>,
 }
 
 impl Transport for JsonLines {
+    type Options = JsonLinesOptions;
+    type Binding = JsonLinesBinding;
+
     fn description(&self) -> &'static Description {
         &DESCRIPTION
     }
 
     fn connect(
         &self,
-        settings: Arc<SessionSettings>,
+        settings: Arc<SessionSettings<JsonLinesOptions>>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async move {
             let stream = TcpStream::connect(settings.url.address.to_string()).await?;

@@ -3,6 +3,9 @@
 use std::fmt;
 use std::path::PathBuf;
 
+use schemars::JsonSchema;
+use serde::Deserialize;
+
 /// How a connection is encrypted, and how both sides prove their identity.
 ///
 /// The files are read at each connect, and again when they change.
@@ -55,12 +58,14 @@ pub struct ClientCertificate {
 }
 
 /// A version of TLS.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Deserialize, JsonSchema)]
 pub enum TlsVersion {
-    /// RFC 5246.
+    /// TLS 1.2.
+    #[serde(rename = "1.2")]
     #[default]
     V1_2,
-    /// RFC 8446.
+    /// TLS 1.3.
+    #[serde(rename = "1.3")]
     V1_3,
 }
 
@@ -75,7 +80,8 @@ pub enum Password {
 }
 
 /// A text that is never shown, neither by `Debug` nor in an error.
-#[derive(Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq, Deserialize, JsonSchema)]
+#[schemars(extend("writeOnly" = true))]
 pub struct Secret(String);
 
 impl Secret {

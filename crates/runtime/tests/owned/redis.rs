@@ -8,8 +8,8 @@ use bridge_runtime::DeliveryMode;
 use bridge_testkit::systems::{RedisServer, SystemUnderTest as _};
 use bridge_testkit::transport_conformance::TIMEOUT;
 use bridge_testkit::{wait_for, wait_until};
-use bridge_transport_kit::{Address, ReceiverSource, SessionSettings, Setting, Transport as _};
-use bridge_transport_redis::Redis;
+use bridge_transport_kit::{Address, ReceiverSource, SessionSettings, Transport as _};
+use bridge_transport_redis::{Redis, RedisOptions};
 
 use crate::parts::{Running, Unmarked, asking, name, outage};
 use crate::{ROUNDS, refused_by_all};
@@ -21,10 +21,16 @@ fn source(redis: &RedisServer, claim_after: Duration) -> ReceiverSource {
         host: "127.0.0.1".to_owned(),
         port: redis.port(),
     };
+    let mut options: RedisOptions = bridge_config::from_yaml("{}").unwrap();
+    options.claim_after = claim_after;
     let settings = SessionSettings {
-        values: [("claim_after", Setting::Duration(claim_after))].into(),
         backoff: Backoff::try_new(Duration::from_nanos(1), Duration::from_secs(1)).unwrap(),
-        ..SessionSettings::new(name("reader"), &Redis.description().schemes[0], address)
+        ..SessionSettings::new(
+            name("reader"),
+            &Redis.description().schemes[0],
+            address,
+            options,
+        )
     };
     ReceiverSource::start(
         &Redis,

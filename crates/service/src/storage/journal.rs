@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_config::Config;
+use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Store};
 use bridge_queue::{Journal, JournalStats, RecoveryReport};
 use bridge_runtime::RuntimeStartError;
@@ -13,6 +13,8 @@ use tokio::task::spawn_blocking;
 
 use super::disk::DiskSpace;
 use super::{Storage, StoreContext, StoreProvider};
+use crate::config::Config;
+use crate::config::store::{JOURNAL, JournalSettings, StoreSettings};
 use crate::error::ServiceError;
 use crate::metrics::{Metric, Samples};
 
@@ -29,8 +31,16 @@ struct JournalStorage {
 }
 
 impl StoreProvider for JournalProvider {
-    fn serves(&self, config: &Config) -> bool {
-        config.shared_queue.is_none()
+    fn name(&self) -> &'static str {
+        JOURNAL
+    }
+
+    fn schema(&self) -> Schema {
+        Schema::of::<JournalSettings>()
+    }
+
+    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
+        section.parse::<JournalSettings>().map(StoreSettings::new)
     }
 
     fn open<'a>(

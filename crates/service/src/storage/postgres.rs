@@ -3,26 +3,56 @@
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use bridge_config::Config;
+use bridge_config::{Cursor, Schema};
 use bridge_core::BoxFuture;
-use bridge_lease::PostgresLease;
+use bridge_lease::{LeaseTimes, PostgresLease};
+use bridge_postgres::DatabaseSection;
 use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
 use bridge_queue_postgres::PostgresDatabase;
+use schemars::JsonSchema;
+use serde::Deserialize;
 use tracing::warn;
 
 use super::disk::DiskSpace;
 use super::journal::JournalProvider;
 use super::shared::{Replica, SharedDatabase};
 use super::{Storage, StoreContext, StoreProvider};
+use crate::config::lease_owner;
+use crate::config::store::{SharedQueue, StoreSettings};
 use crate::error::ServiceError;
 
 /// The store of a configuration with `store.postgres`.
 #[derive(Debug)]
 pub(crate) struct PostgresProvider;
 
+/// Messages wait in a PostgreSQL database that all replicas share; if a replica does not return,
+/// another one sends its messages. The database also has the leases, so a section `lease` is not
+/// needed.
+#[derive(Deserialize, JsonSchema)]
+struct PostgresSection {
+    #[serde(flatten)]
+    database: DatabaseSection,
+    #[serde(flatten)]
+    times: LeaseTimes,
+}
+
 impl StoreProvider for PostgresProvider {
-    fn serves(&self, config: &Config) -> bool {
-        config.shared_queue.is_some()
+    fn name(&self) -> &'static str {
+        "postgres"
+    }
+
+    fn schema(&self) -> Schema {
+        Schema::of::<PostgresSection>()
+    }
+
+    fn read(&self, section: &Cursor<'_>) -> Option<StoreSettings> {
+        let fields: PostgresSection = section.parse()?;
+        let (database, lease) = (fields.database.check(section), fields.times.check(section));
+        Some(StoreSettings::new(SharedQueue {
+            instance_id: lease_owner(section)?,
+            database: database?,
+            lease: lease?,
+        }))
     }
 
     fn open<'a>(

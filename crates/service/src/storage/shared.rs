@@ -13,7 +13,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
-use bridge_config::{Config, SharedQueue};
 use bridge_core::{BindingKey, BoxFuture, Clock, Name, Permit, Replicas, Store, process_task};
 use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore};
 use bridge_queue::LockedFolder;
@@ -29,6 +28,8 @@ use self::fencing::FencingGuard;
 use self::queues::ReplicaQueues;
 use super::disk::DiskSpace;
 use super::{Storage, StorageChange, StoreContext};
+use crate::config::Config;
+use crate::config::store::SharedQueue;
 use crate::error::ServiceError;
 use crate::metrics::Samples;
 

@@ -5,10 +5,11 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bridge_config::{Config, Paint, show_size};
+use bridge_config::Paint;
+use bridge_core::quantity::show_size;
 use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
 use bridge_postgres::{Connector, Failure};
-use bridge_service::session_use;
+use bridge_service::{Config, session_use};
 use bridge_transport_kit::{BrokerLimits, ProbeReport};
 use clap::Args;
 use futures_util::future::{join, join_all};

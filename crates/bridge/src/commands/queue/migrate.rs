@@ -28,9 +28,9 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail};
-use bridge_config::{Config, SharedQueue};
 use bridge_core::{BindingKey, Store};
 use bridge_queue::{Journal, OpenError};
+use bridge_service::{Config, SharedQueue};
 use clap::{Args, ValueEnum};
 use serde_json::json;
 use uuid::Uuid;

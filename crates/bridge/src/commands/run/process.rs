@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use bridge_config::Config;
+use bridge_service::Config;
 use bridge_service::{ConfigFile, Environment, Service};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio_util::sync::CancellationToken;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use bridge_config::{Config, SharedQueue};
 use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, Permission, Permit, Store as _, StoreError, SystemClock,
 };
@@ -16,6 +15,7 @@ use bridge_lease::{
 use bridge_queue_postgres::{
     PostgresDatabase, QueueDatabase as _, QueueOwner, SharedStore, TransactionError,
 };
+use bridge_service::{Config, SharedQueue};
 use tokio::time::{sleep, timeout};
 
 use crate::output;

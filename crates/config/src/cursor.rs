@@ -1,0 +1,383 @@
+//! A position in the file. Rules report their errors through it, so no struct carries positions.
+
+use std::any::TypeId;
+use std::cell::RefCell;
+use std::collections::{BTreeSet, HashMap};
+use std::fmt::{self, Display};
+use std::ops::Range;
+use std::path::Path;
+use std::rc::Rc;
+
+use bridge_core::Name;
+
+use crate::env::{Host, substitute};
+use crate::report::{Diagnostic, Report, Severity};
+use crate::schema::Schema;
+use crate::secrets;
+use crate::source::Source;
+use crate::types::ReadFileError;
+use crate::yaml::{self, Entry, Node, Value};
+
+/// Further errors or warnings are not noted, so that a file of garbage is refused quickly.
+const MAX_DIAGNOSTICS: usize = 500;
+
+/// A parsed file, and what was found in it so far.
+pub(crate) struct Document<'a> {
+    pub(crate) source: Source,
+    root: Node,
+    pub(crate) folder: &'a Path,
+    host: &'a dyn Host,
+    /// Whether files with secrets are checked.
+    pub(crate) opens_files: bool,
+    pub(crate) state: RefCell<ReadState>,
+}
+
+#[derive(Default)]
+pub(crate) struct ReadState {
+    errors: Vec<Diagnostic>,
+    warnings: Vec<Diagnostic>,
+    /// The paths of the values that are wrong or missing.
+    invalid: BTreeSet<String>,
+    /// The values that their schema calls secret.
+    pub(crate) secrets: Vec<Range<usize>>,
+    /// The possible fields of each section that was checked, by its path.
+    pub(crate) fields: HashMap<String, Vec<String>>,
+    pub(crate) schemas: HashMap<TypeId, Rc<Schema>>,
+}
+
+/// A field, a section or an item of a list. The file may not have it: then errors are shown at the
+/// section around it.
+///
+/// A message must not contain a secret. It contains the value of a variable only if this is a name,
+/// a client id or a topic: see [`Cursor::shown`].
+#[derive(Clone)]
+pub struct Cursor<'a> {
+    pub(crate) document: &'a Document<'a>,
+    pub(crate) node: Option<&'a Node>,
+    /// As in `routes.telemetry.bindings.cloud.topic`; empty for the whole file.
+    pub(crate) path: String,
+    key_span: Range<usize>,
+    /// The bytes that an error marks.
+    span: Range<usize>,
+}
+
+// === impl Document ===
+
+impl<'a> Document<'a> {
+    pub(crate) fn parse(
+        mut source: Source,
+        folder: Option<&'a Path>,
+        host: &'a dyn Host,
+    ) -> Result<Self, Report> {
+        let root = match yaml::parse(&source) {
+            Ok(root) => root,
+            Err((span, error)) => return Err(Report::single(source.masking_words(), span, &error)),
+        };
+        for range in secrets::ranges(&root) {
+            source.hide(range);
+        }
+        Ok(Self {
+            source,
+            root: root.merged(),
+            folder: folder.unwrap_or(Path::new("")),
+            host,
+            opens_files: true,
+            state: RefCell::default(),
+        })
+    }
+
+    pub(crate) const fn without_files(mut self) -> Self {
+        self.opens_files = false;
+        self
+    }
+
+    pub(crate) fn root(&self) -> Cursor<'_> {
+        let start = self.root.span.start;
+        Cursor {
+            document: self,
+            node: Some(&self.root),
+            path: String::new(),
+            key_span: start..start,
+            span: start..start,
+        }
+    }
+
+    pub(crate) fn into_report(mut self) -> Report {
+        let state = self.state.into_inner();
+        for range in state.secrets {
+            self.source.hide(range);
+        }
+        let mut diagnostics = [state.errors, state.warnings].concat();
+        diagnostics.sort_by_key(|diagnostic| (diagnostic.span.start, diagnostic.span.end));
+        Report::new(self.source, diagnostics)
+    }
+}
+
+// === impl Cursor ===
+
+impl<'a> Cursor<'a> {
+    /// The field `name` of this section. Errors mark its value, or its key if it is a section.
+    pub fn at(&self, name: &str) -> Self {
+        self.child(name, self.entry(name))
+    }
+
+    /// The field `name` of this section. Errors mark its key.
+    pub fn key(&self, name: &str) -> Self {
+        self.at(name).at_key()
+    }
+
+    /// An item of this list. A single value counts as a list of one.
+    pub fn item(&self, index: usize) -> Self {
+        let Some(Value::List(items)) = self.node.map(|node| &node.value) else {
+            return self.clone();
+        };
+        let node = items.get(index);
+        let span = node.map_or(&self.span, |node| &node.span).clone();
+        Self {
+            document: self.document,
+            node,
+            path: format!("{}[{index}]", self.path),
+            key_span: span.clone(),
+            span,
+        }
+    }
+
+    /// The bytes `range` of this text, if the file has the text byte for byte; else the whole text.
+    pub fn part(&self, range: Range<usize>) -> Self {
+        if self.has_variable() {
+            self.clone()
+        } else {
+            self.written_part(range)
+        }
+    }
+
+    /// The whole file.
+    pub fn root(&self) -> Self {
+        self.document.root()
+    }
+
+    /// The environment, the hostname and the nonce.
+    pub fn host(&self) -> &'a dyn Host {
+        self.document.host
+    }
+
+    /// Whether the file has this field, valid or not.
+    pub const fn exists(&self) -> bool {
+        self.node.is_some()
+    }
+
+    /// Whether this section has the field `name`, valid or not.
+    pub fn has(&self, name: &str) -> bool {
+        self.entry(name).is_some()
+    }
+
+    /// The keys of this section, in the order of the file.
+    pub fn keys(&self) -> impl Iterator<Item = &'a str> + use<'a> {
+        self.entries().iter().map(|entry| entry.key.as_str())
+    }
+
+    /// Whether no value here or below was found to be wrong or missing. A wrong value is replaced
+    /// by its default, so a rule that depends on it should be skipped.
+    pub fn is_valid(&self) -> bool {
+        let state = self.document.state.borrow();
+        let has_below = |separator| {
+            let prefix = format!("{}{separator}", self.path);
+            let next = state.invalid.range(prefix.clone()..).next();
+            next.is_some_and(|path| path.starts_with(&prefix))
+        };
+        if self.path.is_empty() {
+            return state.invalid.is_empty();
+        }
+        !state.invalid.contains(&self.path) && !has_below('.') && !has_below('[')
+    }
+
+    /// How many errors the whole file has so far; at most 500 are counted.
+    pub fn error_count(&self) -> usize {
+        self.document.state.borrow().errors.len()
+    }
+
+    /// The text with its variables replaced, without any check. Empty if there is none.
+    pub fn peek(&self) -> String {
+        let replaced = substitute(self.written(), self.host()).ok().flatten();
+        replaced.unwrap_or_else(|| self.written().to_owned())
+    }
+
+    /// Whether this text contains a variable.
+    pub fn has_variable(&self) -> bool {
+        matches!(substitute(self.written(), self.host()), Ok(Some(_)))
+    }
+
+    /// What an error may quote: the beginning of this text as it is in the file, without the values
+    /// of variables.
+    pub fn shown(&self) -> String {
+        // An alias may refer to a value that is a secret elsewhere.
+        match self.node {
+            Some(node) if self.document.source.hides(&node.span) => "•••".to_owned(),
+            _ => excerpt(self.written()),
+        }
+    }
+
+    /// Reports an error. `remedy` says what would be right; it may be empty.
+    pub fn error(&self, message: impl Display, remedy: &str) {
+        self.mark_invalid();
+        self.report(Diagnostic::new(Severity::Error, message, remedy));
+    }
+
+    /// Reports an error, and returns `None`.
+    pub fn reject<T>(&self, message: impl Display, remedy: &str) -> Option<T> {
+        self.error(message, remedy);
+        None
+    }
+
+    /// The value of `result`; its error is reported.
+    pub fn accept<T>(&self, result: Result<T, impl Display>, remedy: &str) -> Option<T> {
+        result.map_err(|error| self.error(error, remedy)).ok()
+    }
+
+    /// Reports something that may not do what was meant. The configuration can still be used.
+    pub fn warn(&self, message: impl Display, remedy: &str) {
+        self.report(Diagnostic::new(Severity::Warning, message, remedy));
+    }
+
+    /// Reports the field `name` if this section has it, because it would have no effect.
+    pub fn no_effect(&self, name: &str, why: &str) {
+        if self.has(name) {
+            let message = format!("`{name}` has no effect here: {why}");
+            let error = Diagnostic::new(Severity::Error, message, "remove it");
+            self.key(name).report(error);
+        }
+    }
+
+    /// Reports what is wrong with the file that this field names, and returns `None`.
+    pub fn reject_file<T>(&self, what: impl Display) -> Option<T> {
+        self.reject(format_args!("the file `{}` {what}", self.shown()), "")
+    }
+
+    /// The content of the file that this field names; an error in reading it is reported.
+    pub fn accept_file<T>(&self, content: Result<T, ReadFileError>) -> Option<T> {
+        match content {
+            Ok(content) => Some(content),
+            Err(error @ ReadFileError::Io(_)) => self.reject(
+                format_args!("the file `{}` {error}", self.shown()),
+                "name a file that this user may read; a relative path begins at the folder of this file",
+            ),
+            Err(error) => self.reject_file(error),
+        }
+    }
+
+    /// The text of this field as a name; an invalid one is reported.
+    pub fn name(&self, text: &str) -> Option<Name> {
+        self.name_shown_as(text, &self.shown())
+    }
+
+    /// Reports `diagnostic` at this position.
+    pub fn report(&self, diagnostic: Diagnostic) {
+        let mut state = self.document.state.borrow_mut();
+        let list = match diagnostic.severity {
+            Severity::Error => &mut state.errors,
+            Severity::Warning | Severity::SessionWarning => &mut state.warnings,
+        };
+        if list.len() < MAX_DIAGNOSTICS {
+            list.push(diagnostic.at(&self.document.source, self.span.clone(), &self.path));
+        }
+    }
+
+    pub(crate) fn name_shown_as(&self, text: &str, shown: &str) -> Option<Name> {
+        match Name::parse(text) {
+            Ok(name) => Some(name),
+            Err(error) if shown.is_empty() => self.reject(error, ""),
+            Err(error) => self.reject(format_args!("`{shown}` is not a name: {error}"), ""),
+        }
+    }
+
+    pub(crate) fn mark_invalid(&self) {
+        let mut state = self.document.state.borrow_mut();
+        state.invalid.insert(self.path.clone());
+    }
+
+    pub(crate) fn entries(&self) -> &'a [Entry] {
+        match self.node.map(|node| &node.value) {
+            Some(Value::Map(entries)) => entries,
+            _ => &[],
+        }
+    }
+
+    fn entry(&self, name: &str) -> Option<&'a Entry> {
+        self.entries().iter().find(|entry| entry.key == name)
+    }
+
+    pub(crate) fn child(&self, name: &str, entry: Option<&'a Entry>) -> Self {
+        let key_span = entry.map_or(&self.key_span, |entry| &entry.key_span);
+        let separator = if self.path.is_empty() { "" } else { "." };
+        let child = Self {
+            document: self.document,
+            node: entry.map(|entry| &entry.node),
+            path: format!("{}{separator}{name}", self.path),
+            key_span: key_span.clone(),
+            span: key_span.clone(),
+        };
+        match child.node.map(|node| &node.value) {
+            Some(Value::Map(_)) => child,
+            _ => child.at_value(),
+        }
+    }
+
+    pub(crate) fn at_key(mut self) -> Self {
+        self.span = self.key_span.clone();
+        self
+    }
+
+    pub(crate) fn at_value(mut self) -> Self {
+        // An empty value has no position of its own.
+        if let Some(node) = self.node.filter(|node| !node.span.is_empty()) {
+            self.span = node.span.clone();
+        }
+        self
+    }
+
+    /// The text before its variables are replaced.
+    pub(crate) fn written(&self) -> &'a str {
+        match self.node.map(|node| &node.value) {
+            Some(Value::Scalar { text, .. }) => text,
+            _ => "",
+        }
+    }
+
+    /// The bytes of the value in the file, with its quotes.
+    pub(crate) fn in_file(&self) -> &'a str {
+        let span = self.node.map_or(0..0, |node| node.span.clone());
+        self.document.source.text().get(span).unwrap_or_default()
+    }
+
+    pub(crate) fn written_part(&self, range: Range<usize>) -> Self {
+        let (text, in_file) = (self.written(), self.in_file());
+        let unquoted = in_file.get(1..in_file.len().saturating_sub(1));
+        let mut part = self.clone();
+        if let Some(node) = self.node
+            && !range.is_empty()
+            && (in_file == text || unquoted == Some(text))
+        {
+            let start = node.span.start + usize::from(in_file != text);
+            part.span = start + range.start..start + range.end;
+        }
+        part
+    }
+}
+
+impl fmt::Debug for Cursor<'_> {
+    /// Only the path, because the value may be a secret.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Cursor").field(&self.path).finish()
+    }
+}
+
+/// The part of a text that an error quotes.
+pub(crate) fn excerpt(text: &str) -> String {
+    const LENGTH: usize = 80;
+    let line = text.lines().next().unwrap_or_default();
+    let mut short: String = line.chars().take(LENGTH).collect();
+    if short.len() < text.len() {
+        short.push('…');
+    }
+    short
+}

@@ -1,0 +1,81 @@
+//! Errors of the file itself, of its YAML and of its variables.
+
+use bridge_core::quantity::show_size;
+
+use super::source::MAX_BYTES;
+
+/// Why a text cannot be read, whatever settings it has.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum ParseError {
+    #[error("the file cannot be read: {0}")]
+    CannotRead(String),
+    #[error("this is a directory, not a file")]
+    Directory,
+    #[error("the file is larger than {}", show_size(MAX_BYTES))]
+    TooLarge,
+    #[error("the file is not valid UTF-8")]
+    NotUtf8,
+    #[error("the file is empty")]
+    Empty,
+    #[error("this is not valid YAML: {0}")]
+    Syntax(String),
+    #[error("this line is indented by {spaces} space{}, and the others by steps of {step}", if *spaces == 1 { "" } else { "s" })]
+    Indentation { spaces: usize, step: usize },
+    #[error("this line is indented more than line {line}, which already has a value")]
+    TooDeep { line: usize },
+    #[error("this line is indented with a tab")]
+    TabIndent,
+    #[error("this line has no `:` after its name")]
+    NoColon,
+    #[error("a second document begins here")]
+    ManyDocuments,
+    #[error("the aliases in this file expand to too much data")]
+    TooManyNodes,
+    #[error("this alias refers to a value that contains it")]
+    AliasOfItself,
+    #[error("tags are not supported")]
+    Tag,
+    #[error("a key must be text, not a list or a map")]
+    KeyNotText,
+    #[error("a value that begins with `{}` needs quotes", .0.chars().next().unwrap_or('{'))]
+    NeedsQuotes(String),
+    #[error("the environment variable `{0}` is not set")]
+    VariableUnset(String),
+    #[error("the environment variable `{0}` is not valid UTF-8")]
+    VariableNotUtf8(String),
+    #[error("`${{` without a closing `}}`")]
+    VariableUnclosed,
+    #[error("this is not the name of a variable")]
+    VariableName,
+}
+
+impl ParseError {
+    /// How to correct the error; empty if the message says it.
+    pub(crate) fn remedy(&self) -> String {
+        let text = match self {
+            Self::CannotRead(_) => "name another file, as an argument or in BRIDGE_CONFIG",
+            Self::Directory => "name the file in it, for example `bridge.yaml`",
+            Self::NotUtf8 => "save it as UTF-8",
+            Self::Empty => "begin with config/minimal.yaml, or see `mqtt-bridge schema`",
+            Self::TabIndent => "indent with spaces: YAML allows no tabs there",
+            Self::Syntax(info) if info.contains("mapping values") => {
+                "a value that contains `: ` needs quotes; or this line is indented wrongly"
+            }
+            Self::Indentation { .. } => "indent it like the lines that belong to the same section",
+            Self::NoColon => "add it; or indent the next line like this one",
+            Self::TooDeep { .. } => "indent both lines alike if they belong to the same section",
+            Self::NeedsQuotes(value) => &format!("write \"{value}\""),
+            Self::ManyDocuments => "keep one document per file: remove what follows `---`",
+            Self::TooManyNodes => "write the values instead of the aliases",
+            Self::Tag => "remove the tag, which begins with `!`",
+            Self::VariableUnset(name) => {
+                &format!("set it, or give a default: `${{{name}:-…}}`; `$${{` is the text `${{`")
+            }
+            Self::VariableUnclosed | Self::VariableName => {
+                "write `${NAME}` or `${NAME:-default}`; `$${` is the text `${`"
+            }
+            _ => "",
+        };
+        text.to_owned()
+    }
+}

@@ -1,0 +1,171 @@
+//! The settings of TLS, and the checks of its certificate files.
+
+use std::sync::Arc;
+
+use bridge_config::types::{FilePath, at_least_one};
+use bridge_config::{Cursor, Diagnostic, Severity};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey};
+use tokio_rustls::rustls::{Error, InconsistentKeys, RootCertStore};
+
+use crate::keys::{ClientCertificate, Tls, TlsVersion, Trust, certificate_unusable};
+
+/// The largest file of certificates that is read. The list of an operating system has a quarter of
+/// this size.
+const MAX_BYTES: u64 = 1024 * 1024;
+
+/// The encryption of a connection.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct TlsSettings {
+    /// A PEM file with the authorities that may have issued the certificate of the server; the
+    /// default is those that the operating system trusts.
+    ca_file: Option<FilePath>,
+    #[serde(flatten)]
+    certificate: CertificateSettings,
+    /// The name that the certificate of the server must contain; the default is the host in the URL.
+    server_name: Option<String>,
+    /// The oldest TLS version that the bridge accepts.
+    #[schemars(extend("default" = "1.2"))]
+    minimum_version: TlsVersion,
+    /// The protocols that the bridge offers (ALPN), the preferred one first.
+    #[serde(default)]
+    #[schemars(transform = at_least_one("protocol"))]
+    alpn: Vec<String>,
+    /// `true` accepts every certificate; then anyone on the network path can pretend to be the
+    /// server.
+    insecure_skip_verify: bool,
+}
+
+/// The certificate that the bridge shows to the other side.
+#[derive(Debug, Deserialize, JsonSchema)]
+pub struct CertificateSettings {
+    /// A PEM file with the certificate of the bridge, followed by the intermediate certificates.
+    certificate_file: Option<FilePath>,
+    /// A PEM file with the private key of the certificate.
+    key_file: Option<FilePath>,
+}
+
+impl TlsSettings {
+    /// Checks the section `tls`.
+    pub fn check(self, section: &Cursor<'_>) -> Tls {
+        let mut trust = Trust::System;
+        if let Some(file) = self.ca_file {
+            check_authorities(&section.at("ca_file"), &file);
+            trust = Trust::File(file.0);
+        }
+        if self.insecure_skip_verify {
+            section.key("insecure_skip_verify").report(Diagnostic::new(
+                Severity::SessionWarning,
+                "every certificate is accepted: anyone on the network path can pretend to be the broker",
+                "use `ca_file` instead, with the authority that issued the certificate of the broker",
+            ));
+            section.no_effect("ca_file", "`insecure_skip_verify` accepts any certificate");
+            trust = Trust::InsecureSkipVerify;
+        }
+        if let Some(Err(_)) = self.server_name.as_deref().map(ServerName::try_from) {
+            let field = section.at("server_name");
+            field.error(
+                format_args!(
+                    "`{}` is not a name that a certificate can contain",
+                    field.shown()
+                ),
+                "write a host name or an IP address, without brackets and port",
+            );
+        }
+        for (index, protocol) in self.alpn.iter().enumerate() {
+            if !(1..=255).contains(&protocol.len()) {
+                let item = section.at("alpn").item(index);
+                item.error("an ALPN protocol has 1 to 255 bytes", "");
+            }
+        }
+        Tls {
+            trust,
+            client: self.certificate.check(section),
+            server_name: self.server_name,
+            minimum: self.minimum_version,
+            alpn: self.alpn,
+        }
+    }
+}
+
+impl CertificateSettings {
+    /// Checks that both files belong together; `None` if `section` has none, or a wrong one.
+    pub fn check(self, section: &Cursor<'_>) -> Option<ClientCertificate> {
+        for (one, other) in [
+            ("certificate_file", "key_file"),
+            ("key_file", "certificate_file"),
+        ] {
+            if section.has(one) && !section.has(other) {
+                let message = format!("`{one}` is set, but `{other}` is missing");
+                return section.key(one).reject(message, &format!("add `{other}`"));
+            }
+        }
+        let (certificate, key) = (self.certificate_file?, self.key_file?);
+        let (certificate_field, key_field) =
+            (section.at("certificate_file"), section.at("key_file"));
+        let chain = certificates(&certificate_field, &certificate);
+        let signing = private_key(&key_field, &key);
+        match CertifiedKey::new(chain?, signing?).keys_match() {
+            // `Unknown` means that the public half of this kind of key cannot be read. The server
+            // will refuse a wrong key.
+            Ok(()) | Err(Error::InconsistentKeys(InconsistentKeys::Unknown)) => {
+                Some(ClientCertificate {
+                    certificate: certificate.0,
+                    key: key.0,
+                })
+            }
+            Err(Error::InconsistentKeys(_)) => key_field.reject(
+                "this key does not belong to the certificate of `certificate_file`",
+                "use the key that belongs to the certificate",
+            ),
+            Err(error) => {
+                let why = certificate_unusable(&error);
+                certificate_field.reject_file(format_args!(
+                    "contains no certificate that can be used: {why}"
+                ))
+            }
+        }
+    }
+}
+
+/// Checks the file with certificates of authorities that `field` names.
+pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
+    let mut store = RootCertStore::empty();
+    for (number, certificate) in (1..).zip(certificates(field, file)?) {
+        if let Err(error) = store.add(certificate) {
+            let what =
+                format!("contains a certificate that cannot be used, number {number}: {error}");
+            return field.reject_file(what);
+        }
+    }
+    Some(())
+}
+
+fn certificates(field: &Cursor<'_>, file: &FilePath) -> Option<Vec<CertificateDer<'static>>> {
+    let bytes = field.accept_file(file.read(MAX_BYTES))?;
+    match CertificateDer::pem_slice_iter(&bytes).collect::<Result<Vec<_>, _>>() {
+        Ok(found) if !found.is_empty() => Some(found),
+        Ok(_) => field.reject_file("contains no certificate in PEM format"),
+        Err(error) => field.reject_file(format_args!("is not in PEM format: {error}")),
+    }
+}
+
+fn private_key(field: &Cursor<'_>, file: &FilePath) -> Option<Arc<dyn SigningKey>> {
+    let bytes = field.accept_file(file.read(MAX_BYTES))?;
+    let is_encrypted = String::from_utf8_lossy(&bytes).contains("ENCRYPTED");
+    field.reject_file(match PrivateKeyDer::from_pem_slice(&bytes) {
+        Ok(key) => match any_supported_type(&key) {
+            Ok(key) => return Some(key),
+            Err(_) => "contains a private key of a type that is not supported",
+        },
+        Err(_) if is_encrypted => {
+            "contains an encrypted private key: remove its passphrase with `openssl pkey`"
+        }
+        // The message of the parser is not shown, because it may contain a part of the key.
+        Err(_) => "contains no private key in PEM format",
+    })
+}

@@ -1,0 +1,323 @@
+//! The configuration file as a whole: its top level, and the rules between its parts. The other
+//! settings are declared in the crates that use them (decision 28).
+
+mod loops;
+mod routes;
+mod sessions;
+pub(crate) mod store;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_config::types::{FilePath, Sections, duration, or_off};
+use bridge_config::{Cursor, Schema};
+use bridge_core::Name;
+use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
+use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
+use bridge_runtime::{RouteSection, RouteSpec};
+use bridge_transport_kit::{BridgeContext, Identity, Mode, Session, TransportProvider};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use self::sessions::{SessionTable, TransportSchemas};
+use self::store::{JournalSettings, SharedQueue, StoreConfig};
+use crate::storage::StoreProvider;
+
+/// A checked configuration.
+#[derive(Debug, Clone)]
+pub struct Config {
+    /// The name of this bridge.
+    pub bridge_id: Name,
+    /// The folder for everything that the bridge stores.
+    pub data_dir: PathBuf,
+    /// The store in which messages wait.
+    pub store: StoreConfig,
+    /// The settings of the store, if it is a queue that replicas share.
+    pub shared_queue: Option<SharedQueue>,
+    /// The settings of the journal.
+    pub journal: JournalSettings,
+    /// How much of the trail is kept; `None` if the trail is off.
+    pub trail: Option<bridge_trail::TrailRetention>,
+    /// The sessions, by their names.
+    pub sessions: BTreeMap<Name, Arc<dyn Session>>,
+    /// The client ids and the mode of each session that has them.
+    pub identities: BTreeMap<Name, Identity>,
+    /// The lease. It is always set if a session is exclusive.
+    pub lease: Option<LeaseConfig>,
+    /// The routes, in the order of the file.
+    pub routes: Vec<RouteSpec>,
+    /// The settings of the admin API; `None` if it is off.
+    pub admin: Option<AdminOptions>,
+    /// The address of the listener for probes and metrics; `None` if it is off.
+    pub monitor: Option<SocketAddr>,
+    /// How long a stop waits for messages that are not settled yet.
+    pub drain_timeout: Duration,
+    /// How many threads carry messages.
+    pub threads: usize,
+    /// What is logged, unless the command line sets another level.
+    pub log_level: LogLevel,
+}
+
+/// How much is logged.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum LogLevel {
+    /// Failures.
+    Error,
+    /// Also problems that a person should look at.
+    Warn,
+    /// Also normal events.
+    Info,
+    /// Also the reasons for these events.
+    Debug,
+    /// Also every step.
+    Trace,
+}
+
+/// Configuration of the bridge.
+#[derive(Deserialize, JsonSchema)]
+struct RootSection {
+    /// The names of this bridge and of this replica.
+    #[schemars(required)]
+    bridge: Option<BridgeSection>,
+    /// The folder for everything that the bridge stores, such as waiting messages; only one bridge
+    /// may use it.
+    #[schemars(required)]
+    data_dir: Option<FilePath>,
+    /// Where messages wait: the name of one store, with its settings; without this section, they
+    /// wait in the journal in `data_dir`.
+    #[serde(rename = "store")]
+    _store: Option<Sections>,
+    /// The journal: the files with the waiting messages and the dead letters.
+    journal: JournalSettings,
+    /// The trail: a record of what happened to each message, without payloads; `off` turns it off.
+    #[schemars(transform = or_off)]
+    trail: Option<bridge_trail::TrailRetention>,
+    /// The connections to brokers and other systems; the scheme of `url` says which protocol a
+    /// session uses.
+    #[serde(rename = "sessions")]
+    _sessions: Sections,
+    /// Which messages go where.
+    #[serde(rename = "routes")]
+    _routes: Sections,
+    /// The admin API and the operator's page, which show the state of the bridge and manage dead
+    /// letters; without this section, both are off.
+    admin: Option<AdminSection>,
+    /// The lease that sessions with `session_mode: exclusive` need: one of several replicas holds it
+    /// at a time, and only this replica connects these sessions.
+    lease: Option<LeaseSection>,
+    /// The listener for GET /livez, /readyz and /metrics; without this section, it is off.
+    monitor: Option<MonitorSection>,
+    /// How long a stop waits until all received messages are settled; messages that are not settled
+    /// by then stay at the source, which sends them again after the next start; an ephemeral session
+    /// would lose them, so the bridge settles its messages first.
+    #[schemars(transform = duration("1s", "1h"), extend("default" = "30s"))]
+    drain_timeout: Duration,
+    /// How many threads carry messages; one thread needs the least CPU time for each message; more
+    /// threads help only if one core is always busy.
+    #[schemars(range(min = 1, max = 256), extend("default" = 1))]
+    threads: usize,
+    /// What is logged; `--log` and `BRIDGE_LOG` take precedence.
+    #[schemars(extend("default" = "info"))]
+    log_level: LogLevel,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct BridgeSection {
+    /// The name of this bridge in logs and metrics.
+    id: String,
+    /// The name of this replica; it shows people which replica holds the lease; the default is the
+    /// hostname.
+    instance_id: Option<String>,
+}
+
+impl Config {
+    /// Whether only one replica at a time connects this session.
+    pub fn is_exclusive(&self, session: &Name) -> bool {
+        let identity = self.identities.get(session);
+        identity.is_some_and(|identity| identity.mode == Mode::Exclusive)
+    }
+}
+
+impl LogLevel {
+    /// The word in the configuration file.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Error => "error",
+            Self::Warn => "warn",
+            Self::Info => "info",
+            Self::Debug => "debug",
+            Self::Trace => "trace",
+        }
+    }
+}
+
+impl BridgeSection {
+    /// Checks the section, and returns the name of the bridge.
+    fn check(self, section: &Cursor<'_>) -> Option<Name> {
+        if let Some(Err(error)) = self.instance_id.as_deref().map(LeaseOwner::new) {
+            let field = section.at("instance_id");
+            match error {
+                // The value of a variable is not shown.
+                InvalidOwner::NotOneLine(_) => {
+                    field.error(InvalidOwner::NotOneLine(field.shown()), "")
+                }
+                other => field.error(other, ""),
+            }
+        }
+        section.at("id").name(&self.id)
+    }
+}
+
+/// The name of this replica, which `section` needs for a lease.
+pub(crate) fn lease_owner(section: &Cursor<'_>) -> Option<String> {
+    let written = section.root().at("bridge").at("instance_id");
+    if written.exists() {
+        return Some(written.peek());
+    }
+    let name = section.host().hostname().and_then(|name| {
+        let owner = LeaseOwner::new(name.as_str());
+        owner.map(|_| name).map_err(|why| why.to_string())
+    });
+    let name = name.map_err(|why| format!("the name of this replica is not known: {why}"));
+    section.accept(name, "set `bridge.instance_id`")
+}
+
+/// The fields of the whole file.
+pub(crate) fn schema(
+    transports: &[&'static dyn TransportProvider],
+    stores: &[Arc<dyn StoreProvider>],
+) -> Schema {
+    let (sessions, bindings): (Vec<_>, Vec<_>) = transports
+        .iter()
+        .map(|transport| {
+            let schemas = TransportSchemas::of(*transport);
+            (
+                schemas.session.with_schemes(&transport.schemes()),
+                schemas.binding,
+            )
+        })
+        .unzip();
+    Schema::of::<RootSection>()
+        .with_choice("store", &store::schema(stores))
+        .with_sections("sessions", sessions)
+        .with_sections(
+            "routes",
+            [Schema::of::<RouteSection>().with_sections("bindings", bindings)],
+        )
+}
+
+/// Reads the whole file. The last of `transports` gets the sessions whose scheme is unknown.
+pub(crate) fn read(
+    root: &Cursor<'_>,
+    transports: &[&'static dyn TransportProvider],
+    stores: &[Arc<dyn StoreProvider>],
+) -> Option<Config> {
+    let fields: RootSection = root.parse()?;
+    let bridge_id = fields
+        .bridge
+        .and_then(|bridge| bridge.check(&root.at("bridge")));
+    let data_dir = fields.data_dir.map(|folder| folder.0).unwrap_or_default();
+    if data_dir.is_file() {
+        let field = root.at("data_dir");
+        field.error(
+            format_args!("`{}` is a file, not a folder", field.shown()),
+            "",
+        );
+    }
+    let admin = fields
+        .admin
+        .and_then(|admin| admin.check(&root.at("admin")));
+    let monitor = fields
+        .monitor
+        .and_then(|monitor| monitor.check(&root.at("monitor")));
+    let store = store::read(root, stores, fields.journal);
+    let shared_queue = store
+        .as_ref()
+        .and_then(|(store, _)| store.settings.get::<SharedQueue>());
+
+    let schemas: Vec<_> = transports
+        .iter()
+        .map(|transport| TransportSchemas::of(*transport))
+        .collect();
+    let mut table = SessionTable::open(&root.at("sessions"), &schemas)?;
+    let routes = routes::read(&root.at("routes"), &mut table);
+    let instance = Some(root.at("bridge").at("instance_id").peek()).filter(|id| !id.is_empty());
+    let instance = instance.or_else(|| root.host().hostname().ok());
+    let sessions = table.read(&BridgeContext {
+        id: bridge_id.as_ref(),
+        instance: &instance.unwrap_or_else(|| root.host().nonce().digits().to_owned()),
+        data_dir: &data_dir,
+        has_shared_store: shared_queue.is_some(),
+    });
+    let routes = routes::connect(routes, &sessions);
+
+    let identities = sessions
+        .iter()
+        .filter_map(|(name, session)| Some((name.clone(), session.identity.clone()?)));
+    let identities: BTreeMap<_, _> = identities.collect();
+    let exclusive = identities
+        .iter()
+        .filter(|(_, identity)| identity.mode == Mode::Exclusive);
+    let exclusive: Vec<&Name> = exclusive.map(|(name, _)| name).collect();
+    let lease = if let Some(queue) = shared_queue {
+        let name = bridge_id.clone().filter(|_| !exclusive.is_empty());
+        name.map(|name| LeaseConfig {
+            store: LeaseLocation::Postgres(Box::new(queue.database.clone())),
+            name,
+            instance_id: queue.instance_id.clone(),
+            settings: queue.lease,
+        })
+    } else {
+        if store.is_some() {
+            check_lease_use(root, &exclusive, sessions.len());
+        }
+        let section = root.at("lease");
+        fields
+            .lease
+            .and_then(|lease| lease.check(&section, bridge_id.as_ref(), lease_owner(&section)))
+    };
+    let shared_queue = shared_queue.cloned();
+    let (store, journal) = store?;
+    Some(Config {
+        bridge_id: bridge_id?,
+        data_dir,
+        store,
+        shared_queue,
+        journal,
+        trail: fields.trail,
+        sessions: sessions
+            .into_iter()
+            .map(|(name, checked)| (name, checked.session))
+            .collect(),
+        identities,
+        lease,
+        routes,
+        admin,
+        monitor,
+        drain_timeout: fields.drain_timeout,
+        threads: fields.threads,
+        log_level: fields.log_level,
+    })
+}
+
+/// Reports exclusive sessions without a lease, and a lease without exclusive sessions.
+fn check_lease_use(root: &Cursor<'_>, exclusive: &[&Name], valid_sessions: usize) {
+    let sessions = root.at("sessions");
+    if exclusive.is_empty() && valid_sessions == sessions.keys().count() {
+        root.no_effect("lease", "no session has `session_mode: exclusive`");
+    }
+    for name in exclusive.iter().filter(|_| !root.has("lease")) {
+        sessions.at(name.as_str()).key("session_mode").error(
+            "an exclusive session needs a lease, but there is no section `lease`",
+            "add the section `lease`, as in `lease: { store: file, path: /var/lib/shared/bridge.lease }`; \
+             or use `persistent`, and run only one replica",
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,145 @@
+//! The section `sessions`: the scheme of each URL says which transport reads the session.
+
+use std::collections::BTreeMap;
+
+use bridge_config::{Cursor, Schema, did_you_mean, listed};
+use bridge_core::Name;
+use bridge_runtime::BindingSection;
+use bridge_transport_kit::{BridgeContext, ConfiguredSession, SessionSection, TransportProvider};
+
+/// The transports that are cargo features. Their schemes are these names, also with an `s`.
+const FEATURES: [&str; 3] = ["http", "kafka", "redis"];
+
+/// A transport, with all fields of its sessions and of its bindings.
+pub(super) struct TransportSchemas {
+    pub(super) transport: &'static dyn TransportProvider,
+    pub(super) session: Schema,
+    pub(super) binding: Schema,
+}
+
+/// The sessions of the file, before their transports read them.
+pub(super) struct SessionTable<'a> {
+    section: Cursor<'a>,
+    transports: &'a [TransportSchemas],
+    /// The transport for a scheme that is unknown. It reports what is wrong with the URL.
+    pub(super) fallback: &'a TransportSchemas,
+    /// The sessions in the order of the file. One without a transport cannot be read.
+    sessions: Vec<(Option<&'a TransportSchemas>, SessionSection<'a>)>,
+    by_name: BTreeMap<Name, usize>,
+}
+
+impl TransportSchemas {
+    pub(super) fn of(transport: &'static dyn TransportProvider) -> Self {
+        Self {
+            transport,
+            session: transport.session_schema(),
+            binding: Schema::of::<BindingSection>().and(&transport.binding_schema()),
+        }
+    }
+}
+
+impl<'a> SessionTable<'a> {
+    /// Finds the transport of each session, and checks the keys of the session.
+    pub(super) fn open(section: &Cursor<'a>, transports: &'a [TransportSchemas]) -> Option<Self> {
+        let fallback = transports.last()?;
+        let (mut sessions, mut by_name) = (Vec::new(), BTreeMap::new());
+        for (name, section) in section.sections("session", &fallback.session) {
+            let url = section.at("url").item(0).peek();
+            let scheme = url
+                .split_once("://")
+                .unwrap_or_default()
+                .0
+                .to_ascii_lowercase();
+            let known = transports
+                .iter()
+                .find(|known| known.transport.schemes().contains(&&*scheme));
+            let feature = FEATURES
+                .iter()
+                .find(|name| matches!(scheme.strip_prefix(**name), Some("" | "s")));
+            let transport = match (known, feature) {
+                (None, Some(feature)) => section.key("url").reject(
+                    "this program was built without the transport for this URL",
+                    &format!(
+                        "build it with `cargo install --path crates/bridge --features {feature}`"
+                    ),
+                ),
+                _ => Some(known.unwrap_or(fallback)),
+            };
+            by_name.insert(name.clone(), sessions.len());
+            let transport = transport.filter(|transport| section.check_keys(&transport.session));
+            let session = SessionSection {
+                name,
+                section,
+                sources: Vec::new(),
+                published_qos: None,
+            };
+            sessions.push((transport, session));
+        }
+        Some(Self {
+            section: section.clone(),
+            transports,
+            fallback,
+            sessions,
+            by_name,
+        })
+    }
+
+    /// The transport of a session; `None` if its fields are not known.
+    pub(super) fn transport(&self, name: &str) -> Option<&'a TransportSchemas> {
+        let index = Name::parse(name)
+            .ok()
+            .and_then(|name| self.by_name.get(&name));
+        index.map_or(Some(self.fallback), |index| self.sessions.get(*index)?.0)
+    }
+
+    pub(super) fn get_mut(&mut self, name: &Name) -> Option<&mut SessionSection<'a>> {
+        Some(&mut self.sessions.get_mut(*self.by_name.get(name)?)?.1)
+    }
+
+    /// The session that `field` refers to. Errors in the session itself are not reported again.
+    pub(super) fn resolve(&self, field: &Cursor<'_>, wanted: &str) -> Option<Name> {
+        let name = Name::parse(wanted).ok();
+        if name
+            .as_ref()
+            .is_some_and(|name| self.by_name.contains_key(name))
+        {
+            return name;
+        }
+        let known: Vec<&str> = self.section.keys().collect();
+        let remedy = match did_you_mean(wanted, &known) {
+            _ if known.contains(&wanted) => return None,
+            Some(remedy) => remedy,
+            None if known.is_empty() => "add it under `sessions`".to_owned(),
+            None => format!(
+                "the sessions are {}; or add it under `sessions`",
+                listed(&known)
+            ),
+        };
+        field.reject(
+            format_args!("there is no session `{}`", field.shown()),
+            &remedy,
+        )
+    }
+
+    /// Warns about the sessions that no route uses.
+    pub(super) fn warn_of_unused(&self) {
+        for (transport, session) in &self.sessions {
+            let roles = session.roles();
+            if transport.is_some() && !roles.source && !roles.destination {
+                let remedy = "remove it, or use it in a route";
+                session.section.warn("no route uses this session", remedy);
+            }
+        }
+    }
+
+    /// Lets each transport read its sessions, and returns the valid ones.
+    pub(super) fn read(&self, bridge: &BridgeContext<'_>) -> BTreeMap<Name, ConfiguredSession> {
+        let read = |known: &TransportSchemas| {
+            let sessions = self.sessions.iter();
+            let own = sessions.filter(|(its, _)| its.is_some_and(|its| std::ptr::eq(its, known)));
+            let own: Vec<_> = own.map(|(_, session)| session).collect();
+            known.transport.read_sessions(&own, bridge)
+        };
+        self.transports.iter().flat_map(read).collect()
+    }
+}

@@ -1,0 +1,151 @@
+//! The section `store`: which store of the registry the messages wait in, and its settings.
+
+use std::any::Any;
+use std::fmt;
+use std::sync::Arc;
+
+use bridge_config::types::size;
+use bridge_config::{Cursor, Schema, listed};
+use bridge_lease::LeaseSettings;
+use bridge_postgres::PostgresSettings;
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use crate::storage::StoreProvider;
+
+/// The name of the store of a configuration without `store`.
+pub(crate) const JOURNAL: &str = "journal";
+
+/// The store that a configuration names. The default is the journal.
+#[derive(Debug, Clone, PartialEq)]
+pub struct StoreConfig {
+    /// The [name](StoreProvider::name) of the store.
+    pub name: &'static str,
+    /// What the store has [read](StoreProvider::read) from the file.
+    pub settings: StoreSettings,
+}
+
+/// The checked settings of a store, of any type. A change of them needs a restart.
+#[derive(Clone)]
+pub struct StoreSettings {
+    value: Arc<dyn Any + Send + Sync>,
+    is_equal: fn(&Self, &Self) -> bool,
+}
+
+/// The files with the waiting messages and the dead letters, in `data_dir`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct JournalSettings {
+    /// The size of one file of the journal; the bridge frees disk space one file at a time.
+    #[schemars(transform = size("64 KiB", "1 GiB"), extend("default" = "8 MiB"))]
+    pub segment_size: u64,
+}
+
+/// The queue that replicas share.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SharedQueue {
+    /// The database with the queue and the leases.
+    pub database: PostgresSettings,
+    /// The name of this replica, for people.
+    pub instance_id: String,
+    /// The times of the leases.
+    pub lease: LeaseSettings,
+}
+
+impl Default for StoreConfig {
+    fn default() -> Self {
+        Self {
+            name: JOURNAL,
+            settings: StoreSettings::new(()),
+        }
+    }
+}
+
+impl StoreSettings {
+    /// Wraps the settings of a store.
+    pub fn new<T: PartialEq + Send + Sync + 'static>(settings: T) -> Self {
+        Self {
+            value: Arc::new(settings),
+            is_equal: |one, other| one.get::<T>() == other.get::<T>(),
+        }
+    }
+
+    /// The settings; `None` if they have another type.
+    pub fn get<T: 'static>(&self) -> Option<&T> {
+        self.value.downcast_ref()
+    }
+}
+
+impl PartialEq for StoreSettings {
+    fn eq(&self, other: &Self) -> bool {
+        (self.is_equal)(self, other)
+    }
+}
+
+impl fmt::Debug for StoreSettings {
+    /// Nothing of the value, because it may contain secrets.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StoreSettings").finish_non_exhaustive()
+    }
+}
+
+/// The possible fields of `store`. Of two stores with one name, the first one is used.
+pub(super) fn schema(stores: &[Arc<dyn StoreProvider>]) -> Schema {
+    Schema::of_named(
+        stores
+            .iter()
+            .rev()
+            .map(|store| (store.name(), store.schema())),
+    )
+}
+
+/// Reads `store`. `journal` is the section of this name at the top level.
+pub(super) fn read(
+    root: &Cursor<'_>,
+    stores: &[Arc<dyn StoreProvider>],
+    journal: JournalSettings,
+) -> Option<(StoreConfig, JournalSettings)> {
+    let section = root.at("store");
+    if !section.exists() {
+        return Some((StoreConfig::default(), journal));
+    }
+    let schema = schema(stores);
+    section.check_keys(&schema).then_some(())?;
+    let names: Vec<_> = schema.fields().collect();
+    let mut written = names.iter().filter(|name| section.has(name));
+    let (Some(&name), None) = (written.next(), written.next()) else {
+        let remedy = format!("choose one of {}", listed(&names));
+        return section.reject("this section needs the name of exactly one store", &remedy);
+    };
+    let store = stores.iter().find(|store| store.name() == name)?;
+    let settings = store.read(&section.at(name))?;
+    if settings.get::<SharedQueue>().is_some() {
+        let why = format!(
+            "with `store.{name}`, the leases and the waiting messages are in that database"
+        );
+        root.no_effect("lease", &why);
+        root.no_effect(JOURNAL, &why);
+        if !root.has("admin") {
+            section.warn(
+                "without `admin`, the other replicas do not show this one, and it does not follow when a \
+                 binding is paused at another one",
+                "add the section `admin`",
+            );
+        }
+    } else {
+        root.no_effect(
+            JOURNAL,
+            &format!("the settings of the store are in `store.{name}`"),
+        );
+    }
+    // `store.journal` and `journal` mean the same, so a reload can change from one to the other.
+    Some(match settings.get::<JournalSettings>() {
+        Some(journal) if name == JOURNAL => (StoreConfig::default(), *journal),
+        _ => (
+            StoreConfig {
+                name: store.name(),
+                settings,
+            },
+            journal,
+        ),
+    })
+}

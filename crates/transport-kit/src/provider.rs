@@ -1,0 +1,221 @@
+//! The contract between the configuration file and a transport of the registry.
+
+use std::fmt;
+use std::num::NonZeroU16;
+use std::path::Path;
+use std::sync::Arc;
+
+use bridge_config::{Cursor, Schema};
+use bridge_core::{
+    Envelope, InvalidTemplate, Name, QoS, TemplateContext, TemplateProblem, Topic, TopicFilter,
+    TopicShape, TopicTemplate,
+};
+
+use crate::{Identity, Roles, Session};
+
+/// An entry of the registry: it reads the sessions and the bindings of one protocol. Every
+/// [`Transport`](crate::Transport) is one.
+///
+/// The service has checked the keys of each section against the schemas. A result is `None`, or is
+/// left out, only after an error was reported.
+pub trait TransportProvider: Send + Sync + fmt::Debug {
+    /// A session belongs to the transport if its URL has one of these schemes.
+    fn schemes(&self) -> Vec<&'static str>;
+
+    /// All fields of a session.
+    fn session_schema(&self) -> Schema;
+
+    /// The fields of a binding, beside those that every binding has.
+    fn binding_schema(&self) -> Schema;
+
+    /// Checks a route that reads from this transport.
+    fn check_source(&self, source: &SourceUse<'_>);
+
+    /// Reads the transport's fields of a binding. `envelope` has the headers of the binding.
+    fn read_binding(
+        &self,
+        section: &Cursor<'_>,
+        route: &RouteContext<'_>,
+        envelope: Envelope,
+    ) -> Option<BindingTarget>;
+
+    /// Reads all sessions of the transport, and checks the rules between them.
+    fn read_sessions(
+        &'static self,
+        sessions: &[&SessionSection<'_>],
+        bridge: &BridgeContext<'_>,
+    ) -> Vec<(Name, ConfiguredSession)>;
+}
+
+/// A session in the file, and how the valid routes use it.
+#[derive(Debug)]
+pub struct SessionSection<'a> {
+    /// The name of the session.
+    pub name: Name,
+    /// Its fields.
+    pub section: Cursor<'a>,
+    /// The routes that read from it.
+    pub sources: Vec<SourceUse<'a>>,
+    /// The highest QoS that a binding publishes with; `None` if no binding uses the session.
+    pub published_qos: Option<QoS>,
+}
+
+/// What one route reads.
+#[derive(Debug)]
+pub struct SourceUse<'a> {
+    /// The section `from` of the route.
+    pub section: Cursor<'a>,
+    /// The valid filters, with their positions.
+    pub filters: Vec<(TopicFilter, Cursor<'a>)>,
+    /// Whether the route has `no_local: true`.
+    pub no_local: bool,
+}
+
+/// What a session takes from the rest of the file.
+#[derive(Debug)]
+pub struct BridgeContext<'a> {
+    /// The name of the bridge; `None` if it is wrong.
+    pub id: Option<&'a Name>,
+    /// The name of this replica.
+    pub instance: &'a str,
+    /// The folder for everything that the bridge stores.
+    pub data_dir: &'a Path,
+    /// Whether replicas share the store.
+    pub has_shared_store: bool,
+}
+
+/// What a binding takes from its route.
+#[derive(Debug)]
+pub struct RouteContext<'a> {
+    /// The name of the route.
+    pub name: &'a Name,
+    /// The session that the route reads from; `None` if it is wrong.
+    pub source: Option<&'a Name>,
+    /// The valid filters.
+    pub filters: &'a [TopicFilter],
+}
+
+/// Where and how a binding publishes.
+#[derive(Debug)]
+pub struct BindingTarget {
+    /// The template for the topic at the destination.
+    pub topic: TopicTemplate,
+    /// The QoS; `None` keeps that of the message.
+    pub qos: Option<QoS>,
+    /// The retain flag; `None` keeps that of the message.
+    pub retain: Option<bool>,
+    /// What the binding adds to each message.
+    pub envelope: Envelope,
+}
+
+/// A checked session.
+#[derive(Debug)]
+pub struct ConfiguredSession {
+    /// Starts the connections.
+    pub session: Arc<dyn Session>,
+    /// The client ids and the mode, if the protocol has them.
+    pub identity: Option<Identity>,
+    /// The servers, for the search for loops: see [`server_key`](bridge_net::settings::server_key).
+    pub servers: Vec<String>,
+    /// The default `max_in_flight` of a binding.
+    pub default_window: NonZeroU16,
+}
+
+impl SessionSection<'_> {
+    /// Whether the session is read from, and written to.
+    pub const fn roles(&self) -> Roles {
+        Roles {
+            source: !self.sources.is_empty(),
+            destination: self.published_qos.is_some(),
+        }
+    }
+}
+
+impl<'a> SourceUse<'a> {
+    /// The positions of the shared subscriptions.
+    pub fn shared(&self) -> impl Iterator<Item = &Cursor<'a>> {
+        let filters = self.filters.iter();
+        filters.filter_map(|(filter, item)| filter.share_group().map(|_| item))
+    }
+}
+
+impl RouteContext<'_> {
+    /// Checks the template in `field`, which says where a message goes.
+    pub fn topic(&self, field: &Cursor<'_>, text: &str) -> Option<TopicTemplate> {
+        let template =
+            accept_template(field, TopicTemplate::parse(text)).filter(|_| field.is_valid())?;
+        self.check_shape(field, &template);
+        Some(template)
+    }
+
+    /// Reports the filters whose topics can never be published with this template.
+    pub fn check_shape(&self, field: &Cursor<'_>, template: &TopicTemplate) {
+        let Some(source) = self.source else {
+            return;
+        };
+        for filter in self.filters {
+            if template
+                .shape(&TopicShape::of(filter), source, self.name)
+                .is_none()
+            {
+                field.error(
+                    format_args!(
+                        "this never makes a topic from the topics of `{filter}`: they have too few levels, or nothing is left"
+                    ),
+                    "levels count from 0: use fewer levels, or another filter",
+                );
+            }
+        }
+    }
+
+    /// Reports headers and parameters that need more levels than the topics of a filter have.
+    pub fn check_levels(&self, section: &Cursor<'_>, envelope: &Envelope) {
+        for filter in self.filters {
+            // A filter with `#` has topics of every length.
+            let Ok(topic) = Topic::parse(&filter.pattern().replace('+', "a")) else {
+                continue;
+            };
+            for (name, template) in envelope.headers.iter().chain(&envelope.parameters) {
+                if let Err(why) = template.render(&self.template_context(&topic), &[]) {
+                    section.error(
+                        format_args!("`{name}` cannot be filled in for `{filter}`: {why}"),
+                        "levels count from 0: use fewer levels, or another filter",
+                    );
+                }
+            }
+        }
+    }
+
+    /// The result of `template` for a topic that `filter` matches.
+    pub(crate) fn example(&self, template: &TopicTemplate, filter: &TopicFilter) -> Option<Topic> {
+        ["a/b", "a/b/c/d/e/f/g/h"].into_iter().find_map(|levels| {
+            let topic =
+                Topic::parse(&filter.pattern().replace('+', "a").replace('#', levels)).ok()?;
+            template.render(&self.template_context(&topic)).ok()
+        })
+    }
+
+    fn template_context<'a>(&'a self, topic: &'a Topic) -> TemplateContext<'a> {
+        TemplateContext {
+            topic,
+            session: self.source.unwrap_or(self.name),
+            route: self.name,
+        }
+    }
+}
+
+/// The template of `field`; an error is reported at its bytes.
+pub fn accept_template<T>(field: &Cursor<'_>, parsed: Result<T, InvalidTemplate>) -> Option<T> {
+    let report = |error: InvalidTemplate| {
+        let remedy = match error.problem {
+            TemplateProblem::Unclosed | TemplateProblem::Unopened => {
+                "placeholders are {topic}, {topic[1]}, {topic[2..]}, {session} and {route}"
+            }
+            _ => "",
+        };
+        field
+            .part(error.start..error.end)
+            .error(error.problem, remedy);
+    };
+    parsed.map_err(report).ok()
+}

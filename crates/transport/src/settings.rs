@@ -1,0 +1,265 @@
+//! MQTT as an entry of the registry: the fields of a session, and the rules between them.
+
+mod binding;
+mod brokers;
+mod identity;
+mod url;
+mod usage;
+
+use std::num::NonZeroU16;
+use std::time::Duration;
+
+use bridge_config::types::{duration, size};
+use bridge_config::{Cursor, Schema};
+use bridge_core::{Envelope, Name, Topic};
+use bridge_mqtt::Protocol;
+use bridge_net::settings::LoginSettings;
+use bridge_transport_kit::{
+    BindingTarget, BridgeContext, ConfiguredSession, ConnectionSection, RouteContext,
+    SessionSection, SourceUse, TransportProvider,
+};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+use self::binding::MqttBindingSection;
+use self::brokers::BrokersSection;
+use self::identity::{IdentitySection, whole_seconds};
+use self::usage::{CheckedSession, TakenNames};
+use crate::config::{
+    Credentials, Network, Oversized, QosUnavailable, RetainUnavailable, SessionConfig, StatusTopic,
+};
+
+/// The transport for `mqtt://`, `mqtts://`, `ws://`, `wss://` and `mqtt+unix://`.
+#[derive(Debug)]
+pub struct Mqtt;
+
+/// One client of a broker: how it connects, with which client ids and with which limits.
+#[derive(Deserialize, JsonSchema)]
+struct MqttSessionSection {
+    #[serde(flatten)]
+    brokers: BrokersSection,
+    #[serde(flatten)]
+    connection: ConnectionSection,
+    #[serde(flatten)]
+    identity: IdentitySection,
+    #[serde(flatten)]
+    login: LoginSettings,
+    /// The version of MQTT.
+    #[serde(with = "ProtocolVersion")]
+    #[schemars(with = "ProtocolVersion", extend("default" = "5"))]
+    protocol: Protocol,
+    /// `true` tells an MQTT 3.1.1 broker that this client is a bridge; Mosquitto then keeps the
+    /// retain flag of the messages that it sends.
+    bridge_bit: bool,
+    /// After this time without a packet, the bridge checks with a ping whether the broker still
+    /// answers; whole seconds.
+    #[schemars(transform = duration("1s", "18h12m15s"), extend("default" = "30s"))]
+    keep_alive: Duration,
+    /// How long the broker may take to answer a message, once it has read it and has answered the
+    /// older ones.
+    #[schemars(transform = duration("100ms", "1h"), extend("default" = "20s"))]
+    answer_timeout: Duration,
+    /// How long the line may take for 16 KiB of a message; raise it for lines below 32 kbit/s.
+    #[schemars(transform = duration("100ms", "1h"), extend("default" = "10s"))]
+    write_timeout: Duration,
+    /// How many published messages may be unanswered at a time; the broker may ask for less; the
+    /// default is 1000, and 20 with `protocol: 3.1.1`, because that broker cannot ask for less.
+    #[schemars(range(min = 1, max = 65_535))]
+    max_in_flight: Option<NonZeroU16>,
+    /// How many messages the broker may send before the bridge has acknowledged one; only for MQTT 5.
+    #[schemars(range(min = 1, max = 65_535), extend("default" = 256))]
+    receive_maximum: NonZeroU16,
+    /// The largest packet that the bridge accepts from the broker.
+    #[schemars(transform = size("1 KiB", "255 MiB"), extend("default" = "4 MiB"))]
+    max_packet_size: u32,
+    /// What happens to a message from the broker that is larger than `max_packet_size`; only for
+    /// MQTT 5.
+    #[schemars(extend("default" = "report"))]
+    on_too_large: Oversized,
+    /// What happens to a message whose QoS the broker does not support; only for MQTT 5.
+    #[schemars(extend("default" = "refuse"))]
+    on_qos_unavailable: QosUnavailable,
+    /// What happens to a retained message if the broker does not support retained messages; only for
+    /// MQTT 5.
+    #[schemars(extend("default" = "refuse"))]
+    on_retain_unavailable: RetainUnavailable,
+    /// Publishes whether the session is connected: a retained message at each connect, and a last
+    /// will for a lost connection.
+    status: Option<StatusSection>,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(remote = "Protocol")]
+enum ProtocolVersion {
+    /// MQTT 5.
+    #[serde(rename = "5")]
+    V5,
+    /// MQTT 3.1.1, in which a broker cannot refuse a message.
+    #[serde(rename = "3.1.1")]
+    V311,
+}
+
+#[derive(Deserialize, JsonSchema)]
+struct StatusSection {
+    /// The topic of the status, for example bridges/plant-7/status.
+    topic: String,
+    /// The payload while the session is connected.
+    #[schemars(length(min = 1, max = 65_535), extend("default" = "online"))]
+    online: String,
+    /// The payload after the connection has ended.
+    #[schemars(length(min = 1, max = 65_535), extend("default" = "offline"))]
+    offline: String,
+}
+
+/// The fields that only MQTT 5 has, each with the reason.
+const ONLY_V5: [(&str, &str); 5] = [
+    (
+        "on_too_large",
+        "in MQTT 3.1.1 a client cannot tell the broker a limit, so the broker sends large messages",
+    ),
+    (
+        "session_expiry",
+        "in MQTT 3.1.1 the broker alone decides how long it keeps a session",
+    ),
+    (
+        "receive_maximum",
+        "in MQTT 3.1.1 the broker alone decides how many messages it sends before one is acknowledged",
+    ),
+    (
+        "on_qos_unavailable",
+        "in MQTT 3.1.1 a broker does not say which QoS it supports",
+    ),
+    (
+        "on_retain_unavailable",
+        "in MQTT 3.1.1 a broker does not say whether it supports retained messages",
+    ),
+];
+
+impl TransportProvider for Mqtt {
+    fn schemes(&self) -> Vec<&'static str> {
+        vec!["mqtt", "mqtts", "ws", "wss", "mqtt+unix"]
+    }
+
+    fn session_schema(&self) -> Schema {
+        Schema::of::<MqttSessionSection>()
+    }
+
+    fn binding_schema(&self) -> Schema {
+        Schema::of::<MqttBindingSection>()
+    }
+
+    fn check_source(&self, source: &SourceUse<'_>) {
+        // This is a protocol error (MQTT 5 §3.8.3.1).
+        for item in source.shared().filter(|_| source.no_local) {
+            item.error(
+                "a shared subscription cannot use `no_local`",
+                "remove `no_local`, or move this filter to another route",
+            );
+        }
+    }
+
+    fn read_binding(
+        &self,
+        section: &Cursor<'_>,
+        route: &RouteContext<'_>,
+        envelope: Envelope,
+    ) -> Option<BindingTarget> {
+        section
+            .parse_part::<MqttBindingSection>()?
+            .check(section, route, envelope)
+    }
+
+    fn read_sessions(
+        &'static self,
+        sessions: &[&SessionSection<'_>],
+        bridge: &BridgeContext<'_>,
+    ) -> Vec<(Name, ConfiguredSession)> {
+        let mut taken = TakenNames::default();
+        let read = |session: &&SessionSection<'_>| {
+            let checked = read_session(session, bridge)?;
+            Some((
+                session.name.clone(),
+                checked.check_use(session, bridge, &mut taken),
+            ))
+        };
+        sessions.iter().filter_map(read).collect()
+    }
+}
+
+fn read_session(
+    session: &SessionSection<'_>,
+    bridge: &BridgeContext<'_>,
+) -> Option<CheckedSession> {
+    let section = &session.section;
+    let fields: MqttSessionSection = section.parse_part()?;
+    let backoff = fields.connection.reconnect.check(section);
+    let connect_timeout = fields.connection.connect_timeout;
+    let brokers = fields.brokers.check(section, fields.connection);
+    let identity = fields.identity.check(section);
+    let login = fields.login.check(section);
+    let status = fields.status.and_then(|status| status.check(section));
+    whole_seconds(&section.at("keep_alive"), fields.keep_alive);
+    match Some(fields.protocol).filter(|_| section.at("protocol").is_valid())? {
+        Protocol::V5 => section.no_effect(
+            "bridge_bit",
+            "in MQTT 5 the bridge asks for the retain flag with each subscription",
+        ),
+        Protocol::V311 => {
+            for (name, why) in ONLY_V5 {
+                section.no_effect(name, why);
+            }
+        }
+    }
+    let identity = identity?;
+    let filters_file = format!("{}.filters", session.name);
+    let config = SessionConfig {
+        name: session.name.clone(),
+        brokers: brokers?,
+        network: Network::System,
+        protocol: fields.protocol,
+        client_id: identity.client_id,
+        publisher_client_id: identity.publisher_client_id,
+        kind: identity.kind,
+        credentials: login.map(|(username, password)| Credentials { username, password }),
+        keep_alive: fields.keep_alive,
+        connect_timeout,
+        answer_timeout: fields.answer_timeout,
+        write_timeout: fields.write_timeout,
+        backoff: backoff?,
+        max_in_flight: fields
+            .max_in_flight
+            .unwrap_or(fields.protocol.default_window()),
+        receive_maximum: fields.receive_maximum,
+        max_packet_size: fields.max_packet_size,
+        oversized: fields.on_too_large,
+        bridge_bit: fields.bridge_bit,
+        qos_unavailable: fields.on_qos_unavailable,
+        retain_unavailable: fields.on_retain_unavailable,
+        filters_file: Some(bridge.data_dir.join("sessions").join(filters_file)),
+        status,
+    };
+    Some(CheckedSession {
+        config,
+        mode: identity.mode,
+        suffix: identity.suffix,
+    })
+}
+
+impl StatusSection {
+    fn check(self, session: &Cursor<'_>) -> Option<StatusTopic> {
+        let field = session.at("status").at("topic");
+        let topic = Topic::parse(&self.topic).map_err(|why| format!("this is not a topic: {why}"));
+        let topic = field.accept(topic, "")?;
+        if !field.has_variable() && session.has("client_id_suffix") {
+            field.warn(
+                "every replica that shares this file publishes its status to the same topic",
+                r#"add something that differs between replicas, as in "bridges/${HOSTNAME}/status" (with quotes)"#,
+            );
+        }
+        Some(StatusTopic {
+            topic,
+            online: self.online,
+            offline: self.offline,
+        })
+    }
+}

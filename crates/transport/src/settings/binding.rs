@@ -1,0 +1,130 @@
+//! The fields of a binding that publishes to a broker.
+
+use bridge_config::Cursor;
+use bridge_core::{Envelope, QoS, TopicTemplate};
+use bridge_transport_kit::{BindingTarget, RouteContext};
+use schemars::JsonSchema;
+use serde::Deserialize;
+
+#[derive(Deserialize, JsonSchema)]
+pub(super) struct MqttBindingSection {
+    /// The topic to publish to; `{topic}` is the topic of the received message, `{topic[1]}` its
+    /// second level, `{topic[2..]}` its levels from the third one on, and `{session}` and `{route}`
+    /// are the names of the source session and of this route.
+    #[schemars(extend("default" = "{topic}"))]
+    topic: String,
+    /// Instead of `topic`: whole levels to remove from the beginning, for example "plants/7/"; a
+    /// message whose topic has no further levels becomes a dead letter.
+    strip_prefix: Option<String>,
+    /// Instead of `topic`: whole levels to add at the beginning, for example "plants/7/".
+    add_prefix: Option<String>,
+    /// The QoS to publish with.
+    #[schemars(extend("default" = "keep"))]
+    qos: PublishQos,
+    /// The retain flag to publish with.
+    #[schemars(extend("default" = "keep"))]
+    retain: PublishRetain,
+}
+
+#[derive(Deserialize, JsonSchema)]
+enum PublishQos {
+    /// The QoS of the received message.
+    #[serde(rename = "keep")]
+    Keep,
+    /// At most once.
+    #[serde(rename = "0")]
+    AtMostOnce,
+    /// At least once.
+    #[serde(rename = "1")]
+    AtLeastOnce,
+    /// Exactly once, while the connection lasts.
+    #[serde(rename = "2")]
+    ExactlyOnce,
+}
+
+#[derive(Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+enum PublishRetain {
+    /// As in the received message.
+    Keep,
+    /// Always retained.
+    Always,
+    /// Never retained.
+    Never,
+}
+
+impl MqttBindingSection {
+    pub(super) fn check(
+        &self,
+        section: &Cursor<'_>,
+        route: &RouteContext<'_>,
+        envelope: Envelope,
+    ) -> Option<BindingTarget> {
+        Some(BindingTarget {
+            topic: self.template(section, route)?,
+            qos: match self.qos {
+                PublishQos::Keep => None,
+                PublishQos::AtMostOnce => Some(QoS::AtMostOnce),
+                PublishQos::AtLeastOnce => Some(QoS::AtLeastOnce),
+                PublishQos::ExactlyOnce => Some(QoS::ExactlyOnce),
+            },
+            retain: match self.retain {
+                PublishRetain::Keep => None,
+                PublishRetain::Always => Some(true),
+                PublishRetain::Never => Some(false),
+            },
+            envelope,
+        })
+    }
+
+    /// The template for the topic: from `topic`, or from `strip_prefix` and `add_prefix`.
+    fn template(&self, section: &Cursor<'_>, route: &RouteContext<'_>) -> Option<TopicTemplate> {
+        let Some(name) = ["strip_prefix", "add_prefix"]
+            .into_iter()
+            .find(|name| section.has(name))
+        else {
+            return route.topic(&section.at("topic"), &self.topic);
+        };
+        let (strip_field, add_field) = (section.at("strip_prefix"), section.at("add_prefix"));
+        let strip = prefix(&strip_field, self.strip_prefix.as_deref());
+        let add = prefix(&add_field, self.add_prefix.as_deref());
+        if section.has("topic") {
+            section.key(name).error(
+                format_args!("`topic` and `{name}` cannot be used together"),
+                "use either `topic` or `strip_prefix` and `add_prefix`",
+            );
+        }
+        let (strip, add) = (strip?, add?);
+        if let Some(filter) = route
+            .filters
+            .iter()
+            .find(|filter| !filter.pattern().starts_with(strip))
+        {
+            return strip_field.reject(
+                format_args!("the filter `{filter}` of this route also matches topics that do not begin with `{strip}`"),
+                &format!("let every filter of the route begin with `{strip}`, or use `topic` with levels such as {{topic[2..]}}"),
+            );
+        }
+        let template = TopicTemplate::replacing_prefix(strip.matches('/').count(), add);
+        let template = add_field.accept(template, "")?;
+        route.check_shape(&section.key(name), &template);
+        Some(template)
+    }
+}
+
+/// A prefix of whole levels; empty if the field is left out.
+fn prefix<'a>(field: &Cursor<'_>, text: Option<&'a str>) -> Option<&'a str> {
+    let text = text.unwrap_or_default();
+    if let Some(wildcard) = text.chars().find(|c| matches!(c, '+' | '#')) {
+        field.error(
+            format_args!("a prefix must not contain the wildcard `{wildcard}`"),
+            "",
+        );
+    } else if !text.is_empty() && !text.ends_with('/') {
+        field.error(
+            "a prefix consists of whole levels: it must end with `/`",
+            "add the `/`",
+        );
+    }
+    field.is_valid().then_some(text)
+}

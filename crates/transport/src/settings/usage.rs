@@ -1,0 +1,248 @@
+//! Rules between sessions, and rules that depend on how the routes use a session.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bridge_config::{Cursor, Diagnostic, Severity, listed};
+use bridge_core::{Name, QoS};
+use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
+use bridge_transport_kit::{
+    BridgeContext, ConfiguredSession, Identity, Mode, SessionSection, Suffix,
+};
+
+use super::brokers::broker_key;
+use crate::config::{SessionConfig, SessionKind};
+
+/// A session whose own fields are checked.
+pub(super) struct CheckedSession {
+    pub(super) config: SessionConfig,
+    pub(super) mode: Mode,
+    pub(super) suffix: Option<Suffix>,
+}
+
+/// The client ids and the status topics of the sessions so far.
+#[derive(Default)]
+pub(super) struct TakenNames {
+    client_ids: NameOwners,
+    status_topics: NameOwners,
+}
+
+/// The first session with a name at a broker, by broker and name.
+#[derive(Default)]
+struct NameOwners(BTreeMap<(String, String), Name>);
+
+impl NameOwners {
+    /// Notes that `session` has `name` at all `brokers`. Returns the first other session that has
+    /// it, with the broker.
+    fn claim<'a>(
+        &mut self,
+        session: &Name,
+        brokers: &'a [String],
+        name: &str,
+    ) -> Option<(Name, &'a str)> {
+        let mut conflict = None;
+        for broker in brokers {
+            let owner = self.0.entry((broker.clone(), name.to_owned()));
+            let owner = owner.or_insert_with(|| session.clone());
+            if owner != session {
+                conflict.get_or_insert((owner.clone(), broker.as_str()));
+            }
+        }
+        conflict
+    }
+}
+
+impl CheckedSession {
+    pub(super) fn check_use(
+        self,
+        session: &SessionSection<'_>,
+        bridge: &BridgeContext<'_>,
+        taken: &mut TakenNames,
+    ) -> ConfiguredSession {
+        let (config, section, roles) = (&self.config, &session.section, session.roles());
+        let servers: Vec<String> = config.brokers.iter().map(broker_key).collect();
+        let publisher = (roles.source && roles.destination).then_some(&config.publisher_client_id);
+        for (name, id) in [
+            ("client_id", Some(&config.client_id)),
+            ("publisher_client_id", publisher),
+        ] {
+            let Some(id) = id else { continue };
+            // The broker would disconnect one whenever the other one connects, for ever.
+            if let Some((other, broker)) = taken.client_ids.claim(&config.name, &servers, id) {
+                section.key(name).error(
+                    format_args!("the session `{other}` already connects to {broker} with the client id `{id}`"),
+                    "give each connection its own client id: of two connections with the same one, the broker closes the first",
+                );
+            }
+            if config.protocol == Protocol::V311 {
+                warn_of_unportable_id(&section.key(name), id);
+            }
+        }
+        if let Some(status) = &config.status
+            && let Some((other, _)) =
+                taken
+                    .status_topics
+                    .claim(&config.name, &servers, status.topic.as_str())
+        {
+            section.key("status").error(
+                format_args!("the session `{other}` already publishes its status to this topic, at the same broker"),
+                "give each session its own topic",
+            );
+        }
+        self.warn_of_protocol(session);
+        self.check_no_local(session);
+        self.warn_of_replicas(session, bridge);
+        ConfiguredSession {
+            identity: Some(Identity {
+                mode: self.mode,
+                suffix: self.suffix,
+                client_id: config.client_id.clone(),
+                publisher_client_id: publisher.cloned(),
+            }),
+            servers,
+            default_window: config.max_in_flight,
+            session: Arc::new(self.config),
+        }
+    }
+
+    /// Warns about features that the protocol does not have, if the routes would use them.
+    fn warn_of_protocol(&self, session: &SessionSection<'_>) {
+        let (config, roles) = (&self.config, session.roles());
+        let matters = |feature: &&UnsupportedFeature| {
+            let is_used = match feature.name {
+                "refusals" => session.published_qos > Some(QoS::AtMostOnce),
+                "retain_as_published" => !config.bridge_bit,
+                "no_local" => config.status.is_some() && !roles.destination,
+                "shared_subscriptions" => session
+                    .sources
+                    .iter()
+                    .any(|source| source.shared().next().is_some()),
+                "session_expiry" => config.kind != SessionKind::Ephemeral,
+                _ => true,
+            };
+            is_used && ((feature.reading && roles.source) || (feature.writing && roles.destination))
+        };
+        let features = config
+            .protocol
+            .unsupported_features()
+            .iter()
+            .filter(matters);
+        let (names, notes): (Vec<_>, Vec<_>) = features
+            .map(|feature| {
+                (
+                    feature.name,
+                    format!("{}: {}", feature.name, feature.meaning),
+                )
+            })
+            .unzip();
+        if !names.is_empty() {
+            let message = format!(
+                "MQTT {} does not support {}",
+                config.protocol,
+                listed(&names)
+            );
+            let remedy = "use `protocol: 5` if the broker supports it";
+            let warning = Diagnostic::new(Severity::SessionWarning, message, remedy);
+            session
+                .section
+                .key("protocol")
+                .report(warning.with_notes(notes));
+        }
+        let window = config.max_in_flight;
+        if config.protocol == Protocol::V311
+            && window > config.protocol.default_window()
+            && session.published_qos == Some(QoS::ExactlyOnce)
+        {
+            session.section.key("max_in_flight").warn(
+                format_args!(
+                    "up to {window} messages may be unanswered, and in MQTT 3.1.1 a broker cannot ask for less: by \
+                     default Mosquitto 2.0.11 accepts 20 with QoS 2, acknowledges further ones anyway, and \
+                     then loses messages"
+                ),
+                "remove it, or raise the limit of the broker",
+            );
+        }
+    }
+
+    /// Reports `no_local` where it has no effect. It leaves out messages that were published with
+    /// the client id of the subscriber (MQTT 5 §3.8.3.1), and the connection that reads publishes
+    /// nothing but a status.
+    fn check_no_local(&self, session: &SessionSection<'_>) {
+        let why = if self.config.protocol == Protocol::V311 {
+            "MQTT 3.1.1 does not support it"
+        } else if session.roles().destination {
+            "messages to this session are published with its `publisher_client_id`, and a broker \
+             leaves out only messages from the client id that reads; to bridge both ways, give \
+             each direction topics that the other one does not take"
+        } else if !session.section.has("status") {
+            "nothing is published with the client id of this session: no binding uses it, and \
+             it has no `status`"
+        } else {
+            return;
+        };
+        for source in session.sources.iter().filter(|source| source.no_local) {
+            source.section.no_effect("no_local", why);
+        }
+    }
+
+    /// Warns about shared subscriptions and a shared store if all replicas have the same client id.
+    fn warn_of_replicas(&self, session: &SessionSection<'_>, bridge: &BridgeContext<'_>) {
+        // A client id such as `plant-${POD_NAME}` differs between replicas.
+        let differs = self.suffix.is_some() || session.section.at("client_id").has_variable();
+        let shared: Vec<_> = session
+            .sources
+            .iter()
+            .filter_map(|source| source.shared().next())
+            .collect();
+        for item in &shared {
+            if self.mode == Mode::Exclusive {
+                item.warn(
+                    "only one replica at a time connects an exclusive session: a shared subscription has no effect there",
+                    "remove `$share/<group>/`",
+                );
+            } else if !differs {
+                item.warn(
+                    format_args!(
+                        "a shared subscription is for several replicas, but all replicas that share this file \
+                         would connect as `{}`, and disconnect each other",
+                        self.config.client_id
+                    ),
+                    "add `client_id_suffix: nonce` or `hostname`; if there is only one replica, remove \
+                     `$share/<group>/`",
+                );
+            }
+        }
+        if bridge.has_shared_store && shared.is_empty() && self.mode != Mode::Exclusive && !differs
+        {
+            session.section.key("client_id").warn(
+                "`store.postgres` is for several replicas, but all that share this file would connect with \
+                 this client id, and disconnect each other",
+                "add `client_id_suffix: hostname` or `nonce`",
+            );
+        }
+    }
+}
+
+/// In MQTT 3.1.1 a broker only has to accept 23 letters and digits (§3.1.3.1). No broker is known
+/// that refuses `-`, `_`, `.` and `:`. `+`, `#` and `/` are reported for every protocol.
+fn warn_of_unportable_id(key: &Cursor<'_>, id: &str) {
+    if id.len() > PORTABLE_CLIENT_ID {
+        key.report(Diagnostic::new(
+            Severity::SessionWarning,
+            format_args!(
+                "a client id of {} bytes: in MQTT 3.1.1 a broker does not have to accept more than {PORTABLE_CLIENT_ID}",
+                id.len()
+            ),
+            "choose a shorter one if the broker refuses it",
+        ));
+    }
+    if let Some(sign) = id
+        .chars()
+        .find(|c| !c.is_ascii_alphanumeric() && !"-_.:+#/".contains(*c))
+    {
+        key.warn(
+            format_args!("a client id with {sign:?}: in MQTT 3.1.1 a broker only has to accept letters and digits"),
+            "use letters, digits, `-`, `_`, `.` and `:`",
+        );
+    }
+}
