@@ -163,7 +163,7 @@ impl BridgeSection {
             match error {
                 // The value of a variable is not shown.
                 InvalidOwner::NotOneLine(_) => {
-                    field.error(InvalidOwner::NotOneLine(field.shown()), "")
+                    field.error(InvalidOwner::NotOneLine(field.shown()), "");
                 }
                 other => field.error(other, ""),
             }
