@@ -256,7 +256,8 @@ async fn a_filter_that_the_broker_does_not_serve_is_refused_and_not_sent() {
     let filters = ["a/#", "$share/g/b", "c"].map(|f| subscription(f, QoS::AtLeastOnce));
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     wait_until("it is known", DEADLINE, || {
-        reader.stats().refused_subscriptions == 2
+        // The reader refuses these two itself, before the broker has read its SUBSCRIBE.
+        reader.stats().refused_subscriptions == 2 && !asked_for(&broker).is_empty()
     })
     .await;
     let refused = reader.refused_subscriptions().into_iter();
