@@ -81,11 +81,9 @@ mod tests {
     }
 
     #[tokio::test]
+    #[ignore = "needs IPv6: `cargo xtask test` runs it"]
     async fn case_23_an_ipv6_address_has_no_brackets() {
-        // Skip the test on a machine without IPv6.
-        let Ok(listener) = TcpListener::bind("[::1]:0").await else {
-            return;
-        };
+        let listener = TcpListener::bind("[::1]:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         connect(&address("::1", port), &Resolver::default(), &deadline())
             .await

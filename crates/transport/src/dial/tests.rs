@@ -172,6 +172,7 @@ async fn i18_the_fence_is_below_tls_and_websocket() {
 // === TLS ===
 
 #[tokio::test]
+#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
 async fn a_broker_is_trusted_if_its_certificate_comes_from_a_trusted_authority() {
     let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder().tls(&authority.server()).start().await;
@@ -273,6 +274,7 @@ async fn a_client_certificate_is_shown_where_it_is_asked_for() {
 }
 
 #[tokio::test]
+#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
 async fn mosquitto_says_whether_it_wants_another_client_certificate() {
     let authority = CertificateAuthority::new();
     let builder = Mosquitto::builder().mutual_tls(&authority.server(), authority.certificate());
@@ -289,6 +291,7 @@ async fn mosquitto_says_whether_it_wants_another_client_certificate() {
 }
 
 #[tokio::test]
+#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
 async fn a_port_that_speaks_something_else_is_told() {
     let authority = CertificateAuthority::new();
     let broker = Mosquitto::builder().tls(&authority.server()).start().await;
@@ -334,6 +337,7 @@ async fn a_port_that_speaks_something_else_is_told() {
 // === WebSocket ===
 
 #[tokio::test]
+#[ignore = "needs Mosquitto: `cargo xtask test` runs it"]
 async fn a_broker_is_reached_by_websocket_plain_and_in_tls() {
     let authority = CertificateAuthority::new();
     let builder = Mosquitto::builder().websocket();
@@ -462,6 +466,7 @@ fn a_unix_socket_belongs_to_this_machine() {
 }
 
 #[tokio::test]
+#[ignore = "needs Mosquitto and IPv6: `cargo xtask test` runs it"]
 async fn case_23_a_broker_is_reached_by_ipv6_and_by_unix_socket() {
     let broker = Mosquitto::builder().ipv6().unix_socket().start().await;
     welcome(&at("::1", broker.ipv6_port())).await;
