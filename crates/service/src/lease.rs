@@ -139,7 +139,9 @@ impl Lease {
 
     /// Gives the lease back. Call this only after the exclusive sessions have closed.
     pub(crate) async fn release(&self) {
-        self.keeper().release().await;
+        if let Some(keeper) = self.keeper.get() {
+            keeper.release().await;
+        }
     }
 }
 

@@ -56,7 +56,8 @@ pub enum Interruption {
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
 /// replica learns of messages in a shared queue only while one of them is awaited.
 ///
-/// Dropping it is like the end of a process: no message that was acknowledged is lost.
+/// Dropping it stops the routes at once, and no message that was acknowledged is lost. The
+/// connections, the store and the lease stay until its last [`Observer`] is dropped too.
 pub struct Service {
     environment: Environment,
     clock: Arc<dyn Clock>,
@@ -81,8 +82,6 @@ impl Service {
     /// # Errors
     /// A port is in use, or the data folder cannot be used. The bridge has accepted no message then.
     pub async fn start(config: Config, environment: Environment) -> Result<Self, ServiceError> {
-        let handle = environment.listeners.clone();
-        let handle = handle.unwrap_or_else(Handle::current);
         let (clock, tracked) = if let Some(clock) = &environment.clock {
             (clock.clone(), None)
         } else {
@@ -91,6 +90,23 @@ impl Service {
             (tracked.clone() as Arc<dyn Clock>, Some(tracked))
         };
         let lease = Lease::new(&config, environment.lease_store.clone(), &clock)?.map(Arc::new);
+        let started = Self::start_parts(config, environment, clock, tracked, lease.clone()).await;
+        // Otherwise a replica that fails at each start would keep the others on standby.
+        if let (Err(_), Some(lease)) = (&started, lease) {
+            lease.release().await;
+        }
+        started
+    }
+
+    async fn start_parts(
+        config: Config,
+        environment: Environment,
+        clock: Arc<dyn Clock>,
+        tracked: Option<Arc<TrackedClock>>,
+        lease: Option<Arc<Lease>>,
+    ) -> Result<Self, ServiceError> {
+        let handle = environment.listeners.clone();
+        let handle = handle.unwrap_or_else(Handle::current);
         let context = StoreContext {
             config: &config,
             clock: &clock,
