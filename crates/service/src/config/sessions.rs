@@ -123,7 +123,9 @@ impl<'a> SessionTable<'a> {
 
     /// Warns about the sessions that no route uses.
     pub(super) fn warn_of_unused(&self) {
-        for (transport, session) in &self.sessions {
+        // Of two sessions with one name, the routes use the last one.
+        let named = self.by_name.values();
+        for (transport, session) in named.filter_map(|index| self.sessions.get(*index)) {
             let roles = session.roles();
             if transport.is_some() && !roles.source && !roles.destination {
                 let remedy = "remove it, or use it in a route";
