@@ -11,9 +11,9 @@ mod client;
 mod commands;
 mod exit;
 mod identities;
+mod listener_url;
 mod logging;
 mod output;
-mod place;
 mod registry;
 #[cfg(feature = "otlp")]
 mod traces;

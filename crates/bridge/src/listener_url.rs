@@ -9,7 +9,7 @@ use bridge_net::url::HttpUrl;
 
 /// The address of a listener: `monitor` or `admin`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct ListenerUrl {
     /// Whether the listener uses TLS.
     pub(crate) encrypted: bool,
     /// The host and the port.
@@ -19,7 +19,7 @@ pub(crate) struct Place {
     pub(crate) known_addresses: Vec<SocketAddr>,
 }
 
-impl Place {
+impl ListenerUrl {
     /// Parses `http://host:port` or `https://host:port`. The port may be left out, and a slash may
     /// follow. Returns `None` for anything else.
     pub(crate) fn of_url(url: &str) -> Option<Self> {
@@ -75,7 +75,7 @@ impl Place {
     }
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for ListenerUrl {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let scheme = if self.encrypted { "https" } else { "http" };
         write!(f, "{scheme}://{}", self.address)
@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn a_listener_on_all_addresses_is_asked_on_the_loopback() {
         let asked = |listen: &str| -> Vec<String> {
-            let place = Place::of_listener(listen.parse().unwrap(), false);
+            let place = ListenerUrl::of_listener(listen.parse().unwrap(), false);
             let addresses = place.addresses().unwrap();
             addresses.iter().map(ToString::to_string).collect()
         };
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_url_names_a_host_and_nothing_else() {
-        let shown = |url: &str| Place::of_url(url).unwrap().to_string();
+        let shown = |url: &str| ListenerUrl::of_url(url).unwrap().to_string();
         assert_eq!(shown("http://127.0.0.1:9090"), "http://127.0.0.1:9090");
         assert_eq!(shown("http://[::1]:9090/"), "http://[::1]:9090");
         assert_eq!(shown("http://[::1]"), "http://[::1]:80");
@@ -121,13 +121,13 @@ mod tests {
             "http://::1:9090",
             "http://[::g]:1",
         ] {
-            assert_eq!(Place::of_url(wrong), None, "{wrong:?}");
+            assert_eq!(ListenerUrl::of_url(wrong), None, "{wrong:?}");
         }
     }
 
     #[test]
     fn a_certificate_names_an_address_without_brackets() {
-        let place = Place::of_url("https://[::1]:8443").unwrap();
+        let place = ListenerUrl::of_url("https://[::1]:8443").unwrap();
         assert_eq!(place.server_name(), "::1");
         assert_eq!(place.authority(), "[::1]:8443");
     }

@@ -28,7 +28,7 @@ use tracing::{error, info};
 
 use self::collector::Collector;
 pub(crate) use self::context::pass_on;
-use self::settings::Settings;
+use self::settings::OtlpSettings;
 
 /// At most this many ended messages wait until their spans are made. Further ones get no span.
 const ENDED: usize = 1_024;
@@ -42,20 +42,25 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// How long a stop waits for the collector.
 const LAST: Duration = Duration::from_secs(2);
 
-/// The collector that the environment names.
-pub(crate) struct Traces {
-    settings: Settings,
-    otlp: SpanExporter,
-    stop: CancellationToken,
-}
+/// Exports spans to the collector that the environment names.
+#[derive(Debug)]
+struct Otlp(OtlpSettings);
 
 /// The exporter for the service, if the environment names a collector.
 pub(crate) fn exporter() -> Option<Arc<dyn TraceExporter>> {
-    Traces::wanted().map(|_| Arc::new(Otlp) as _)
+    let settings = OtlpSettings::read(|name| std::env::var(name).ok());
+    let settings = settings.map_err(|error| log_off(&error.into())).ok()??;
+    Some(Arc::new(Otlp(settings)))
 }
 
-#[derive(Debug)]
-struct Otlp;
+/// A failure here costs the traces, and not the messages.
+fn log_off(error: &anyhow::Error) {
+    let problem = format!("{error:#}");
+    error!(
+        event = "traces_off",
+        problem, "no traces are exported until the next start"
+    );
+}
 
 impl TraceExporter for Otlp {
     fn annotate(&self) -> Annotate {
@@ -69,63 +74,29 @@ impl TraceExporter for Otlp {
         metrics: &Registry,
         runtime: &Handle,
     ) -> BoxFuture<'static, ()> {
-        let exporter = Traces::wanted()
-            .and_then(|traces| traces.export(bridge, control, metrics, runtime).ok());
-        Box::pin(async {
-            if let Some(exporter) = exporter {
-                exporter.stop().await;
+        let stop = CancellationToken::new();
+        let task = self.export(bridge, control, metrics, runtime, &stop);
+        let task = task.inspect_err(log_off);
+        // At a stop, the spans that are left are sent if the collector takes them soon.
+        Box::pin(async move {
+            stop.cancel();
+            if let Ok(task) = task {
+                let _ = timeout(LAST, task).await;
             }
         })
     }
 }
 
-/// Sends spans until it is told to stop.
-pub(crate) struct Exporter {
-    stop: CancellationToken,
-    task: JoinHandle<()>,
-}
-
-impl Traces {
-    /// Reads the environment. A wrong variable costs the traces, and not the messages.
-    pub(crate) fn wanted() -> Option<Self> {
-        Self::new()
-            .inspect_err(|problem| {
-                let problem = format!("{problem:#}");
-                error!(
-                    event = "traces_off",
-                    problem, "no traces are exported until the next start"
-                );
-            })
-            .ok()?
-    }
-
-    fn new() -> anyhow::Result<Option<Self>> {
-        let Some(settings) = Settings::read(|name| std::env::var(name).ok())? else {
-            return Ok(None);
-        };
-        let stop = CancellationToken::new();
-        let otlp = SpanExporter::builder()
-            .with_http()
-            .with_endpoint(settings.url.to_string())
-            .with_protocol(settings.protocol)
-            .with_http_client(Collector::new(&settings, stop.clone()))
-            .with_retry_policy(RetryPolicy::disabled())
-            .build()?;
-        Ok(Some(Self {
-            settings,
-            otlp,
-            stop,
-        }))
-    }
-
-    /// Begins to export what `control` shows, on the threads of `listeners`.
-    pub(crate) fn export(
-        self,
+impl Otlp {
+    /// Exports what `control` shows, on the threads of `listeners`, until `stop` is cancelled.
+    fn export(
+        &self,
         bridge: &Name,
         control: &Control,
         registry: &Registry,
         listeners: &Handle,
-    ) -> anyhow::Result<Exporter> {
+        stop: &CancellationToken,
+    ) -> anyhow::Result<JoinHandle<()>> {
         let counter = |name: &str, help: &str| -> prometheus::Result<IntCounter> {
             let counter = IntCounter::new(name, help)?;
             registry.register(Box::new(counter.clone()))?;
@@ -139,12 +110,15 @@ impl Traces {
             "bridge_spans_dropped_total",
             "Spans that were not exported, because the collector was too slow, away or refused them.",
         )?;
-        let Self {
-            settings,
-            mut otlp,
-            stop,
-        } = self;
-        otlp.set_resource(&resource(&settings, bridge));
+        let Self(settings) = self;
+        let mut otlp = SpanExporter::builder()
+            .with_http()
+            .with_endpoint(settings.url.to_string())
+            .with_protocol(settings.protocol)
+            .with_http_client(Collector::new(settings, stop.clone()))
+            .with_retry_policy(RetryPolicy::disabled())
+            .build()?;
+        otlp.set_resource(&resource(settings, bridge));
         info!(event = "traces_on", collector = %settings.url, "traces are exported");
         let (to_export, spans) = mpsc::channel(WAITING);
         let make = make_spans(
@@ -153,18 +127,9 @@ impl Traces {
             dropped.clone(),
             stop.clone(),
         );
-        let task = listeners.spawn(async move {
+        Ok(listeners.spawn(async move {
             tokio::join!(make, export_spans(spans, otlp, exported, dropped));
-        });
-        Ok(Exporter { stop, task })
-    }
-}
-
-impl Exporter {
-    /// Sends what is left, if the collector takes it soon.
-    pub(crate) async fn stop(self) {
-        self.stop.cancel();
-        let _ = timeout(LAST, self.task).await;
+        }))
     }
 }
 
@@ -221,7 +186,7 @@ async fn export_spans(
 }
 
 /// What all spans have in common.
-fn resource(settings: &Settings, bridge: &Name) -> Resource {
+fn resource(settings: &OtlpSettings, bridge: &Name) -> Resource {
     let given = settings.resource.clone().into_iter();
     Resource::builder_empty()
         .with_service_name(settings.service.clone())

@@ -9,13 +9,13 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::error::{Failure, Target};
-use super::http::{Answer, Client};
+use super::http::{ApiConnection, ApiResponse};
 use super::lines::LineBuffer;
 use crate::output::{self, FolderStatus};
 
 /// Asks one bridge or one data folder.
 pub(crate) struct AdminClient {
-    pub(super) http: Client,
+    pub(super) http: ApiConnection,
     /// The state of the data folder, if this client reads a snapshot of one.
     pub(crate) folder: Option<FolderStatus>,
 }
@@ -82,7 +82,7 @@ impl AdminClient {
         self.http.understood(value)
     }
 
-    async fn send<T>(&self, call: Call<T>) -> Result<Answer, Failure> {
+    async fn send<T>(&self, call: Call<T>) -> Result<ApiResponse, Failure> {
         let (path, extra_time) = (&call.path, call.extra_time);
         match call.body {
             Body::None => self.http.get(path).await,

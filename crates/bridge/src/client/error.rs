@@ -9,13 +9,13 @@ use std::time::Duration;
 use serde::Deserialize;
 
 use super::token::TokenSource;
-use crate::place::Place;
+use crate::listener_url::ListenerUrl;
 
 /// The bridge or the data folder that a client asks.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Target {
     /// A running bridge.
-    Bridge(Place),
+    Bridge(ListenerUrl),
     /// A data folder, read or changed by this process.
     Folder(PathBuf),
 }
@@ -45,7 +45,7 @@ pub(crate) enum Failure {
     #[error("cannot find the host of {place}: {error}")]
     Host {
         /// The address of the admin API.
-        place: Place,
+        place: ListenerUrl,
         /// The error of the operating system.
         error: io::Error,
     },
@@ -53,7 +53,7 @@ pub(crate) enum Failure {
     #[error("cannot connect to the bridge at {place} ({address}): {error}")]
     Connect {
         /// The address of the admin API.
-        place: Place,
+        place: ListenerUrl,
         /// The first address that was tried.
         address: SocketAddr,
         /// The error at this address.
@@ -63,7 +63,7 @@ pub(crate) enum Failure {
     #[error("cannot set up TLS with {place}: {error}")]
     Tls {
         /// The address of the admin API.
-        place: Place,
+        place: ListenerUrl,
         /// The error of the TLS library.
         error: io::Error,
     },

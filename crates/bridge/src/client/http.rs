@@ -21,9 +21,9 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::error::{Failure, Problem, Target};
-use super::token::Token;
+use super::token::AdminToken;
 use crate::exit::FAILED as EXIT_SOME_NOT;
-use crate::place::Place;
+use crate::listener_url::ListenerUrl;
 
 /// How long it may take to connect and to set up TLS.
 const CONNECT: Duration = Duration::from_secs(10);
@@ -33,7 +33,7 @@ const LARGEST: usize = 1 << 30;
 const LARGEST_PROBLEM: usize = 64 << 10;
 
 /// Sends requests of the admin API to one bridge, or to a data folder.
-pub(crate) struct Client {
+pub(crate) struct ApiConnection {
     target: Target,
     way: Way,
     patience: Duration,
@@ -43,8 +43,8 @@ pub(crate) struct Client {
 enum Way {
     /// To a running bridge.
     Network {
-        place: Place,
-        token: Token,
+        place: ListenerUrl,
+        token: AdminToken,
         tls: Option<Box<Tls>>,
         dialer: TcpDialer,
     },
@@ -54,14 +54,14 @@ enum Way {
 
 /// A complete answer.
 #[derive(Debug)]
-pub(crate) struct Answer {
+pub(crate) struct ApiResponse {
     /// 200, or 207 if something was not done.
     pub(crate) status: StatusCode,
     /// The JSON of the answer.
     pub(crate) body: Value,
 }
 
-impl Answer {
+impl ApiResponse {
     /// The exit status of the command that sent the request.
     pub(crate) fn exit_code(&self) -> ExitCode {
         ExitCode::from(if self.status == StatusCode::OK {
@@ -74,7 +74,7 @@ impl Answer {
 
 /// An answer that is read piece by piece.
 pub(crate) struct Stream<'a> {
-    client: &'a Client,
+    client: &'a ApiConnection,
     reply: Reply,
 }
 
@@ -86,8 +86,13 @@ struct Reply {
     _connection: HttpConnection,
 }
 
-impl Client {
-    pub(super) fn new(place: Place, token: Token, tls: Option<Tls>, patience: Duration) -> Self {
+impl ApiConnection {
+    pub(super) fn new(
+        place: ListenerUrl,
+        token: AdminToken,
+        tls: Option<Tls>,
+        patience: Duration,
+    ) -> Self {
         Self {
             target: Target::Bridge(place.clone()),
             way: Way::Network {
@@ -120,7 +125,7 @@ impl Client {
     }
 
     /// Sends a GET request.
-    pub(crate) async fn get(&self, path: &str) -> Result<Answer, Failure> {
+    pub(crate) async fn get(&self, path: &str) -> Result<ApiResponse, Failure> {
         let request = self.request(Method::GET, path, None);
         self.whole(request, self.patience, false).await
     }
@@ -131,7 +136,7 @@ impl Client {
         path: &str,
         body: &Value,
         longer: Duration,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<ApiResponse, Failure> {
         let body = ("application/json", Bytes::from(body.to_string()));
         self.change(Method::POST, path, Some(body), longer).await
     }
@@ -143,13 +148,13 @@ impl Client {
         path: &str,
         body: Option<(&'static str, Bytes)>,
         longer: Duration,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<ApiResponse, Failure> {
         let request = self.request(method, path, body);
         self.whole(request, self.patience + longer, true).await
     }
 
     /// Asks what a reload with the configuration `file` would change.
-    pub(crate) async fn plan(&self, file: Bytes) -> Result<Answer, Failure> {
+    pub(crate) async fn plan(&self, file: Bytes) -> Result<ApiResponse, Failure> {
         let body = Some(("application/yaml", file));
         let request = self.request(Method::POST, "/api/v1/config/plan", body);
         self.whole(request, self.patience, false).await
@@ -195,13 +200,13 @@ impl Client {
         request: Request<Bytes>,
         patience: Duration,
         changing: bool,
-    ) -> Result<Answer, Failure> {
+    ) -> Result<ApiResponse, Failure> {
         let mut reply = self.exchange(request, patience, changing).await?;
         let bytes = self.collect(&mut reply.body, LARGEST, changing).await?;
         let status = reply.status;
         let body = serde_json::from_slice(&bytes);
         let body = body.map_err(|_| self.foreign(format!("{status}, but not with JSON")))?;
-        Ok(Answer { status, body })
+        Ok(ApiResponse { status, body })
     }
 
     /// Sends the request. Returns an error if the status does not mean success.
@@ -360,7 +365,7 @@ impl Stream<'_> {
     }
 }
 
-fn unreachable(place: Place, error: DialError) -> Failure {
+fn unreachable(place: ListenerUrl, error: DialError) -> Failure {
     match error {
         DialError::Name { error, .. } => Failure::Host { place, error },
         DialError::Connect { at, error } => Failure::Connect {

@@ -14,7 +14,7 @@ use bridge_service::{Config, TRAIL, TrackedClock};
 
 use super::admin::{AdminClient, block_on};
 use super::error::Failure;
-use super::http::Client;
+use super::http::ApiConnection;
 use super::remote;
 use crate::args::{ConnectionArgs, DataDirArgs, SourceArgs};
 use crate::logging;
@@ -133,7 +133,7 @@ impl LocalServer<'_> {
             self.clock,
         ));
         let client = AdminClient {
-            http: Client::here(self.folder.to_owned(), api.clone(), self.timeout),
+            http: ApiConnection::here(self.folder.to_owned(), api.clone(), self.timeout),
             folder: self.snapshot,
         };
         let result = command(&client).await;

@@ -11,11 +11,11 @@ use bridge_dlq_admin::{AdminAccess, AdminSecret};
 use bridge_transport::Secret;
 
 use super::admin::{AdminClient, block_on};
-use super::http::{Client, tls};
-use super::token::{TOKEN, Token, TokenSource};
+use super::http::{ApiConnection, tls};
+use super::token::{AdminToken, TOKEN, TokenSource};
 use crate::args::ConnectionArgs;
 use crate::exit::UsageError;
-use crate::place::Place;
+use crate::listener_url::ListenerUrl;
 
 const URL: &str = "BRIDGE_ADMIN_URL";
 /// The largest token file that is read, in bytes. A longer token does not fit into an HTTP header.
@@ -42,7 +42,7 @@ pub(crate) fn config_file_in_use(args: &ConnectionArgs) -> Option<PathBuf> {
         .filter(|_| matches!(url(args), Ok(None)))
 }
 
-fn client(args: &ConnectionArgs) -> anyhow::Result<Client> {
+fn client(args: &ConnectionArgs) -> anyhow::Result<ApiConnection> {
     let (place, from_config) = place(args)?;
     let token = token(args, &place, from_config)?;
     let tls = match (place.encrypted, &args.ca_file) {
@@ -53,7 +53,7 @@ fn client(args: &ConnectionArgs) -> anyhow::Result<Client> {
             bail!(UsageError(wrong))
         }
     };
-    Ok(Client::new(place, token, tls, args.timeout))
+    Ok(ApiConnection::new(place, token, tls, args.timeout))
 }
 
 /// The configuration file that named the bridge, if any, and the token in that file.
@@ -71,7 +71,7 @@ fn url(args: &ConnectionArgs) -> anyhow::Result<Option<(String, &'static str)>> 
     Ok(variable(URL)?.map(|url| (url, URL)))
 }
 
-fn place(args: &ConnectionArgs) -> anyhow::Result<(Place, FromConfig)> {
+fn place(args: &ConnectionArgs) -> anyhow::Result<(ListenerUrl, FromConfig)> {
     if let Some((url, from)) = url(args)? {
         return Ok((of_url(&url, from)?, None));
     }
@@ -88,18 +88,25 @@ fn place(args: &ConnectionArgs) -> anyhow::Result<(Place, FromConfig)> {
             path.display()
         );
     }
-    Ok((Place::of_listener(listen, encrypted), Some((path, token))))
+    Ok((
+        ListenerUrl::of_listener(listen, encrypted),
+        Some((path, token)),
+    ))
 }
 
-fn of_url(url: &str, from: &str) -> anyhow::Result<Place> {
+fn of_url(url: &str, from: &str) -> anyhow::Result<ListenerUrl> {
     // The error does not repeat the URL, because it may contain a password.
-    Place::of_url(url).ok_or_else(|| {
+    ListenerUrl::of_url(url).ok_or_else(|| {
         let wrong = "is not the URL of an admin API: write it like http://127.0.0.1:8080";
         UsageError(format!("{from} {wrong}")).into()
     })
 }
 
-fn token(args: &ConnectionArgs, place: &Place, from_config: FromConfig) -> anyhow::Result<Token> {
+fn token(
+    args: &ConnectionArgs,
+    place: &ListenerUrl,
+    from_config: FromConfig,
+) -> anyhow::Result<AdminToken> {
     let (text, source) = if let Some(path) = &args.token_file {
         (read_token_file(path)?, TokenSource::File(path.clone()))
     } else if let Some(text) = variable(TOKEN)? {
@@ -123,7 +130,7 @@ fn token(args: &ConnectionArgs, place: &Place, from_config: FromConfig) -> anyho
              ASCII"
         );
     }
-    Ok(Token { text, source })
+    Ok(AdminToken { text, source })
 }
 
 fn read_token_file(path: &Path) -> anyhow::Result<Secret> {

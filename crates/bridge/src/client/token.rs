@@ -10,7 +10,7 @@ pub(super) const TOKEN: &str = "BRIDGE_ADMIN_TOKEN";
 
 /// The admin token, and where it comes from.
 #[derive(Debug)]
-pub(super) struct Token {
+pub(super) struct AdminToken {
     pub(super) text: Secret,
     pub(super) source: TokenSource,
 }

@@ -11,10 +11,10 @@ use anyhow::{Context as _, anyhow, bail};
 use bridge_dlq_admin::MonitorSection;
 use clap::{Args, ValueEnum};
 
-use self::exchange::Answer;
+use self::exchange::ProbeResponse;
 use crate::args::{ConfigArgs, parse_timeout};
+use crate::listener_url::ListenerUrl;
 use crate::output;
-use crate::place::Place;
 
 /// The arguments of `mqtt-bridge health`.
 #[derive(Debug, Args)]
@@ -58,7 +58,7 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     let addresses = monitor
         .addresses()
         .with_context(|| format!("cannot find the address of {monitor}"))?;
-    let Answer { status, body } = exchange::get(&addresses, &host, &path, args.timeout)
+    let ProbeResponse { status, body } = exchange::get(&addresses, &host, &path, args.timeout)
         .with_context(|| format!("no answer from the bridge at {host}"))?;
     if status == 200 {
         return output::print(format!("{body}\n"));
@@ -70,7 +70,7 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::FAILURE)
 }
 
-fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<Place> {
+fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<ListenerUrl> {
     let path = args.config.path();
     let file = path.display();
     let Some(listen) = listen else {
@@ -79,12 +79,12 @@ fn of_config(args: &HealthArgs, listen: Option<SocketAddr>) -> anyhow::Result<Pl
     if listen.port() == 0 {
         bail!("{file} lets the operating system choose the port of the monitor: use --url");
     }
-    Ok(Place::of_listener(listen, false))
+    Ok(ListenerUrl::of_listener(listen, false))
 }
 
 /// The monitor speaks HTTP without TLS.
-fn of_url(url: &str) -> anyhow::Result<Place> {
-    let place = Place::of_url(url).filter(|place| !place.encrypted);
+fn of_url(url: &str) -> anyhow::Result<ListenerUrl> {
+    let place = ListenerUrl::of_url(url).filter(|place| !place.encrypted);
     place.ok_or_else(|| {
         anyhow!("{url:?} is not the URL of a monitor: write it like http://127.0.0.1:9090")
     })

@@ -16,7 +16,7 @@ use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
-use super::settings::Settings;
+use super::settings::OtlpSettings;
 
 /// How long the collector may take for one request, as OpenTelemetry has it.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -80,7 +80,7 @@ impl opentelemetry_http::HttpClient for Collector {
 }
 
 impl Collector {
-    pub(super) fn new(settings: &Settings, stop: CancellationToken) -> Self {
+    pub(super) fn new(settings: &OtlpSettings, stop: CancellationToken) -> Self {
         Self {
             url: settings.url.clone(),
             headers: settings.headers.clone(),

@@ -9,7 +9,7 @@ use opentelemetry_otlp::Protocol;
 
 /// Where the spans go, and what is sent with them.
 #[derive(Debug)]
-pub(super) struct Settings {
+pub(super) struct OtlpSettings {
     pub(super) url: HttpUrl,
     pub(super) protocol: Protocol,
     /// They may contain secrets, so they are never shown.
@@ -24,18 +24,18 @@ pub(super) struct Settings {
 #[error("{variable} {problem}")]
 pub(super) struct Unusable {
     variable: &'static str,
-    problem: Problem,
+    problem: InvalidVariable,
 }
 
 #[derive(Debug)]
-enum Problem {
+enum InvalidVariable {
     Url,
     List,
     Header,
     Protocol,
 }
 
-impl fmt::Display for Problem {
+impl fmt::Display for InvalidVariable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::Url => "is not a URL such as http://collector:4318",
@@ -53,7 +53,7 @@ impl fmt::Display for Problem {
 const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
 const TRACES_ENDPOINT: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
 
-impl Settings {
+impl OtlpSettings {
     /// Reads the settings; `None` if no endpoint is set. `variable` returns the value of a variable.
     pub(super) fn read(
         variable: impl Fn(&str) -> Option<String>,
@@ -79,7 +79,7 @@ impl Settings {
         let protocol = protocol.or_else(|| set("OTEL_EXPORTER_OTLP_PROTOCOL"));
         let protocol = match protocol {
             Some((variable, value)) if value == "grpc" => {
-                return Err(unusable(variable, Problem::Protocol));
+                return Err(unusable(variable, InvalidVariable::Protocol));
             }
             Some((_, value)) if value == "http/protobuf" => Protocol::HttpBinary,
             _ => Protocol::HttpJson,
@@ -88,7 +88,7 @@ impl Settings {
         let url = HttpUrl::parse(&url)
             .ok()
             .filter(|url| url.path.expose().parse::<hyper::Uri>().is_ok());
-        let url = url.ok_or_else(|| unusable(name, Problem::Url))?;
+        let url = url.ok_or_else(|| unusable(name, InvalidVariable::Url))?;
         let headers = set("OTEL_EXPORTER_OTLP_TRACES_HEADERS");
         let headers = headers.or_else(|| set("OTEL_EXPORTER_OTLP_HEADERS"));
         let headers = match headers {
@@ -116,17 +116,17 @@ impl Settings {
     }
 }
 
-fn headers(list: &str) -> Result<HeaderMap, Problem> {
+fn headers(list: &str) -> Result<HeaderMap, InvalidVariable> {
     let mut headers = HeaderMap::new();
     for (name, value) in pairs(list)? {
-        let name = HeaderName::try_from(name).map_err(|_| Problem::List)?;
+        let name = HeaderName::try_from(name).map_err(|_| InvalidVariable::List)?;
         if matches!(
             name.as_str(),
             "content-length" | "host" | "transfer-encoding"
         ) {
-            return Err(Problem::Header);
+            return Err(InvalidVariable::Header);
         }
-        let mut value = HeaderValue::try_from(value).map_err(|_| Problem::List)?;
+        let mut value = HeaderValue::try_from(value).map_err(|_| InvalidVariable::List)?;
         value.set_sensitive(true);
         headers.insert(name, value);
     }
@@ -134,7 +134,7 @@ fn headers(list: &str) -> Result<HeaderMap, Problem> {
 }
 
 /// The pairs of `name=value,name=value`, whose values are percent-encoded.
-fn pairs(list: &str) -> Result<Vec<(String, String)>, Problem> {
+fn pairs(list: &str) -> Result<Vec<(String, String)>, InvalidVariable> {
     let pairs = list.split(',').filter(|pair| !pair.trim().is_empty());
     let decode = |pair: &str| {
         // As in a form, but `+` and `&` have no special meaning.
@@ -144,7 +144,7 @@ fn pairs(list: &str) -> Result<Vec<(String, String)>, Problem> {
         let is_pair = pair.contains('=') && !name.is_empty();
         is_pair.then(|| (name.to_owned(), value.trim().to_owned()))
     };
-    let pairs = pairs.map(|pair| decode(pair).ok_or(Problem::List));
+    let pairs = pairs.map(|pair| decode(pair).ok_or(InvalidVariable::List));
     pairs.collect()
 }
 
@@ -152,12 +152,12 @@ fn pairs(list: &str) -> Result<Vec<(String, String)>, Problem> {
 mod tests {
     use super::*;
 
-    fn read(variables: &[(&str, &str)]) -> Result<Option<Settings>, String> {
+    fn read(variables: &[(&str, &str)]) -> Result<Option<OtlpSettings>, String> {
         let value = |name: &str| {
             let known = variables.iter().find(|(known, _)| *known == name);
             known.map(|(_, value)| (*value).to_owned())
         };
-        Settings::read(value).map_err(|unusable| unusable.to_string())
+        OtlpSettings::read(value).map_err(|unusable| unusable.to_string())
     }
 
     fn url(variables: &[(&str, &str)]) -> String {

@@ -15,7 +15,10 @@ use crate::client::token::TokenSource;
 const TOKEN: &str = "swordfish-0123456789abcdef";
 
 /// A server that reads one request and writes `answer`. With `hold` it keeps the connection open.
-async fn server(answer: &'static str, hold: bool) -> (Client, JoinHandle<(String, TcpStream)>) {
+async fn server(
+    answer: &'static str,
+    hold: bool,
+) -> (ApiConnection, JoinHandle<(String, TcpStream)>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     let task = tokio::spawn(async move {
@@ -30,12 +33,12 @@ async fn server(answer: &'static str, hold: bool) -> (Client, JoinHandle<(String
         }
         (String::from_utf8(request).unwrap(), stream)
     });
-    let token = Token {
+    let token = AdminToken {
         text: Secret::new(TOKEN.to_owned()),
         source: TokenSource::Environment,
     };
-    let place = Place::of_url(&url).unwrap();
-    let client = Client::new(place, token, None, Duration::from_millis(300));
+    let place = ListenerUrl::of_url(&url).unwrap();
+    let client = ApiConnection::new(place, token, None, Duration::from_millis(300));
     (client, task)
 }
 

@@ -18,7 +18,7 @@ const SHOWN: usize = 4_000;
 
 /// An answer.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Answer {
+pub(super) struct ProbeResponse {
     pub(super) status: u16,
     /// The body, without control characters, and cut off after [`SHOWN`] characters.
     pub(super) body: String,
@@ -61,7 +61,7 @@ pub(super) fn get(
     host: &str,
     path: &str,
     timeout: Duration,
-) -> Result<Answer, NoAnswer> {
+) -> Result<ProbeResponse, NoAnswer> {
     let exchange = async {
         let request = Request::get(path)
             .header(header::HOST, host)
@@ -79,7 +79,7 @@ pub(super) fn get(
         let mut connection = HttpConnection::open(&dialer, target).await?;
         let (mut response, mut body) = (connection.send(request, Duration::MAX).await?, Vec::new());
         read_body(response.body_mut(), &mut body, MAX_BYTES).await?;
-        Ok::<_, HttpError>(Answer {
+        Ok::<_, HttpError>(ProbeResponse {
             status: response.status().as_u16(),
             body: shown(&String::from_utf8_lossy(&body)),
         })
@@ -127,7 +127,7 @@ mod tests {
     fn ask(
         patience: Duration,
         act: impl FnOnce(&mut TcpStream) + Send + 'static,
-    ) -> Result<Answer, NoAnswer> {
+    ) -> Result<ProbeResponse, NoAnswer> {
         let (address, task) = server(act);
         let answer = get(&[address], "host", "/readyz", patience);
         task.join().unwrap();
@@ -136,7 +136,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(20);
 
-    fn says(text: &'static str) -> Result<Answer, NoAnswer> {
+    fn says(text: &'static str) -> Result<ProbeResponse, NoAnswer> {
         ask(PATIENCE, move |stream| {
             stream.write_all(text.as_bytes()).unwrap();
         })
@@ -145,7 +145,7 @@ mod tests {
     #[test]
     fn an_answer_is_its_status_and_its_body() {
         let answer = says("HTTP/1.1 503 Service Unavailable\r\nContent-Length: 4\r\n\r\nwhy\n");
-        let expected = Answer {
+        let expected = ProbeResponse {
             status: 503,
             body: "why".to_owned(),
         };
