@@ -1,5 +1,5 @@
 //! The configuration file as a whole: its top level, and the rules between its parts. The other
-//! settings are declared in the crates that use them (decision 28).
+//! settings are declared in the crates that use them (decision 27).
 
 mod loops;
 mod routes;
