@@ -14,7 +14,7 @@
 //! A complete exchange with a broker that refuses the message:
 //!
 //! ```
-//! # use bridge_core::{ModelMessage, ReasonCode, Topic};
+//! # use bridge_core::{Message, ReasonCode, Topic};
 //! # use bridge_mqtt::{Client, Connect, Decoder, ClientEvent, OutputBuffer, Protocol};
 //! # use std::time::Duration;
 //! # let now = Duration::ZERO;
@@ -25,7 +25,7 @@
 //!     decoder.decode(&mut bytes.into()).map(|packet| client.received(packet.unwrap(), now))
 //! };
 //! hear(&mut client, b"\x20\x03\0\0\0")?; // CONNACK
-//! client.publish(&ModelMessage::new(Topic::parse("t")?, "21.5"), "my claim", now);
+//! client.publish(&Message::new(Topic::parse("t")?, "21.5"), "my claim", now);
 //! let answer = hear(&mut client, b"\x40\x03\0\x01\x87")?; // PUBACK
 //! let ClientEvent::Answered("my claim", ack) = answer else { panic!("{answer:?}") };
 //! assert_eq!(ack.code, ReasonCode::NOT_AUTHORIZED);
