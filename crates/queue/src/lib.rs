@@ -30,7 +30,7 @@
 //!     received: Timestamp::default(),
 //!     message: Message::new(Topic::parse("sensors/1")?, "21.5"),
 //! };
-//! let destination = Destination { binding: binding.clone(), placement: Placement::Queue };
+//! let destination = PutTarget { binding: binding.clone(), placement: Placement::Queue };
 //! let stored = journal.put(Arc::new(message), vec![destination]);
 //! futures_executor::block_on(stored)?;
 //! assert_eq!(journal.usage(&binding).queue.entries, 1);

@@ -17,9 +17,9 @@
 //!     Journal::open_in_steps(&disk, folder, JournalOptions::default())?;
 //! let mut flushed = journal.flush();
 //! let mut now = Duration::ZERO;
-//! while steps.step(now) == NextWake::Now || steps.in_flight().is_some() {
+//! while steps.step(now) == NextWake::Now || steps.unsynced_bytes().is_some() {
 //!     now += Duration::from_millis(3);
-//!     steps.land();
+//!     steps.complete_write();
 //! }
 //! assert_eq!(futures_executor::block_on(flushed), Ok(()));
 //! // The process is killed: written data stays, durable or not.
