@@ -154,6 +154,10 @@ pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: SystemUn
     site.publish(numbers(0..ROUND)).await;
     site.until(|ledger| ledger.delivered == ROUND).await;
     send_without_answers(&system, &site, 1).await;
+    // A message that is stored, but not acknowledged yet, would come from the queue and from the
+    // source, and so arrive three times.
+    site.until(|ledger| ledger.queued == ROUND && ledger.in_progress == 0)
+        .await;
     site.kill_and_start().await;
     system.destination().1.resume();
     let arrivals = wait_for("all messages arrive", TIMEOUT, async || {
