@@ -19,9 +19,10 @@ use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 use tokio_rustls::rustls::ClientConfig;
 use tokio_util::either::Either;
+use tracing::warn;
 
 use crate::Address;
-use crate::keys::{Contents, KeyError, Secret, Tls, client_config, with_files};
+use crate::keys::{KeyError, KeyRing, Secret, Tls, client_config};
 
 pub use deadline::{Deadline, Steps};
 pub use error::DialError;
@@ -54,15 +55,10 @@ pub struct DialTarget<'a> {
 #[derive(Debug, Clone, Default)]
 pub struct TcpDialer {
     resolver: Resolver,
-    configs: Arc<Mutex<Vec<CachedConfig>>>,
+    configs: Arc<Mutex<TlsConfigs>>,
 }
 
-#[derive(Debug, Clone)]
-struct CachedConfig {
-    tls: Tls,
-    contents: Contents,
-    config: Arc<ClientConfig>,
-}
+type TlsConfigs = Vec<(Tls, KeyRing<ClientConfig>)>;
 
 impl PartialEq for TcpDialer {
     fn eq(&self, _: &Self) -> bool {
@@ -119,43 +115,44 @@ impl TcpDialer {
     }
 
     /// The configuration for `tls`. It is built again only when its files have changed, so the
-    /// trust store of the system is not loaded for each connection.
+    /// trust store of the system is not loaded for each connection. While changed files cannot be
+    /// used, the old configuration stays.
     ///
     /// # Errors
-    /// If a file is unreadable or invalid, or if the system trusts no authority.
+    /// If the files have never been valid, or if the system trusts no authority.
     pub async fn tls_config(&self, tls: &Tls) -> Result<Arc<ClientConfig>, KeyError> {
-        let known = self
-            .configs()
-            .iter()
-            .find(|known| known.tls == *tls)
-            .cloned();
-        let tls = tls.clone();
-        let current = with_files(
-            tls.files().cloned().collect(),
-            move |contents| match known {
-                Some(known) if known.contents == *contents => Ok(known),
-                _ => Ok(CachedConfig {
-                    config: Arc::new(client_config(&tls, contents)?.0),
-                    contents: contents.clone(),
-                    tls,
-                }),
-            },
-        );
-        let current = current.await?;
-        let config = current.config.clone();
+        let log = |error: &KeyError| {
+            warn!(
+                event = "session_keys_not_renewed",
+                reason = %error,
+                "cannot use the changed TLS files: the old ones stay in use"
+            );
+        };
+        self.ring(tls).take(log).await
+    }
+
+    fn ring(&self, tls: &Tls) -> KeyRing<ClientConfig> {
         let mut configs = self.configs();
-        configs.retain(|known| known.tls != current.tls);
-        configs.push(current);
-        Ok(config)
+        if let Some((_, ring)) = configs.iter().find(|(known, _)| known == tls) {
+            return ring.clone();
+        }
+        let settings = tls.clone();
+        let ring = KeyRing::new(tls.files().cloned().collect(), true, move |contents| {
+            Ok(client_config(&settings, contents)?.0)
+        });
+        configs.push((tls.clone(), ring.clone()));
+        ring
     }
 
     /// Makes the next connection load the trust store again. This is for a server with an unknown
     /// authority, which an administrator may add to the store.
     pub fn reload_trust_store(&self) {
-        self.configs().clear();
+        for (_, ring) in &*self.configs() {
+            ring.reload_trust_store();
+        }
     }
 
-    fn configs(&self) -> MutexGuard<'_, Vec<CachedConfig>> {
+    fn configs(&self) -> MutexGuard<'_, TlsConfigs> {
         self.configs.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -211,10 +208,18 @@ mod tests {
         let second = dialer.clone().tls_config(&tls).await.unwrap();
         assert!(Arc::ptr_eq(&first, &second), "nothing has changed");
         old.replace_certificate_with(&new);
-        let half = dialer.tls_config(&tls).await;
-        assert!(matches!(half, Err(KeyError::HalfPair { .. })), "{half:?}");
+        let half = dialer.tls_config(&tls).await.unwrap();
+        assert!(Arc::ptr_eq(&first, &half), "half a pair is not used");
+        let never_valid = TcpDialer::default().tls_config(&tls).await;
+        assert!(matches!(never_valid, Err(KeyError::HalfPair { .. })));
         old.replace_key_with(&new);
         let renewed = dialer.tls_config(&tls).await.unwrap();
         assert!(!Arc::ptr_eq(&first, &renewed), "the files have changed");
+        dialer.reload_trust_store();
+        let reloaded = dialer.tls_config(&tls).await.unwrap();
+        assert!(
+            !Arc::ptr_eq(&renewed, &reloaded),
+            "the trust store may have changed"
+        );
     }
 }

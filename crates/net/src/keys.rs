@@ -3,6 +3,7 @@
 mod expiry;
 mod files;
 mod reload;
+mod ring;
 mod settings;
 mod tls;
 mod unverified;
@@ -13,6 +14,7 @@ use tokio_rustls::rustls;
 
 pub use files::Contents;
 pub use reload::{Reload, Reloading};
+pub use ring::KeyRing;
 pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
 pub use tls::{ServerCertificate, client_config};
 
@@ -98,22 +100,12 @@ impl Password {
         match self {
             Self::Text(secret) => Ok(secret.clone()),
             Self::File(path) => {
-                let password = self.clone();
-                with_files(vec![path.clone()], move |contents| {
-                    password.find_in(contents)
-                })
-                .await
+                // A disk may hang.
+                let (password, path) = (self.clone(), path.clone());
+                let read = move || password.find_in(&Contents::read([&path].into_iter()));
+                let done = tokio::task::spawn_blocking(read).await;
+                done.map_err(|error| KeyError::Defect(error.to_string()))?
             }
         }
     }
-}
-
-/// Reads files on another thread, because a disk may hang.
-pub(crate) async fn with_files<T: Send + 'static>(
-    paths: Vec<PathBuf>,
-    work: impl FnOnce(&Contents) -> Result<T, KeyError> + Send + 'static,
-) -> Result<T, KeyError> {
-    let done = tokio::task::spawn_blocking(move || work(&Contents::read(paths.iter())));
-    done.await
-        .map_err(|error| KeyError::Defect(error.to_string()))?
 }

@@ -1,8 +1,6 @@
 //! The keys of a connection: password, proxy password and TLS settings. They are read from files
 //! that other programs may renew.
 
-mod ring;
-
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -12,9 +10,7 @@ use tokio_rustls::rustls::ClientConfig;
 use crate::{Credentials, Endpoint, Password, Secret, Tls};
 
 pub(crate) use bridge_net::keys::KeyError;
-use bridge_net::keys::{Contents, client_config};
-
-pub(crate) use ring::{KeyRing, Unconfirmed};
+use bridge_net::keys::{Contents, KeyRing, client_config};
 
 /// The keys for one endpoint, ready for use.
 #[derive(Debug, Clone, Default)]
@@ -58,14 +54,12 @@ impl Origin {
         passwords.chain(self.tls.iter().flat_map(Tls::files))
     }
 
-    /// Whether files are read for the keys, including the system's trusted certificates.
-    fn reads_files(&self) -> bool {
-        self.tls.is_some() || self.files().next().is_some()
-    }
-
-    /// Reads every file.
-    fn read(&self) -> Contents {
-        Contents::read(self.files())
+    /// The keys, which are read when they are needed.
+    pub(crate) fn into_ring(self) -> KeyRing<Keys> {
+        let paths = self.files().cloned().collect();
+        KeyRing::new(paths, self.tls.is_some(), move |contents| {
+            self.build(contents)
+        })
     }
 
     /// Builds the keys from the contents of the files.
@@ -92,5 +86,7 @@ fn password(password: Option<&Password>, contents: &Contents) -> Result<Option<S
         .transpose()
 }
 
+#[cfg(test)]
+mod renewal_tests;
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::Contents;
 
-type Build<T, E> = dyn Fn(&Contents) -> Result<T, E> + Send + Sync;
+pub(super) type Build<T, E> = dyn Fn(&Contents) -> Result<T, E> + Send + Sync;
 
 /// A value that is read again when its files change.
 ///
@@ -27,6 +27,17 @@ pub enum Reload<E> {
     Renewed,
     /// The files cannot be used, and this was not reported before.
     Unusable(E),
+}
+
+/// When a check makes a new value.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Urgency {
+    /// When it sees new contents for the second time.
+    WhenConfirmed,
+    /// When it sees new contents.
+    AtOnce,
+    /// Always, because the value also depends on other files.
+    AlsoIfUnchanged,
 }
 
 struct ReloadState<T, E> {
@@ -68,14 +79,25 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
 
     /// Checks the files again. This blocks, because a disk may be slow.
     pub fn reload(&self) -> Reload<E> {
+        self.check(Urgency::WhenConfirmed)
+    }
+
+    /// Whether new contents were seen once, and wait for the next check.
+    pub(super) fn is_unconfirmed(&self) -> bool {
+        self.state().unconfirmed.is_some()
+    }
+
+    pub(super) fn check(&self, urgency: Urgency) -> Reload<E> {
         let contents = Contents::read(self.paths.iter());
-        let changed = self.state().contents != contents;
+        let changed = urgency == Urgency::AlsoIfUnchanged || self.state().contents != contents;
         let built = changed.then(|| (self.build)(&contents));
         let mut state = self.state();
         let unconfirmed = state.unconfirmed.take();
+        let confirmed =
+            urgency != Urgency::WhenConfirmed || unconfirmed.as_ref() == Some(&contents);
         match built {
             None => state.reported = None,
-            Some(Ok(value)) if unconfirmed.as_ref() == Some(&contents) => {
+            Some(Ok(value)) if confirmed => {
                 (state.contents, state.value, state.reported) = (contents, Arc::new(value), None);
                 return Reload::Renewed;
             }

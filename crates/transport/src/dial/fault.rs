@@ -18,6 +18,11 @@ pub(crate) struct EndpointError {
 }
 
 impl EndpointError {
+    /// Whether the certificate of the broker is from an authority that is not trusted.
+    pub(crate) fn has_unknown_issuer(&self) -> bool {
+        matches!(*self.fault, Fault::Dial(DialError::UnknownIssuer))
+    }
+
     pub(super) fn new(endpoint: &Endpoint, fault: Fault) -> Self {
         Self {
             endpoint: endpoint.to_string(),

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::keys::{KeyRing, Origin};
+use crate::keys::Origin;
 use crate::session::gate::PermitGate;
 use crate::{
     Address, ClientCertificate, Network, Password, Secret, Tls, TlsVersion, Trust, WebSocket,
@@ -68,7 +68,8 @@ async fn dial(endpoint: &Endpoint) -> Result<Stream, EndpointError> {
 }
 
 async fn dial_with(pass: ConnectionPermit, endpoint: &Endpoint) -> Result<Stream, EndpointError> {
-    let keys = KeyRing::new(Origin::new(endpoint, None))
+    let keys = Origin::new(endpoint, None)
+        .into_ring()
         .take(|_| ())
         .await
         .unwrap();
@@ -498,7 +499,8 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             ..at("broker", 1883)
         },
     ] {
-        let keys = KeyRing::new(Origin::new(&endpoint, None))
+        let keys = Origin::new(&endpoint, None)
+            .into_ring()
             .take(|_| ())
             .await
             .unwrap();

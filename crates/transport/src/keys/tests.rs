@@ -29,7 +29,8 @@ pub(super) fn origin(tls: Option<Tls>, password: Option<&Path>) -> Origin {
 /// Loads the keys as they are now.
 async fn load(origin: &Origin) -> Result<Keys, KeyError> {
     let told = |error: &KeyError| panic!("nothing was in use: {error}");
-    KeyRing::new(origin.clone()).take(told).await
+    let keys = origin.clone().into_ring().take(told).await;
+    keys.map(Arc::unwrap_or_clone)
 }
 
 pub(super) fn proving(authority: &CertificateAuthority, client: &CertifiedKeyFiles) -> Tls {

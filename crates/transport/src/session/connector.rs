@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bridge_core::Clock;
 use bridge_net::dial::{Resolver, Steps};
+use bridge_net::keys::KeyRing;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
 
@@ -14,7 +15,7 @@ use super::gate::ConnectionPermit;
 use super::reconnect::{LASTING_AFTER, LossHint};
 use crate::connection::DisconnectReason;
 use crate::dial::{self, DialOptions, Stream};
-use crate::keys::{KeyError, KeyRing, Keys, Origin, Unconfirmed};
+use crate::keys::{KeyError, Keys, Origin};
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Endpoint, SessionConfig, Trust};
 
@@ -47,7 +48,7 @@ struct ConnectContext {
 /// The state for one broker that is kept between attempts.
 #[derive(Debug)]
 struct BrokerState {
-    ring: KeyRing,
+    ring: KeyRing<Keys>,
     resolver: Resolver,
 }
 
@@ -57,7 +58,7 @@ pub(crate) struct OpenedStream {
     /// The stream of MQTT bytes.
     pub(crate) stream: Stream,
     /// The keys with which it was opened.
-    pub(crate) keys: Keys,
+    pub(crate) keys: Arc<Keys>,
 }
 
 /// Why a session should reconnect.
@@ -90,7 +91,7 @@ impl BrokerConnector {
         let brokers = config.brokers.iter();
         let states: Vec<_> = brokers
             .map(|broker| BrokerState {
-                ring: KeyRing::new(Origin::new(broker, credentials)),
+                ring: Origin::new(broker, credentials).into_ring(),
                 resolver: Resolver::default(),
             })
             .collect();
@@ -144,7 +145,7 @@ impl BrokerConnector {
     /// Opens a stream to the current broker.
     pub(crate) async fn open(&mut self) -> Result<OpenedStream, DisconnectReason> {
         let at = self.failover.at();
-        let Some(state) = self.states.get_mut(at) else {
+        let Some(state) = self.states.get(at) else {
             return Err(KeyError::Defect(format!("there is no broker {at}")).into());
         };
         let way = self.context.open(at, state).await?;
@@ -196,14 +197,14 @@ impl BrokerConnector {
         let at = self.failover.at();
         let broker = self.context.endpoint(at).to_string();
         let look_back = self.failover.next_failback_check().is_some();
-        let renewal = if look_back && let Some((first, rest)) = self.states.split_first_mut() {
-            let state = rest.get_mut(at.saturating_sub(1));
+        let renewal = if look_back && let Some((first, rest)) = self.states.split_first() {
+            let state = rest.get(at.saturating_sub(1));
             tokio::select! {
                 () = self.context.keys_changed(at, state) => ReconnectCause::Keys,
                 () = self.context.preferred_reachable(&mut self.failover, first) => ReconnectCause::FailBack,
             }
         } else {
-            self.context.keys_changed(at, self.states.get_mut(at)).await;
+            self.context.keys_changed(at, self.states.get(at)).await;
             ReconnectCause::Keys
         };
         if renewal == ReconnectCause::FailBack {
@@ -237,11 +238,7 @@ impl ConnectContext {
         brokers.iter().nth(at).unwrap_or(&brokers.first)
     }
 
-    async fn open(
-        &self,
-        at: usize,
-        state: &mut BrokerState,
-    ) -> Result<OpenedStream, DisconnectReason> {
+    async fn open(&self, at: usize, state: &BrokerState) -> Result<OpenedStream, DisconnectReason> {
         let endpoint = self.endpoint(at);
         let BrokerState { ring, resolver } = state;
         let keys = ring
@@ -254,27 +251,32 @@ impl ConnectContext {
             network: self.config.network.clone(),
             steps: self.steps.clone(),
         };
-        let stream = dial::connect(endpoint, &keys, resolver, overrides).await?;
-        Ok(OpenedStream { stream, keys })
+        let stream = dial::connect(endpoint, &keys, resolver, overrides).await;
+        if matches!(&stream, Err(error) if error.has_unknown_issuer()) {
+            ring.reload_trust_store();
+        }
+        Ok(OpenedStream {
+            stream: stream?,
+            keys,
+        })
     }
 
     /// Completes when the files contain other keys than those in use.
-    async fn keys_changed(&self, at: usize, state: Option<&mut BrokerState>) {
+    async fn keys_changed(&self, at: usize, state: Option<&BrokerState>) {
         let endpoint = self.endpoint(at);
-        let ring = state.map(|state| &mut state.ring);
+        let ring = state.map(|state| &state.ring);
         let Some(ring) = ring.filter(|ring| ring.has_files()) else {
             return std::future::pending().await;
         };
-        let mut seen = Unconfirmed::default();
         loop {
-            sleep(if seen.is_some() {
+            sleep(if ring.is_unconfirmed() {
                 KEY_RECHECK_DELAY
             } else {
                 KEY_CHECK_INTERVAL
             })
             .await;
             let log_key_error = |error: &KeyError| self.log_key_error(endpoint, error);
-            if ring.renewed(&mut seen, log_key_error).await {
+            if ring.renewed(log_key_error).await {
                 return;
             }
         }
@@ -282,7 +284,7 @@ impl ConnectContext {
 
     /// Completes when the preferred broker can be reached again. The first check is after the time
     /// `fail_back`.
-    async fn preferred_reachable(&self, failover: &mut Failover, state: &mut BrokerState) {
+    async fn preferred_reachable(&self, failover: &mut Failover, state: &BrokerState) {
         while let Some(when) = failover.next_failback_check() {
             sleep(when.saturating_sub(self.clock.monotonic())).await;
             match self.open(0, state).await {

@@ -4,18 +4,18 @@ use std::os::unix::fs::symlink;
 use bridge_testkit::CertificateAuthority;
 use tempfile::TempDir;
 
-use super::super::tests::{origin, proving};
+use super::tests::{origin, proving};
 use super::*;
 use crate::Secret;
 
 /// Checks the files once. Returns whether the keys are renewed, and the reported error.
-async fn look(ring: &mut KeyRing, seen: &mut Unconfirmed) -> (bool, Option<KeyError>) {
+async fn look(ring: &KeyRing<Keys>) -> (bool, Option<KeyError>) {
     let mut told = None;
-    let renewed = ring.renewed(seen, |error| told = Some(error.clone())).await;
+    let renewed = ring.renewed(|error| told = Some(error.clone())).await;
     (renewed, told)
 }
 
-async fn password(ring: &mut KeyRing) -> String {
+async fn password(ring: &KeyRing<Keys>) -> String {
     let keys = ring.take(|_| ()).await.unwrap();
     keys.password
         .as_ref()
@@ -29,21 +29,16 @@ async fn other_keys_are_believed_when_they_are_seen_twice() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("password");
     fs::write(&path, "old").unwrap();
-    let mut ring = KeyRing::new(origin(None, Some(&path)));
-    let mut seen = Unconfirmed::default();
-    assert_eq!(password(&mut ring).await, "old");
-    assert_eq!(look(&mut ring, &mut seen).await, (false, None));
+    let ring = origin(None, Some(&path)).into_ring();
+    assert_eq!(password(&ring).await, "old");
+    assert_eq!(look(&ring).await, (false, None));
     fs::write(&path, "ne").unwrap();
-    assert_eq!(look(&mut ring, &mut seen).await, (false, None));
+    assert_eq!(look(&ring).await, (false, None));
     fs::write(&path, "new").unwrap();
-    assert_eq!(
-        look(&mut ring, &mut seen).await,
-        (false, None),
-        "it changes"
-    );
-    assert_eq!(look(&mut ring, &mut seen).await, (true, None));
-    assert_eq!(password(&mut ring).await, "new");
-    assert_eq!(look(&mut ring, &mut seen).await, (false, None));
+    assert_eq!(look(&ring).await, (false, None), "it changes");
+    assert_eq!(look(&ring).await, (true, None));
+    assert_eq!(password(&ring).await, "new");
+    assert_eq!(look(&ring).await, (false, None));
 }
 
 #[tokio::test]
@@ -51,13 +46,12 @@ async fn a_file_written_again_with_the_same_content_renews_nothing() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("password");
     fs::write(&path, "old").unwrap();
-    let mut ring = KeyRing::new(origin(None, Some(&path)));
-    password(&mut ring).await;
+    let ring = origin(None, Some(&path)).into_ring();
+    password(&ring).await;
     fs::remove_file(&path).unwrap();
     fs::write(&path, "old").unwrap();
-    let mut seen = Unconfirmed::default();
     for _ in 0..3 {
-        assert_eq!(look(&mut ring, &mut seen).await, (false, None));
+        assert_eq!(look(&ring).await, (false, None));
     }
 }
 
@@ -66,16 +60,15 @@ async fn keys_that_are_gone_or_bad_are_told_once_and_the_old_stay_in_use() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("password");
     fs::write(&path, "old").unwrap();
-    let mut ring = KeyRing::new(origin(None, Some(&path)));
-    let mut seen = Unconfirmed::default();
-    password(&mut ring).await;
+    let ring = origin(None, Some(&path)).into_ring();
+    password(&ring).await;
     fs::remove_file(&path).unwrap();
-    let (renewed, told) = look(&mut ring, &mut seen).await;
+    let (renewed, told) = look(&ring).await;
     assert!(!renewed && matches!(told, Some(KeyError::Unreadable { .. })));
-    assert_eq!(look(&mut ring, &mut seen).await, (false, None), "told once");
-    assert_eq!(password(&mut ring).await, "old");
+    assert_eq!(look(&ring).await, (false, None), "told once");
+    assert_eq!(password(&ring).await, "old");
     fs::write(&path, "").unwrap();
-    let (_, told) = look(&mut ring, &mut seen).await;
+    let (_, told) = look(&ring).await;
     assert!(
         matches!(told, Some(KeyError::Empty { .. })),
         "another reason"
@@ -87,19 +80,18 @@ async fn case_24_half_a_pair_is_not_used_and_the_old_stays_until_the_other_half_
     let authority = CertificateAuthority::new();
     let old = authority.client_until("plant-7", 2031, 1, 1);
     let new = authority.client_until("plant-7", 2041, 1, 1);
-    let mut ring = KeyRing::new(origin(Some(proving(&authority, &old)), None));
-    let mut seen = Unconfirmed::default();
+    let ring = origin(Some(proving(&authority, &old)), None).into_ring();
     let first = ring.take(|_| ()).await.unwrap();
     old.replace_certificate_with(&new);
-    let (renewed, told) = look(&mut ring, &mut seen).await;
+    let (renewed, told) = look(&ring).await;
     assert!(!renewed && matches!(told, Some(KeyError::HalfPair { .. })));
     let mut told = None;
     let still = ring.take(|error| told = Some(error.clone())).await.unwrap();
     assert_eq!(told, None, "it was told before");
     assert_eq!(still.certificate_expiry, first.certificate_expiry);
     old.replace_key_with(&new);
-    assert_eq!(look(&mut ring, &mut seen).await, (false, None));
-    assert_eq!(look(&mut ring, &mut seen).await, (true, None));
+    assert_eq!(look(&ring).await, (false, None));
+    assert_eq!(look(&ring).await, (true, None));
     let renewed = ring.take(|_| ()).await.unwrap();
     assert!(renewed.certificate_expiry > first.certificate_expiry);
 }
@@ -108,11 +100,11 @@ async fn case_24_half_a_pair_is_not_used_and_the_old_stays_until_the_other_half_
 async fn without_keys_in_use_bad_ones_are_an_error() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("password");
-    let mut ring = KeyRing::new(origin(None, Some(&path)));
+    let ring = origin(None, Some(&path)).into_ring();
     let error = ring.take(|_| panic!("it is returned")).await.unwrap_err();
     assert!(matches!(error, KeyError::Unreadable { .. }));
     fs::write(&path, "now").unwrap();
-    assert_eq!(password(&mut ring).await, "now");
+    assert_eq!(password(&ring).await, "now");
 }
 
 #[tokio::test]
@@ -126,12 +118,11 @@ async fn a_folder_that_is_swapped_as_a_whole_is_seen() {
     // Like a Secret that Kubernetes mounts: the file is a link into a folder that is itself a link.
     symlink("1", at("data")).unwrap();
     symlink("data/password", at("password")).unwrap();
-    let mut ring = KeyRing::new(origin(None, Some(&at("password"))));
-    let mut seen = Unconfirmed::default();
-    assert_eq!(password(&mut ring).await, "old");
+    let ring = origin(None, Some(&at("password"))).into_ring();
+    assert_eq!(password(&ring).await, "old");
     symlink("2", at("next")).unwrap();
     fs::rename(at("next"), at("data")).unwrap();
-    assert_eq!(look(&mut ring, &mut seen).await, (false, None));
-    assert_eq!(look(&mut ring, &mut seen).await, (true, None));
-    assert_eq!(password(&mut ring).await, "new");
+    assert_eq!(look(&ring).await, (false, None));
+    assert_eq!(look(&ring).await, (true, None));
+    assert_eq!(password(&ring).await, "new");
 }
