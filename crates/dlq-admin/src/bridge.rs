@@ -38,7 +38,7 @@ pub trait ManagedBridge: Send + Sync + 'static {
     /// # Errors
     /// If the file is invalid or needs a restart, or if the bridge is stopping.
     fn reload(&self) -> BoxFuture<'_, Result<Vec<String>, ReloadError>> {
-        Box::pin(ready(Err(ReloadError::Stopping)))
+        Box::pin(ready(Err(ReloadError::NoFile)))
     }
     /// Says what a reload would change if the configuration file contained this text.
     ///
@@ -46,7 +46,7 @@ pub trait ManagedBridge: Send + Sync + 'static {
     /// If the text is not a valid configuration, or if the bridge is stopping.
     fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         let _ = text;
-        Box::pin(ready(Err(ReloadError::Stopping)))
+        Box::pin(ready(Err(ReloadError::NoFile)))
     }
 }
 
@@ -81,8 +81,11 @@ pub enum ReloadError {
     /// The file changes fields that need a restart.
     #[error("this file needs a restart, because it changes {}", .0.join(", "))]
     NeedsRestart(Vec<&'static str>),
-    /// The bridge stops.
-    #[error("the bridge stops")]
+    /// A program has started the bridge without a file.
+    #[error("this bridge was started without a configuration file: restart it to change it")]
+    NoFile,
+    /// The bridge is stopping.
+    #[error("the bridge is stopping")]
     Stopping,
 }
 

@@ -35,8 +35,6 @@ pub struct Config {
     pub data_dir: PathBuf,
     /// The store in which messages wait.
     pub store: StoreConfig,
-    /// The settings of the store, if it is a queue that replicas share.
-    pub shared_queue: Option<SharedQueue>,
     /// The settings of the journal.
     pub journal: JournalSettings,
     /// How much of the trail is kept; `None` if the trail is off.
@@ -135,6 +133,11 @@ struct BridgeSection {
 }
 
 impl Config {
+    /// The settings of the store, if it is a queue that replicas share.
+    pub fn shared_queue(&self) -> Option<&SharedQueue> {
+        self.store.settings.get()
+    }
+
     /// Whether only one replica at a time connects this session.
     pub fn is_exclusive(&self, session: &Name) -> bool {
         let identity = self.identities.get(session);
@@ -280,13 +283,11 @@ pub(crate) fn read(
             .lease
             .and_then(|lease| lease.check(&section, bridge_id.as_ref(), lease_owner(&section)))
     };
-    let shared_queue = shared_queue.cloned();
     let (store, journal) = store?;
     Some(Config {
         bridge_id: bridge_id?,
         data_dir,
         store,
-        shared_queue,
         journal,
         trail: fields.trail,
         sessions: sessions

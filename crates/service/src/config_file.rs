@@ -78,6 +78,10 @@ impl ConfigFile {
         self.registry.load(&self.path)
     }
 
+    pub(crate) const fn registry(&self) -> &Registry {
+        &self.registry
+    }
+
     /// The requests for a reload; `None` after the first call.
     pub(crate) fn take_requests(&self) -> Option<Requests> {
         self.requests

@@ -81,17 +81,14 @@ impl Difference {
         let restart = [
             ("bridge.id", old.bridge_id != new.bridge_id),
             ("data_dir", old.data_dir != new.data_dir),
-            (
-                "store",
-                old.store != new.store || old.shared_queue != new.shared_queue,
-            ),
+            ("store", old.store != new.store),
             ("journal", old.journal != new.journal),
             ("trail", old.trail != new.trail),
             ("admin", old.admin != new.admin),
             (
                 "lease",
                 // A shared queue has its own lease.
-                old.lease != new.lease && old.shared_queue == new.shared_queue,
+                old.lease != new.lease && old.shared_queue() == new.shared_queue(),
             ),
             ("monitor", old.monitor != new.monitor),
             ("threads", old.threads != new.threads),

@@ -16,7 +16,7 @@ use crate::registry::Registry;
 /// What a program gives to the service. The default is enough to run a bridge.
 #[derive(Debug, Clone, Default)]
 pub struct Environment {
-    /// The transports and the stores.
+    /// The transports and the stores. With a `file`, the service uses the registry of that file.
     pub registry: Registry,
     /// The file of the configuration. Without it, the file is not watched, and the admin API cannot
     /// reload it.

@@ -25,11 +25,14 @@ pub enum ServiceError {
     /// The configuration was read with another registry, which has this store.
     #[error("the registry has no store `{0}`")]
     UnknownStore(&'static str),
+    /// A program has made a configuration in which the settings belong to another store.
+    #[error("the settings are not those of the store `{0}`")]
+    StoreSettings(&'static str),
     /// A store cannot be opened or closed.
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The name of this replica cannot be the owner of a lease.
-    #[error("bridge.instance_id")]
+    #[error("bridge.instance_id cannot be the owner of a lease")]
     InstanceId(#[from] InvalidOwner),
     /// A listener cannot be opened.
     #[error(transparent)]
@@ -53,7 +56,9 @@ pub enum ServiceError {
     #[error("the waiting messages could not be written")]
     Flush(#[source] StoreError),
     /// The disk does not answer during a stop.
-    #[error("the journal was flushed, but not closed within {0:?}: the disk does not answer")]
+    #[error(
+        "the messages were written, but the store was not closed within {0:?}: does the disk answer?"
+    )]
     CloseTimeout(Duration),
 }
 

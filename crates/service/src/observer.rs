@@ -227,7 +227,7 @@ impl ManagedBridge for Observer {
 
     fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         Box::pin(async {
-            let file = self.file.as_ref().ok_or(ReloadError::Stopping)?;
+            let file = self.file.as_ref().ok_or(ReloadError::NoFile)?;
             let new = file.parse(text).await?;
             Ok(self.planned(&Difference::between(&self.config(), &new)))
         })
@@ -237,7 +237,7 @@ impl ManagedBridge for Observer {
         Box::pin(async {
             self.file
                 .as_ref()
-                .ok_or(ReloadError::Stopping)?
+                .ok_or(ReloadError::NoFile)?
                 .reload()
                 .await
         })

@@ -81,7 +81,7 @@ impl Service {
     ///
     /// # Errors
     /// A port is in use, or the data folder cannot be used. The bridge has accepted no message then.
-    pub async fn start(config: Config, environment: Environment) -> Result<Self, ServiceError> {
+    pub async fn start(config: Config, mut environment: Environment) -> Result<Self, ServiceError> {
         let (clock, tracked) = if let Some(clock) = &environment.clock {
             (clock.clone(), None)
         } else {
@@ -90,7 +90,26 @@ impl Service {
             (tracked.clone() as Arc<dyn Clock>, Some(tracked))
         };
         let lease = Lease::new(&config, environment.lease_store.clone(), &clock)?.map(Arc::new);
-        let started = Self::start_parts(config, environment, clock, tracked, lease.clone()).await;
+        if let Some(file) = &environment.file {
+            environment.registry = file.registry().clone();
+        }
+        let context = StoreContext {
+            config: &config,
+            clock: &clock,
+            lease: &|| Some(lease.as_ref()?.start()),
+        };
+        let started = async {
+            let storage = environment.registry.store(&config)?.open(&context).await?;
+            let (clocks, parts) = ((clock.clone(), tracked), (storage.clone(), lease.clone()));
+            let started = Self::start_parts(&config, environment, clocks, parts).await;
+            if started.is_err() {
+                storage.hand_over().await;
+                // The error of the start says more than a store that does not close.
+                let _ = timeout(CLOSE_TIMEOUT, storage.close()).await;
+            }
+            started
+        };
+        let started = started.await;
         // Otherwise a replica that fails at each start would keep the others on standby.
         if let (Err(_), Some(lease)) = (&started, lease) {
             lease.release().await;
@@ -99,20 +118,13 @@ impl Service {
     }
 
     async fn start_parts(
-        config: Config,
+        config: &Config,
         environment: Environment,
-        clock: Arc<dyn Clock>,
-        tracked: Option<Arc<TrackedClock>>,
-        lease: Option<Arc<Lease>>,
+        (clock, tracked): (Arc<dyn Clock>, Option<Arc<TrackedClock>>),
+        (storage, lease): (Arc<dyn Storage>, Option<Arc<Lease>>),
     ) -> Result<Self, ServiceError> {
         let handle = environment.listeners.clone();
         let handle = handle.unwrap_or_else(Handle::current);
-        let context = StoreContext {
-            config: &config,
-            clock: &clock,
-            lease: &|| Some(lease.as_ref()?.start()),
-        };
-        let storage = environment.registry.store(&config)?.open(&context).await?;
         let monitor = match config.monitor {
             Some(address) => Some(handle.spawn(Monitor::bind(address)).await??),
             None => None,
@@ -130,7 +142,7 @@ impl Service {
             }
             None => None,
         };
-        let (trail, trail_keeper) = open_trail(&config, &clock).await;
+        let (trail, trail_keeper) = open_trail(config, &clock).await;
         if let Some(lease) = &lease {
             lease.start();
         }
@@ -141,7 +153,7 @@ impl Service {
         };
 
         let mut sessions = Sessions::default();
-        start_sessions(&mut sessions, &config, &clock, &*storage, lease.as_deref());
+        start_sessions(&mut sessions, config, &clock, &*storage, lease.as_deref());
         let metrics = prometheus::Registry::new();
         let runtime = Runtime::start(RuntimeParts {
             routes: config.routes.clone(),
@@ -161,14 +173,14 @@ impl Service {
         let traces = environment.traces.as_ref();
         let traces = traces
             .map(|traces| traces.start(&config.bridge_id, &runtime.control(), &metrics, &handle));
-        warn_of_orphans(&config, &*storage.store());
+        warn_of_orphans(config, &*storage.store());
         storage.begin();
         let observer = Observer::new(
             &environment,
             runtime.overview(),
             metrics,
             (storage.clone(), lease.clone()),
-            (&config, &sessions),
+            (config, &sessions),
             clock.wall(),
         );
         let mut service = Self {
@@ -183,8 +195,8 @@ impl Service {
             traces,
             files: (recorder, trail_keeper),
         };
-        service.listen(&config, admin, monitor)?;
-        log_start(&config);
+        service.listen(config, admin, monitor)?;
+        log_start(config);
         Ok(service)
     }
 
@@ -374,8 +386,14 @@ async fn paused(storage: &dyn Storage) -> Vec<BindingKey> {
         return Vec::new();
     };
     match timeout(PAUSES_TIMEOUT, replicas.exchange_state("[]")).await {
-        Ok(Ok(met)) => met.paused,
-        Ok(Err(_)) | Err(_) => Vec::new(),
+        Ok(Ok(cluster)) => cluster.paused,
+        Ok(Err(_)) | Err(_) => {
+            warn!(
+                event = "pauses_unknown",
+                "the database does not say which bindings are paused; they send until it answers"
+            );
+            Vec::new()
+        }
     }
 }
 

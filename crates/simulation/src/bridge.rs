@@ -19,7 +19,7 @@ use bridge_runtime::{
 };
 use bridge_service::{
     Config, Environment, Identity, Interruption, JournalSettings, LogLevel, Mode, Observer,
-    Registry, Service, SharedQueue, StoreConfig,
+    Registry, Service, SharedQueue, StoreConfig, StoreSettings,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network as Lines, SessionConfig, SessionKind};
@@ -312,15 +312,18 @@ impl Bridge {
             };
             (session.name.clone(), identity)
         });
-        Config {
-            bridge_id: name("bridge"),
-            data_dir: DATA_DIR.into(),
-            store: StoreConfig::default(),
-            shared_queue: self.database.as_ref().map(|_| SharedQueue {
+        let mut store = StoreConfig::default();
+        if self.database.is_some() {
+            store.settings = StoreSettings::new(SharedQueue {
                 database: PostgresSettings::parse("postgres://bridge@database/bridge").unwrap(),
                 instance_id: self.instance_id(),
                 lease: LeaseSettings::default(),
-            }),
+            });
+        }
+        Config {
+            bridge_id: name("bridge"),
+            data_dir: DATA_DIR.into(),
+            store,
             journal: JournalSettings {
                 segment_size: self.journal.segment_bytes,
             },

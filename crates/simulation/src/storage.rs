@@ -72,11 +72,7 @@ impl StoreProvider for SimStore {
                 own_lease: &|_| leases.clone(),
                 other_lease: Box::new(move || others.clone()),
             };
-            let queue = context
-                .config
-                .shared_queue
-                .as_ref()
-                .expect("a shared queue");
+            let queue = context.config.shared_queue().expect("a shared queue");
             Ok(Arc::new(Replica::new(context, queue, database)?))
         })
     }

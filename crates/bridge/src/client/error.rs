@@ -119,6 +119,11 @@ pub(crate) enum Failure {
         /// The database.
         database: String,
     },
+    /// The command reads or changes a data folder, but a program has added the store.
+    #[error(
+        "the messages of this bridge wait in the store `{0}`, which only a running bridge can read"
+    )]
+    OtherStore(&'static str),
 }
 
 /// The fields of RFC 9457 problem details that are used here.
@@ -216,6 +221,7 @@ impl Failure {
                  has the address"
                     .to_owned(),
             ),
+            Self::OtherStore(_) => None,
             Self::InDatabase { .. } => Some(
                 "ask a running bridge with `mqtt-bridge status`, `mqtt-bridge find` or `mqtt-bridge dead-letters`, \
                  or ask the database with psql: SELECT * FROM bridge_waiting"

@@ -10,7 +10,7 @@ use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, Offline};
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
 use bridge_runtime::{OfflineRuntime, Trail};
-use bridge_service::{Config, TRAIL, TrackedClock};
+use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
 
 use super::admin::{AdminClient, block_on};
 use super::error::Failure;
@@ -53,7 +53,8 @@ pub(crate) fn read<T>(
     config: Option<&Config>,
     command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    let snapshot = match config.and_then(|config| config.shared_queue.as_ref()) {
+    config.map_or(Ok(()), require_known_store)?;
+    let snapshot = match config.and_then(Config::shared_queue) {
         None => JournalSnapshot::of(folder)?,
         // There may be only the trail.
         Some(_) => JournalSnapshot::of_any(folder)?,
@@ -148,11 +149,21 @@ impl LocalServer<'_> {
 
 /// Refuses a configuration whose messages wait in a database, unless there still is a journal.
 fn require_journal(config: Config) -> Result<Config, Failure> {
-    match &config.shared_queue {
+    require_known_store(&config)?;
+    match config.shared_queue() {
         Some(queue) if !JournalSnapshot::exists(&config.data_dir) => Err(Failure::InDatabase {
             database: queue.database.to_string(),
         }),
         _ => Ok(config),
+    }
+}
+
+/// Refuses a store that a program has added. A journal in the folder would be an old one.
+fn require_known_store(config: &Config) -> Result<(), Failure> {
+    if config.store.name == StoreConfig::default().name || config.shared_queue().is_some() {
+        Ok(())
+    } else {
+        Err(Failure::OtherStore(config.store.name))
     }
 }
 

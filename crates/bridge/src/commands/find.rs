@@ -100,7 +100,7 @@ pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
         };
         let file = remote::config_file_in_use(&args.source.connection).ok_or(error)?;
         let (config, _) = registry().load(&file)?;
-        let database = config.shared_queue.as_ref().map(|queue| &queue.database);
+        let database = config.shared_queue().map(|queue| &queue.database);
         let more = database.map_or_else(String::new, |database| {
             format!("; waiting messages are in {database}: SELECT * FROM bridge_waiting")
         });

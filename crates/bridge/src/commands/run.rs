@@ -58,7 +58,6 @@ pub(super) fn run(args: RunArgs) -> anyhow::Result<ExitCode> {
     let (set_log, _flush) = logging::start(args.log_format, filter)?;
     bridge_service::log_warnings(&warnings);
     let environment = Environment {
-        registry: registry().clone(),
         file: Some(file),
         log: Some(Arc::new(ProcessLog {
             set_filter: Some(set_log).filter(|_| by_file),

@@ -18,7 +18,9 @@ const BODY: usize = 1 << 20;
 fn problem(why: &ReloadError) -> Problem {
     match why {
         ReloadError::Invalid(_) => Problem::new(ProblemKind::ConfigurationInvalid, why.to_string()),
-        ReloadError::NeedsRestart(_) => Problem::new(ProblemKind::RestartNeeded, why.to_string()),
+        ReloadError::NeedsRestart(_) | ReloadError::NoFile => {
+            Problem::new(ProblemKind::RestartNeeded, why.to_string())
+        }
         ReloadError::Stopping => Problem::stopping(),
     }
 }

@@ -11,10 +11,10 @@ use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
 use bridge_queue_postgres::PostgresDatabase;
 use schemars::JsonSchema;
 use serde::Deserialize;
+use tokio::task::spawn_blocking;
 use tracing::warn;
 
 use super::disk::DiskSpace;
-use super::journal::JournalProvider;
 use super::shared::{Replica, SharedDatabase};
 use super::{Storage, StoreContext, StoreProvider};
 use crate::config::lease_owner;
@@ -59,16 +59,16 @@ impl StoreProvider for PostgresProvider {
         &'a self,
         context: &'a StoreContext<'a>,
     ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
-        let Some(queue) = &context.config.shared_queue else {
-            return JournalProvider.open(context);
-        };
         Box::pin(async move {
+            let queue = context.config.shared_queue();
+            let queue = queue.ok_or(ServiceError::StoreSettings(self.name()))?;
             // The trail is in this folder also without a journal.
             let folder = context.config.data_dir.clone();
-            let lock = match lock_folder(&folder) {
-                Ok(lock) => lock,
-                Err(source) => return Err(ServiceError::DataDir { folder, source }),
-            };
+            let locking = spawn_blocking(move || match lock_folder(&folder) {
+                Ok(lock) => Ok((lock, DiskSpace::of(folder))),
+                Err(source) => Err(ServiceError::DataDir { folder, source }),
+            });
+            let (lock, disk) = locking.await??;
             let (settings, clock) = (&queue.database, context.clock);
             let others = PostgresLease::new(settings.clone(), clock.clone());
             let database = SharedDatabase {
@@ -83,8 +83,8 @@ impl StoreProvider for PostgresProvider {
                 other_lease: Box::new(move || Arc::new(others.with_same_connection())),
             };
             let replica = Replica::new(context, queue, database)?;
-            warn_of_journal(folder.clone());
-            Ok(Arc::new(replica.with_folder(lock, DiskSpace::of(folder))) as _)
+            warn_of_journal(context.config.data_dir.clone());
+            Ok(Arc::new(replica.with_folder(lock, disk)) as _)
         })
     }
 }
@@ -94,7 +94,7 @@ fn warn_of_journal(data_dir: PathBuf) {
     if !JournalSnapshot::exists(&data_dir) {
         return;
     }
-    tokio::task::spawn_blocking(move || {
+    spawn_blocking(move || {
         let snapshot = match JournalSnapshot::of(&data_dir) {
             Ok(snapshot) => snapshot,
             Err(failure) => {

@@ -76,7 +76,7 @@ impl ConnectArgs {
             })
         });
         let database = async {
-            let queue = config.shared_queue.as_ref()?;
+            let queue = config.shared_queue()?;
             let connector = Connector::new(queue.database.clone());
             let connected = timeout(TIMEOUT, connector.connect(TIMEOUT, &())).await;
             let connected = connected.unwrap_or(Err(Failure::TimedOut { after: TIMEOUT }));

@@ -81,7 +81,7 @@ type MovedCounts = BTreeMap<BindingKey, Counts>;
 pub(super) fn run(args: &MoveArgs) -> anyhow::Result<ExitCode> {
     let path = args.config.path();
     let (config, _) = registry().load(&path)?;
-    let Some(queue) = &config.shared_queue else {
+    let Some(queue) = config.shared_queue() else {
         bail!(
             "{} has no `store.postgres`, which names the database; add it, also to move \
                  messages back to the journal",
