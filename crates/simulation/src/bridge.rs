@@ -39,6 +39,8 @@ use crate::world::Surroundings;
 
 /// The name of the session that reads from the source.
 const READER: &str = "from-source";
+/// The beginning of the client ids of a spare replica.
+pub const SPARE: &str = "spare-";
 /// The filters. A single route has both, and two routes have one each.
 const FILTERS: [&str; 2] = ["t/#", OTHER_FILTER];
 /// The second filter. Only the messages of a second route match it.
@@ -175,7 +177,9 @@ fn spec(binding: &Binding) -> BindingSpec {
 impl Bridge {
     /// A bridge that does not run yet. `instance` is 0 or 1 in a pair.
     pub fn new(plan: &Plan, around: &Surroundings, instance: u32) -> Self {
-        let subscriptions = FILTERS.map(|filter| Subscription {
+        let spare = plan.spare && instance > 0;
+        let filters = if spare { ["no/t", "no/u"] } else { FILTERS };
+        let subscriptions = filters.map(|filter| Subscription {
             filter: TopicFilter::parse(filter).unwrap(),
             qos: QoS::ExactlyOnce,
             no_local: false,
@@ -212,6 +216,9 @@ impl Bridge {
                 name(&sink),
                 session(binding.host, &sink, plan.protocols[at]),
             );
+        }
+        for session in sessions.values_mut().filter(|_| spare) {
+            session.client_id = format!("{SPARE}{}", session.client_id);
         }
         Self {
             trace: Arc::clone(&around.trace),
@@ -390,6 +397,13 @@ impl Bridge {
     pub fn halt(&self) {
         if let Some(running) = &self.running {
             running.clock.halt();
+        }
+    }
+
+    /// Makes the process believe that less time has passed.
+    pub fn hide(&self, time: Duration) {
+        if let Some(running) = &self.running {
+            running.clock.hide(time);
         }
     }
 

@@ -1,6 +1,6 @@
 //! The simulated clocks of a world.
 
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
@@ -58,6 +58,8 @@ pub struct ProcessClock {
     clock: Arc<SimClock>,
     /// The tasks that were woken while the process was halted; `None` if it runs.
     halted: Mutex<Option<Vec<Waker>>>,
+    /// How many milliseconds the monotonic clock is behind.
+    behind: AtomicU64,
 }
 
 impl ProcessClock {
@@ -66,6 +68,7 @@ impl ProcessClock {
         Self {
             clock,
             halted: Mutex::new(None),
+            behind: AtomicU64::new(0),
         }
     }
 
@@ -81,6 +84,12 @@ impl ProcessClock {
     /// Halts the process.
     pub fn halt(&self) {
         self.halted().get_or_insert_default();
+    }
+
+    /// Hides a time from the monotonic clock of the process.
+    pub fn hide(&self, time: Duration) {
+        let millis = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        self.behind.fetch_add(millis, Ordering::Relaxed);
     }
 
     /// Continues the process. All missed wake-ups happen now, in random order.
@@ -99,7 +108,8 @@ impl Clock for ProcessClock {
     }
 
     fn monotonic(&self) -> Duration {
-        self.clock.monotonic()
+        let behind = Duration::from_millis(self.behind.load(Ordering::Relaxed));
+        self.clock.monotonic().saturating_sub(behind)
     }
 
     fn poll_running(&self, cx: &mut Context<'_>) -> Poll<()> {

@@ -63,6 +63,12 @@ pub struct Plan {
     /// Whether two bridges share a lease, so that only one of them is active. A fault of the bridge
     /// then affects either the first or the second one.
     pub pair: bool,
+    /// Whether a second replica shares the database, and is not exclusive. It reads nothing, and
+    /// sends only what it adopts while the first one is halted.
+    pub spare: bool,
+    /// Whether the monotonic clock of a halted process stands still, so that fencing has no effect.
+    /// No seed sets this: tests use it to show that the judge notices.
+    pub unfenced: bool,
     /// Whether the queue is in a database, and not in a journal on the disk of the bridge. A pair
     /// shares this queue.
     pub shared: bool,
@@ -310,7 +316,7 @@ impl Plan {
             draw_store.database_faults(&mut faults, span);
         }
         faults.sort_by_key(|fault| fault.at);
-        Self {
+        let plan = Self {
             seed,
             bottleneck: None,
             mode,
@@ -322,6 +328,8 @@ impl Plan {
                 _ => 8,
             }),
             pair: draw.one_in(6),
+            spare: false,
+            unfenced: false,
             shared,
             segment_bytes: draw.pick(&[16 << 10, 64 << 10]),
             source_limit: draw.pick(&[10, 100_000, 100_000, 100_000]),
@@ -332,6 +340,11 @@ impl Plan {
             bindings,
             messages,
             faults,
+        };
+        if seed % 32 == 18 {
+            draw.halted_beside_a_spare(plan)
+        } else {
+            plan
         }
     }
 
@@ -501,6 +514,32 @@ impl Draw {
         ]
     }
 
+    /// A replica with a backlog in memory is halted for longer than its lease. Its connections may
+    /// still be open when it continues.
+    fn halted_beside_a_spare(&mut self, mut plan: Plan) -> Plan {
+        let second = Duration::from_secs(1);
+        let fault = |at, lasts, trouble| Fault { at, lasts, trouble };
+        let slow = DESTINATIONS.map(|host| Trouble::Throttled(host, second));
+        plan.faults = slow
+            .map(|slow| fault(Duration::ZERO, 300 * second, slow))
+            .into();
+        let (at, lasts) = (self.between(2, 10), self.between(20, 90));
+        let (at, lasts) = (Duration::from_secs(at), Duration::from_secs(lasts));
+        plan.faults.push(fault(at, lasts, Trouble::Halt));
+        for (at, _) in &mut plan.messages {
+            *at = Duration::ZERO;
+        }
+        Plan {
+            mode: DeliveryMode::StoreAndForward,
+            source_limit: 100_000,
+            longest_sync: Duration::from_millis(10),
+            pair: false,
+            spare: true,
+            shared: true,
+            ..plan
+        }
+    }
+
     /// Faults of the machine on which the bridge runs, one soon after the other. Data that a
     /// process leaves behind at the first fault may be lost at the last one.
     fn machine_faults(&mut self, mut at: Duration) -> Vec<Fault> {
@@ -591,7 +630,11 @@ impl fmt::Display for Plan {
             "seed {}: {}{}{:?}, {}the source uses {:?} with receive maximum {}, the destinations use \
              {:?}; {} messages",
             self.seed,
-            if self.pair { "an exclusive pair, " } else { "" },
+            match (self.pair, self.spare) {
+                (true, _) => "an exclusive pair, ",
+                (_, true) => "a spare replica, ",
+                _ => "",
+            },
             if self.shared {
                 "the queue is in a database, "
             } else {

@@ -70,7 +70,7 @@ pub struct Surroundings {
 async fn live(plan: &Plan, shown: bool) -> Outcome {
     machine::follow_virtual_time();
     let around = Surroundings::new(plan, shown);
-    let instances = 0..1 + u32::from(plan.pair);
+    let instances = 0..1 + u32::from(plan.pair || plan.spare);
     let mut bridges: Vec<_> = instances
         .map(|instance| Bridge::new(plan, &around, instance))
         .collect();
@@ -183,12 +183,12 @@ impl Surroundings {
     /// before a fault ends.
     async fn disturb(&self, plan: &Plan, start: Instant, bridges: &mut [Bridge]) {
         let turns = plan.faults.iter().flat_map(|fault| {
-            let Fault { at, lasts, trouble } = fault;
+            let Fault { at, lasts, .. } = fault;
             // A fault ends at the same instance at which it began.
             let instance = usize::try_from(at.subsec_millis()).unwrap_or(0) % bridges.len();
             [
-                (*at, Some((true, trouble, instance))),
-                (*at + *lasts, Some((false, trouble, instance))),
+                (*at, Some((true, fault, instance))),
+                (*at + *lasts, Some((false, fault, instance))),
             ]
         });
         let mut turns: Vec<_> = turns.collect();
@@ -196,13 +196,17 @@ impl Surroundings {
         turns.sort_by_key(|(at, ..)| *at);
         for (at, turn) in turns {
             attend(bridges, start + at).await;
-            let Some((begins, trouble, instance)) = turn else {
+            let Some((begins, fault, instance)) = turn else {
                 bridges.iter_mut().for_each(Bridge::sample);
                 continue;
             };
             if !begins {
                 bridges[instance].sample();
             }
+            if plan.unfenced && !begins && fault.trouble == Trouble::Halt {
+                bridges[instance].hide(fault.lasts);
+            }
+            let trouble = &fault.trouble;
             let what = if begins { "begins" } else { "ends" };
             self.note(format_args!("{trouble:?} {what}"));
             self.turn(trouble, begins, &mut bridges[instance]).await;

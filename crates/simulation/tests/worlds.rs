@@ -104,3 +104,37 @@ fn i13_the_dead_letters_of_a_killed_replica_are_kept_beyond_the_limit() {
     let outcome = thread::spawn(move || bridge_simulation::world::run(&plan, false));
     assert_eq!(outcome.join().unwrap().unwrap().findings, []);
 }
+
+/// The promises that are broken in this world with fencing, and without it.
+fn with_and_without_fencing(plan: fn() -> Plan) -> [Vec<&'static str>; 2] {
+    [false, true].map(|unfenced| {
+        let plan = Plan { unfenced, ..plan() };
+        let outcome = thread::spawn(move || bridge_simulation::world::run(&plan, false));
+        let findings = outcome.join().unwrap().unwrap().findings;
+        findings.iter().map(|finding| finding.promise).collect()
+    })
+}
+
+#[test]
+fn i18_the_judge_notices_a_replica_that_publishes_after_its_queue_was_adopted() {
+    let [with, without] = with_and_without_fencing(|| {
+        let mut plan = Plan::of(18);
+        assert!(plan.spare);
+        plan.faults.last_mut().unwrap().lasts = Duration::from_secs(30);
+        plan.bindings[0].max_in_flight = 1;
+        plan
+    });
+    assert!(with.is_empty(), "{with:?}");
+    assert!(without.contains(&"I18"), "{without:?}");
+}
+
+#[test]
+fn i18_the_judge_notices_an_exclusive_session_that_writes_without_the_lease() {
+    let [with, without] = with_and_without_fencing(|| Plan {
+        pair: true,
+        spare: false,
+        ..Plan::of(18)
+    });
+    assert!(with.is_empty(), "{with:?}");
+    assert!(without.contains(&"I18"), "{without:?}");
+}

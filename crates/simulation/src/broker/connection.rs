@@ -317,6 +317,7 @@ impl Client {
             at: Instant::now(),
             answered: due,
             connection: self.number,
+            client: self.id.clone(),
             connected: state.record.opened[&self.number],
             expiry: expiry_of(publish),
             topic: publish.topic.clone(),

@@ -45,6 +45,8 @@ pub struct Arrival {
     pub answered: Instant,
     /// The number of its connection.
     pub connection: u64,
+    /// The client id of its connection.
+    pub client: String,
     /// When its connection began.
     pub connected: Instant,
     /// Its Message Expiry Interval.

@@ -1,9 +1,9 @@
-//! Checks an exclusive pair.
+//! Checks two replicas: an exclusive pair, or one with a spare.
 
 use std::collections::BTreeSet;
 
 use super::{Finding, Judge, Places, Times, few, places};
-use crate::bridge::Bridge;
+use crate::bridge::{Bridge, SPARE};
 use crate::plan::{Plan, SOURCE, Trouble};
 use crate::world::Surroundings;
 
@@ -39,6 +39,7 @@ pub async fn judge_pair(
             });
         }
     }
+    findings.extend(sent_after_adoption(plan, around, times));
     let source = &around.brokers[SOURCE];
     let given: Vec<_> = source.with_record(|record| record.acknowledged.keys().copied().collect());
     for binding in &plan.bindings {
@@ -55,8 +56,11 @@ pub async fn judge_pair(
         if plan.shared {
             let mut judge = Judge::new(plan, around, binding, both, times, &mut findings);
             judge.nothing_waits();
-            judge.retained_values_are_the_newest(dropped);
-            judge.order_holds(dropped);
+            // New messages do not wait for those that a spare has adopted.
+            if plan.pair {
+                judge.retained_values_are_the_newest(dropped);
+                judge.order_holds(dropped);
+            }
         }
         if nowhere.len() as u64 > dropped {
             let seen = format!(
@@ -86,4 +90,29 @@ pub async fn judge_pair(
         }
     }
     findings
+}
+
+/// I18: once the spare sends from the queue of a halted process, that process sends nothing more on
+/// the connections that it had.
+fn sent_after_adoption(plan: &Plan, around: &Surroundings, times: Times) -> Option<Finding> {
+    let halt = plan
+        .faults
+        .iter()
+        .find(|one| one.trouble == Trouble::Halt)?;
+    let halted = times.begun + halt.at;
+    let brokers = around.brokers.values();
+    let arrivals = brokers.flat_map(|broker| broker.with_record(|record| record.arrivals.clone()));
+    let (spare, first): (Vec<_>, Vec<_>) = arrivals.partition(|one| one.client.starts_with(SPARE));
+    let adopted = spare.iter().map(|arrival| arrival.at).min()?;
+    let late = first
+        .iter()
+        .find(|arrival| arrival.connected < halted && adopted < arrival.at)?;
+    let at = late.at.saturating_duration_since(times.begun);
+    Some(Finding {
+        promise: "I18",
+        seen: format!(
+            "{} published after {at:?}, when its queue had been adopted",
+            late.client
+        ),
+    })
 }

@@ -218,6 +218,8 @@ impl Bottleneck {
             ]),
             bindings,
             pair: false,
+            spare: false,
+            unfenced: false,
             shared,
             longest_sync: draw.pick(&[Duration::from_millis(2), slow_sync]),
             segment_bytes: 1 << 20,
