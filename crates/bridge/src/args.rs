@@ -44,9 +44,9 @@ pub(crate) struct ConfigArgs {
 }
 
 impl ConfigArgs {
-    /// The file. If none exists, this is the last default, so that the error names it.
+    /// The file. If none exists, this is the first default, so that the error names it.
     pub(crate) fn path(&self) -> PathBuf {
-        find_config(self.config.as_deref()).unwrap_or_else(|| SYSTEM_CONFIG.into())
+        find_config(self.config.as_deref()).unwrap_or_else(|| LOCAL_CONFIG.into())
     }
 
     /// Reads and checks the file.
@@ -181,12 +181,12 @@ pub(crate) struct InspectArgs {
 /// Parses the value of `--timeout`.
 pub(crate) fn parse_timeout(text: &str) -> Result<Duration, &'static str> {
     let timeout = parse_duration(text).ok().filter(|time| !time.is_zero());
-    timeout.ok_or("write it with a unit, such as 500ms or 5s")
+    timeout.ok_or("it must be a duration above 0 with a unit, such as 500ms or 5s")
 }
 
 /// Parses the value of `--wait`.
 pub(crate) fn parse_wait(text: &str) -> Result<Duration, &'static str> {
     let wait = parse_timeout(text).ok();
     wait.filter(|wait| *wait <= Duration::from_secs(MAX_WAIT_SECONDS))
-        .ok_or("write it with a unit, such as 10s; the limit is 60s")
+        .ok_or("it must be a duration above 0 with a unit, such as 10s; the limit is 60s")
 }

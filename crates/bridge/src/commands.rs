@@ -153,7 +153,10 @@ impl Command {
             Self::Completions { shell } => {
                 let mut script = Vec::new();
                 clap_complete::generate(shell, &mut Cli::command(), NAME, &mut script);
-                output::print(script)
+                // For bash, clap_complete 4.6 takes the hyphen in the name for a subcommand, but only
+                // in half of the script.
+                let script = String::from_utf8_lossy(&script);
+                output::print(script.replace("mqtt__subcmd__bridge", "mqtt__bridge"))
             }
             Self::Manual { folder } => clap_mangen::generate_to(Cli::command(), &folder)
                 .with_context(|| format!("cannot write the manual pages to {}", folder.display()))

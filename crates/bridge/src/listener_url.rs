@@ -1,8 +1,7 @@
 //! The address of a listener of a running bridge, from a URL or from the configuration.
 
 use std::fmt;
-use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
 use bridge_net::Address;
 use bridge_net::url::HttpUrl;
@@ -63,16 +62,6 @@ impl ListenerUrl {
     pub(crate) fn server_name(&self) -> &str {
         &self.address.host
     }
-
-    /// The IP addresses to try, in this order. Looks up the host name if necessary.
-    pub(crate) fn addresses(&self) -> io::Result<Vec<SocketAddr>> {
-        if !self.known_addresses.is_empty() {
-            return Ok(self.known_addresses.clone());
-        }
-        Ok((self.server_name(), self.address.port)
-            .to_socket_addrs()?
-            .collect())
-    }
 }
 
 impl fmt::Display for ListenerUrl {
@@ -90,7 +79,7 @@ mod tests {
     fn a_listener_on_all_addresses_is_asked_on_the_loopback() {
         let asked = |listen: &str| -> Vec<String> {
             let place = ListenerUrl::of_listener(listen.parse().unwrap(), false);
-            let addresses = place.addresses().unwrap();
+            let addresses = place.known_addresses;
             addresses.iter().map(ToString::to_string).collect()
         };
         assert_eq!(asked("0.0.0.0:9090"), ["127.0.0.1:9090"]);

@@ -53,7 +53,9 @@ impl ParseError {
     /// How to correct the error; empty if the message says it.
     pub(crate) fn remedy(&self) -> String {
         let text = match self {
-            Self::CannotRead(_) => "name another file, as an argument or in BRIDGE_CONFIG",
+            Self::CannotRead(_) => {
+                "name the file with -c or BRIDGE_CONFIG; the default is ./bridge.yaml, else /etc/bridge/bridge.yaml"
+            }
             Self::Directory => "name the file in it, for example `bridge.yaml`",
             Self::NotUtf8 => "save it as UTF-8",
             Self::Empty => "begin with config/minimal.yaml, or see `mqtt-bridge schema`",

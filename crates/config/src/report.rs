@@ -128,10 +128,17 @@ impl fmt::Display for Warning {
 }
 
 /// All errors of a configuration that cannot be used.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct ConfigErrors(pub Report);
 
 impl std::error::Error for ConfigErrors {}
+
+impl fmt::Debug for ConfigErrors {
+    /// The same as `Display`, because `main` shows its error with `Debug`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "\n{self}")
+    }
+}
 
 impl fmt::Display for ConfigErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

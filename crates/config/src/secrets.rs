@@ -85,4 +85,6 @@ fn names_a_secret(key: &str) -> bool {
         && key != "allow_plaintext_credentials"
         || strsim::osa_distance(&key, "password") <= 3
         || strsim::osa_distance(&key, "headers") <= 2
+        || strsim::osa_distance(&key, "token") <= 1
+        || strsim::osa_distance(&key, "secret") <= 1
 }

@@ -77,8 +77,9 @@ impl FromStr for TimeSpec {
 /// If the text has no unit, has another form, or is longer than about 20,000 years.
 pub fn parse_duration(text: &str) -> Result<Duration, QuantityError> {
     let unit = unit_of(text)?;
-    // jiff would read `08:00:00` as eight hours, but `--since 08:00:00` does not mean that.
-    if text.contains(':') {
+    // jiff would read `08:00:00` as eight hours, but `--since 08:00:00` does not mean that. And it
+    // would read `86,400s` as 86.4 seconds.
+    if text.contains([':', ',']) {
         return Err(QuantityError::Malformed);
     }
     let parse = |text: &str| {
@@ -202,7 +203,7 @@ mod tests {
         }
         for text in [
             "", "s", "-1s", "1m1h", "1s1s", "30S", "5M", "1mo", "1y", "1us", "1h30", "08:00:00",
-            "2h ago", "é",
+            "2h ago", "é", "86,400s",
         ] {
             assert_eq!(
                 parse_duration(text),

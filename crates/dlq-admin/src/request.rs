@@ -7,7 +7,7 @@ use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use bridge_core::quantity::TimeSpec;
+use bridge_core::quantity::{TimeSpec, parse_duration};
 use bridge_core::{Name, Timestamp};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
 use serde::Serialize;
@@ -18,6 +18,7 @@ use tokio::time::timeout;
 use crate::auth::Principal;
 use crate::listener::{Peer, Stops};
 use crate::problem::{Problem, ProblemKind};
+use crate::types::MAX_WAIT_SECONDS;
 
 /// The largest body of most calls. 10,000 ids fit into it.
 pub(crate) const BODY: usize = 1 << 20;
@@ -248,6 +249,14 @@ pub(crate) fn count(min: u64, max: u64) -> impl Fn(&str) -> Result<u64, String> 
         let number = text.parse().ok().filter(|n| (min..=max).contains(n));
         number.ok_or_else(|| format!("it must be a whole number from {min} to {max}"))
     }
+}
+
+/// Reads the parameter `wait`: a duration, or a number of seconds.
+pub(crate) fn wait(text: &str) -> Result<Duration, String> {
+    let seconds = text.parse().map(Duration::from_secs);
+    let wait = seconds.or_else(|_| parse_duration(text)).ok();
+    let wait = wait.filter(|wait| *wait <= Duration::from_secs(MAX_WAIT_SECONDS));
+    wait.ok_or_else(|| format!("it must be a duration such as 10s, up to {MAX_WAIT_SECONDS}s"))
 }
 
 /// Reads a time as in RFC 3339, or an age: `15m`, `2h` or `7d` ago.

@@ -24,8 +24,6 @@
 //! # }
 //! ```
 
-#![warn(clippy::missing_errors_doc)]
-
 pub mod dial;
 pub mod http;
 pub mod keys;

@@ -33,6 +33,7 @@ mod transport;
 mod wanted;
 
 pub use batch_session::BatchSession;
+pub use bridge_net::dial::MaybeTlsStream;
 pub use bridge_net::settings::LoginSettings;
 pub use bridge_net::{Activity, Address, MonitoredStream, keys};
 pub use identity::{Identity, Mode, Suffix};

@@ -189,8 +189,8 @@ impl Failure {
         match self {
             Self::Host { .. } => Some("check the URL".to_owned()),
             Self::Connect { .. } => Some(
-                "does a bridge run there, and does its configuration have an `admin` section? The \
-                 log of the bridge shows the address: search it for admin_listening"
+                "does a bridge run there? Its log shows the address: search it for admin_listening. \
+                 Without a bridge, `dead-letters` reads with --data-dir and changes with --offline"
                     .to_owned(),
             ),
             Self::Tls { place, .. } => Some(format!(

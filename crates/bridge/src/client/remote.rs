@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, bail};
 use bridge_dlq_admin::{AdminAccess, AdminSecret};
-use bridge_transport::Secret;
+use bridge_net::keys::Secret;
 
 use super::admin::{AdminClient, block_on};
 use super::http::{ApiConnection, tls};

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-use bridge_transport::Secret;
+use bridge_net::keys::Secret;
 
 /// The environment variable with the token.
 pub(super) const TOKEN: &str = "BRIDGE_ADMIN_TOKEN";

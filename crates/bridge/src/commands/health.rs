@@ -54,12 +54,8 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     };
     let level = args.level.to_possible_value().unwrap_or_default();
     let path = format!("/readyz?level={}", level.get_name());
-    let host = monitor.authority();
-    let addresses = monitor
-        .addresses()
-        .with_context(|| format!("cannot find the address of {monitor}"))?;
-    let ProbeResponse { status, body } = exchange::get(&addresses, &host, &path, args.timeout)
-        .with_context(|| format!("no answer from the bridge at {host}"))?;
+    let ProbeResponse { status, body } = exchange::get(&monitor, &path, args.timeout)
+        .with_context(|| format!("no answer from the bridge at {}", monitor.address))?;
     if status == 200 {
         return output::print(format!("{body}\n"));
     }

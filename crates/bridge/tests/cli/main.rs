@@ -286,6 +286,19 @@ fn completions_are_printed_for_every_shell() {
 }
 
 #[test]
+fn bash_completes_the_words_after_a_command() {
+    let script = bridge(Path::new("/"), &["completions", "bash"]).stdout;
+    let script = String::from_utf8(script).unwrap()
+        + "COMP_WORDS=(mqtt-bridge dead-letters re) COMP_CWORD=2
+           _mqtt-bridge mqtt-bridge re dead-letters
+           echo ${COMPREPLY[@]}";
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, script).unwrap();
+    let bash = std::process::Command::new("bash").arg(file.path()).output();
+    assert_eq!(String::from_utf8_lossy(&bash.unwrap().stdout), "redrive\n");
+}
+
+#[test]
 fn the_file_in_the_current_folder_is_used_if_no_other_one_is_named() {
     let folder = folder_with(TWO_ROUTES);
     for args in [&["check"][..], &["explain", "sensors/1"]] {

@@ -16,9 +16,7 @@ use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query, batch_status, count, name};
-use crate::types::{
-    InjectRequest, InjectResponse, InjectResult, MAX_WAIT_SECONDS, PauseResponse, PropertiesInput,
-};
+use crate::types::{InjectRequest, InjectResponse, InjectResult, PauseResponse, PropertiesInput};
 
 /// Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the
 /// bridge stops. If replicas share their queue, it holds in all of them, and only a resume ends it.
@@ -98,8 +96,8 @@ fn set(
     request_body = InjectRequest,
     params(
         ("route" = String, Path),
-        ("wait" = Option<u64>, Query, maximum = 60,
-         description = "How many seconds to wait for the results"),
+        ("wait" = Option<String>, Query, example = "10s",
+         description = "How long to wait for the results, up to 60s. A number means seconds"),
     ),
     responses(
         (status = 200, description = "The message is stored", body = InjectResponse),
@@ -116,7 +114,7 @@ pub(crate) async fn inject(
     mut query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
-    let wait = query.take("wait", count(0, MAX_WAIT_SECONDS))?;
+    let wait = query.take("wait", request::wait)?;
     query.end()?;
     let input: InjectRequest = request::json(request).await?;
     let Ok(route) = name(&route) else {
@@ -137,7 +135,7 @@ pub(crate) async fn inject(
         }
     };
     let mut act = act.begin();
-    let wait = wait.filter(|wait| *wait > 0).map(Duration::from_secs);
+    let wait = wait.filter(|wait| !wait.is_zero());
     let control = app.control.clone();
     let injected = app.spawn_change(async move {
         let injected = control.inject(&route, message, target, wait).await;

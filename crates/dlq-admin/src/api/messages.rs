@@ -22,8 +22,7 @@ use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{Json, Path, Query, batch_status, count, instant, name};
 use crate::types::{
-    GiveUpResponse, MAX_PAGE_SIZE, MAX_WAIT_SECONDS, MessageDetail, MessagePage, MessageQuery,
-    TryResponse,
+    GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, TryResponse,
 };
 
 /// The default size of a page.
@@ -150,8 +149,8 @@ pub(crate) async fn show(
     post, path = "/api/v1/messages/{entry}/try", tag = "messages", operation_id = "try_message",
     params(
         ("entry" = String, Path, description = "The `entry` from a search"),
-        ("wait" = Option<u64>, Query, maximum = 60,
-         description = "How many seconds to wait for the result; 5 by default"),
+        ("wait" = Option<String>, Query, example = "10s",
+         description = "How long to wait for the result, up to 60s; 5s by default. A number means seconds"),
     ),
     responses(
         (status = 200, description = "It was delivered", body = TryResponse),
@@ -166,11 +165,13 @@ pub(crate) async fn try_now(
     Path(id): Path<String>,
     mut query: Query,
 ) -> Result<Response, Problem> {
-    let wait = query.take("wait", count(0, MAX_WAIT_SECONDS))?.unwrap_or(5);
+    let wait = query
+        .take("wait", request::wait)?
+        .unwrap_or(Duration::from_secs(5));
     query.end()?;
     let id = entry(&id)?;
     let act = AuditRecord::new(&who, "try", &id);
-    let verdict = app.control.try_now(&id, Duration::from_secs(wait)).await;
+    let verdict = app.control.try_now(&id, wait).await;
     let verdict = match verdict.map_err(Problem::from) {
         Ok(None) => Err(not_found(&app, &id).await),
         Ok(Some(verdict)) => Ok(verdict),

@@ -52,7 +52,7 @@ async fn a_paused_binding_queues_and_goes_on_when_it_is_resumed() {
 async fn a_test_message_goes_through_the_route_or_to_one_binding() {
     let fixture = Fixture::start().await;
     fixture.sinks["two"].answer_with(0x99);
-    let path = format!("{INJECT}?wait=20");
+    let path = format!("{INJECT}?wait=20s");
     let body = "{\"topic\": \"a\", \"payload\": \"all\"}";
     let response = fixture.post(&path, body).await;
     assert_eq!(response.status, 207, "{}", response.body);

@@ -6,12 +6,12 @@ use std::sync::Arc;
 
 use bridge_core::{Answer, BoxFuture, Message, Refusal};
 use bridge_transport_kit::{
-    BatchSlot, Batching, Description, LinkFault, Sender, SessionSettings, Transport, UrlScheme,
+    BatchSlot, Batching, Description, LinkFault, MaybeTlsStream, Sender, SessionSettings,
+    Transport, UrlScheme,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
-use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 
 static DESCRIPTION: Description = Description {
@@ -43,7 +43,7 @@ struct JsonLines;
 
 struct Connection {
     settings: Arc<SessionSettings<JsonLinesOptions>>,
-    stream: Mutex<BufReader<TcpStream>>,
+    stream: Mutex<BufReader<MaybeTlsStream>>,
 }
 
 impl Transport for JsonLines {
@@ -59,7 +59,7 @@ impl Transport for JsonLines {
         settings: Arc<SessionSettings<JsonLinesOptions>>,
     ) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         Box::pin(async move {
-            let stream = TcpStream::connect(settings.url.address.to_string()).await?;
+            let stream = settings.dial().await?;
             let stream = Mutex::new(BufReader::new(stream));
             Ok(Box::new(Connection { settings, stream }) as _)
         })

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use bridge_transport::Secret;
+use bridge_net::keys::Secret;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

@@ -89,7 +89,7 @@ async fn list(
         total = client.call(api::dead_letter_total(query)).await?;
     }
     if !args.json {
-        return output::print(footer(shown, total, &unreadable));
+        return output::print(footer(query, shown, total, &unreadable));
     }
     let DeadLetterTotal {
         total,
@@ -125,10 +125,19 @@ fn row(letter: &DeadLetterView) -> [String; 6] {
 }
 
 /// The lines below a list.
-fn footer(shown: usize, total: DeadLetterTotal, unreadable: &[String]) -> Text {
+fn footer(
+    query: &DeadLetterQuery,
+    shown: usize,
+    total: DeadLetterTotal,
+    unreadable: &[String],
+) -> Text {
     let mut text = Text::default();
     if shown == 0 && total.total == 0 {
-        text.line("no dead letters");
+        // The name may be mistyped. It is not an error, because a removed binding keeps its dead letters.
+        text.line(match (&query.route, &query.binding) {
+            (None, None) => "no dead letters",
+            _ => "no dead letters match; `mqtt-bridge queue status` shows the names of the bindings that have some",
+        });
     } else if total.total > shown as u64 {
         let least = if total.total_is_exact {
             ""

@@ -2,14 +2,14 @@
 //! another service may answer.
 
 use std::io;
-use std::net::SocketAddr;
 use std::time::Duration;
 
-use bridge_net::Address;
 use bridge_net::dial::{DialError, DialTarget, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError, read_body};
 use bytes::Bytes;
 use hyper::{Request, header};
+
+use crate::listener_url::ListenerUrl;
 
 /// The largest answer that is read. Even with thousands of blocked bindings, a monitor sends less.
 const MAX_BYTES: usize = 256 << 10;
@@ -54,28 +54,24 @@ impl From<HttpError> for NoAnswer {
     }
 }
 
-/// Gets `path` from the first of `addresses` that accepts a connection. The `timeout` is for the
+/// Gets `path` from the first address of `monitor` that accepts a connection. The `timeout` is for the
 /// whole exchange, so that a server that sends slowly cannot take for ever.
 pub(super) fn get(
-    addresses: &[SocketAddr],
-    host: &str,
+    monitor: &ListenerUrl,
     path: &str,
     timeout: Duration,
 ) -> Result<ProbeResponse, NoAnswer> {
     let exchange = async {
         let request = Request::get(path)
-            .header(header::HOST, host)
+            .header(header::HOST, monitor.address.to_string())
             .body(Bytes::new())?;
         let target = DialTarget {
-            address: &Address {
-                host: host.to_owned(),
-                port: 0,
-            },
+            address: &monitor.address,
             tls: None,
             proxy: None,
             timeout,
         };
-        let dialer = TcpDialer::with_addresses(addresses.to_vec());
+        let dialer = TcpDialer::with_addresses(monitor.known_addresses.clone());
         let mut connection = HttpConnection::open(&dialer, target).await?;
         let (mut response, mut body) = (connection.send(request, Duration::MAX).await?, Vec::new());
         read_body(response.body_mut(), &mut body, MAX_BYTES).await?;
@@ -101,7 +97,7 @@ fn shown(body: &str) -> String {
 #[cfg(test)]
 mod tests {
     use std::io::{Read as _, Write as _};
-    use std::net::{TcpListener, TcpStream};
+    use std::net::{SocketAddr, TcpListener, TcpStream};
     use std::thread::JoinHandle;
     use std::time::Instant;
 
@@ -124,12 +120,19 @@ mod tests {
         (address, task)
     }
 
+    fn at(addresses: &[SocketAddr]) -> ListenerUrl {
+        ListenerUrl {
+            known_addresses: addresses.to_vec(),
+            ..ListenerUrl::of_listener(addresses[0], false)
+        }
+    }
+
     fn ask(
         patience: Duration,
         act: impl FnOnce(&mut TcpStream) + Send + 'static,
     ) -> Result<ProbeResponse, NoAnswer> {
         let (address, task) = server(act);
-        let answer = get(&[address], "host", "/readyz", patience);
+        let answer = get(&at(&[address]), "/readyz", patience);
         task.join().unwrap();
         answer
     }
@@ -164,7 +167,7 @@ mod tests {
             // The connection stays open until the answer has been taken.
             released.recv().unwrap_err();
         });
-        let answer = get(&[address], "host", "/", PATIENCE);
+        let answer = get(&at(&[address]), "/", PATIENCE);
         drop(hold);
         task.join().unwrap();
         assert_eq!(answer.unwrap().status, 200);
@@ -224,10 +227,10 @@ mod tests {
         let (address, task) = server(|stream| {
             stream.write_all(b"HTTP/1.1 200 OK\r\n\r\nready\n").unwrap();
         });
-        let answer = get(&[nobody, address], "host", "/", PATIENCE);
+        let answer = get(&at(&[nobody, address]), "/", PATIENCE);
         task.join().unwrap();
         assert_eq!(answer.unwrap().body, "ready");
-        let refused = get(&[nobody], "host", "/", PATIENCE);
+        let refused = get(&at(&[nobody]), "/", PATIENCE);
         assert!(matches!(refused, Err(NoAnswer::Connect(_))), "{refused:?}");
     }
 }

@@ -20,8 +20,8 @@ use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query, batch_status, count, truncated};
 use crate::types::{
-    DeleteRequest, DeleteResponse, DeleteResult, JobView, MAX_WAIT_SECONDS, RedriveRequest,
-    RedriveResponse, RedriveResult,
+    DeleteRequest, DeleteResponse, DeleteResult, JobView, RedriveRequest, RedriveResponse,
+    RedriveResult,
 };
 
 /// Redrive dead letters. Each one goes to the end of the queue of the binding that has given it up.
@@ -31,8 +31,8 @@ use crate::types::{
 #[utoipa::path(
     post, path = "/api/v1/dead-letters/redrive", tag = "dead letters", operation_id = "redrive",
     request_body = RedriveRequest,
-    params(("wait" = Option<u64>, Query, maximum = 60,
-            description = "How many seconds to wait for the results")),
+    params(("wait" = Option<String>, Query, example = "10s",
+            description = "How long to wait for the results, up to 60s. A number means seconds")),
     responses(
         (status = 200, description = "All of them have moved", body = RedriveResponse),
         (status = 202, description = "A job has begun", body = JobView),
@@ -48,7 +48,7 @@ pub(crate) async fn redrive(
     mut query: Query,
     request: Request,
 ) -> Result<Response, Problem> {
-    let wait = query.take("wait", count(0, MAX_WAIT_SECONDS))?;
+    let wait = query.take("wait", request::wait)?;
     query.end()?;
     let input: RedriveRequest = request::json(request).await?;
     let dry_run = input.dry_run;
@@ -77,7 +77,7 @@ pub(crate) async fn redrive(
     let mut act = act(&who, what, &selection).begin();
     let options = RedriveOptions {
         dry_run,
-        wait: wait.filter(|wait| *wait > 0).map(Duration::from_secs),
+        wait: wait.filter(|wait| !wait.is_zero()),
     };
     let control = app.control.clone();
     let redriven = app.spawn_change(async move {
