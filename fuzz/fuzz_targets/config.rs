@@ -4,7 +4,7 @@
 
 use std::sync::LazyLock;
 
-use bridge_config::Paint;
+use bridge_config::ColorMode;
 use bridge_service::Registry;
 use tempfile::TempDir;
 
@@ -13,8 +13,8 @@ static FOLDER: LazyLock<TempDir> = LazyLock::new(|| tempfile::tempdir().expect("
 libfuzzer_sys::fuzz_target!(|input: &[u8]| {
     let path = FOLDER.path().join("bridge.yaml");
     std::fs::write(&path, input).expect("a file");
-    let (config, report) = Registry::default().examine(&path);
-    let said = report.render(Paint::Plain);
+    let (config, report) = Registry::default().validate(&path);
+    let said = report.render(ColorMode::Plain);
     assert!(config.is_some() || said.contains("error"), "{said}");
     assert_eq!(report.to_json()["valid"], config.is_some());
 });

@@ -34,10 +34,10 @@ use course::Course;
 use figures::Figures;
 use load::Load;
 use report::{NOTES, Report};
-use usage::Machine;
+use usage::MachineInfo;
 
 /// How long `--quiet` waits until the machine is quiet.
-const PATIENCE: Duration = Duration::from_secs(900);
+const TIMEOUT: Duration = Duration::from_secs(900);
 /// For how long `--quiet` measures the CPU use of other processes.
 const QUIET_CHECK: Duration = Duration::from_secs(1);
 /// With `--rtt`, a run has at most this many windows of messages. With a small window, 100,000
@@ -199,9 +199,9 @@ async fn undisturbed(
     let Some(limit) = limit.map(f64::from) else {
         return course.run(contender).await;
     };
-    let end = Instant::now() + PATIENCE;
+    let end = Instant::now() + TIMEOUT;
     while Instant::now() < end {
-        if Machine::elsewhere_within(QUIET_CHECK).await? > limit {
+        if MachineInfo::elsewhere_within(QUIET_CHECK).await? > limit {
             continue;
         }
         let (figures, broker) = course.run(contender).await?;
@@ -210,5 +210,5 @@ async fn undisturbed(
         }
         eprintln!("disturbed, repeat: {contender:<17} {figures}");
     }
-    bail!("the machine was not quiet within {PATIENCE:?}")
+    bail!("the machine was not quiet within {TIMEOUT:?}")
 }

@@ -22,7 +22,7 @@ const TOKEN: &str = "schemathesis-0123456789";
 const SECONDS: &str = "45";
 /// How long the whole run may take, also on a slow or busy machine.
 const DEADLINE: Duration = Duration::from_secs(300);
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The folder of schemathesis.
 pub(crate) fn folder() -> PathBuf {
@@ -100,7 +100,7 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
     };
     // Wait until no message has to go through a queue: a refused message from the queue is deferred
     // first, and becomes a dead letter only later.
-    wait_for("the bindings are live", PATIENCE, async || {
+    wait_for("the bindings are live", TIMEOUT, async || {
         let bindings = asked("/api/v1/bindings").await?;
         let items = bindings.get("items")?.as_array()?;
         let is_live = |item: &Value| item.get("state").is_some_and(|state| state == "live");
@@ -114,7 +114,7 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
         .await
         .expect_all_accepted();
     client.disconnect().await?;
-    wait_for("there are dead letters", PATIENCE, async || {
+    wait_for("there are dead letters", TIMEOUT, async || {
         let page = asked("/api/v1/dead-letters").await?;
         (page.get("total")?.as_u64() == Some(50)).then_some(())
     })

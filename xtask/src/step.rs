@@ -17,7 +17,7 @@ pub(crate) struct Step {
 
 /// The result of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Outcome {
+enum StepOutcome {
     Passed,
     Failed,
     /// The step did not run, for this reason.
@@ -28,7 +28,7 @@ enum Outcome {
 #[derive(Debug)]
 pub(crate) struct Report {
     keep_going: bool,
-    lines: Vec<(&'static str, Outcome, Duration)>,
+    lines: Vec<(&'static str, StepOutcome, Duration)>,
 }
 
 impl Step {
@@ -90,9 +90,9 @@ impl Report {
             }
         };
         let outcome = if passed {
-            Outcome::Passed
+            StepOutcome::Passed
         } else {
-            Outcome::Failed
+            StepOutcome::Failed
         };
         self.note(step.name, outcome, began.elapsed());
         if !passed && !self.keep_going {
@@ -105,7 +105,7 @@ impl Report {
     /// Reports that a step is skipped, and why.
     pub(crate) fn skip(&mut self, name: &'static str, why: &'static str) {
         println!("\n=== {name}: skipped");
-        self.note(name, Outcome::Skipped(why), Duration::ZERO);
+        self.note(name, StepOutcome::Skipped(why), Duration::ZERO);
     }
 
     /// Prints the summary. Returns an error if a step has failed.
@@ -114,14 +114,14 @@ impl Report {
         let failed = self
             .lines
             .iter()
-            .filter(|(_, outcome, _)| *outcome == Outcome::Failed);
+            .filter(|(_, outcome, _)| *outcome == StepOutcome::Failed);
         match failed.count() {
             0 => Ok(()),
             failed => bail!("{failed} of {} steps failed", self.lines.len()),
         }
     }
 
-    fn note(&mut self, name: &'static str, outcome: Outcome, took: Duration) {
+    fn note(&mut self, name: &'static str, outcome: StepOutcome, took: Duration) {
         println!("--- {}", line(name, outcome, took));
         self.lines.push((name, outcome, took));
     }
@@ -136,12 +136,12 @@ impl Report {
     }
 }
 
-fn line(name: &str, outcome: Outcome, took: Duration) -> String {
+fn line(name: &str, outcome: StepOutcome, took: Duration) -> String {
     let took = took.as_secs_f64();
     match outcome {
-        Outcome::Passed => format!("{name:<14} {took:>8.1} s  passed"),
-        Outcome::Failed => format!("{name:<14} {took:>8.1} s  FAILED"),
-        Outcome::Skipped(why) => format!("{name:<14} {:>10}  skipped: {why}", "-"),
+        StepOutcome::Passed => format!("{name:<14} {took:>8.1} s  passed"),
+        StepOutcome::Failed => format!("{name:<14} {took:>8.1} s  FAILED"),
+        StepOutcome::Skipped(why) => format!("{name:<14} {:>10}  skipped: {why}", "-"),
     }
 }
 

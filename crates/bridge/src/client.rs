@@ -11,4 +11,4 @@ pub(crate) mod remote;
 mod token;
 
 pub(crate) use admin::AdminClient;
-pub(crate) use error::Failure;
+pub(crate) use error::ClientError;

@@ -30,7 +30,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 use clap_complete::Shell;
 
 use crate::args::RemoteArgs;
-use crate::client::Failure;
+use crate::client::ClientError;
 use crate::exit::{self, UsageError};
 use crate::output;
 use crate::registry::registry;
@@ -121,7 +121,7 @@ pub(crate) fn main() -> ExitCode {
     command.run().unwrap_or_else(|error| {
         // If standard error cannot be written either, there is no other place to report it.
         let _ = output::eprint(render_error(&error));
-        ExitCode::from(match error.downcast_ref().and_then(Failure::status) {
+        ExitCode::from(match error.downcast_ref().and_then(ClientError::status) {
             _ if error.is::<UsageError>() => exit::USAGE,
             // The bridge has answered and refused the request.
             Some(404 | 409 | 422) => exit::FAILED,
@@ -202,7 +202,7 @@ fn render_error(error: &anyhow::Error) -> String {
                         `store.postgres`, it has no messages";
             Some(help.to_owned())
         }
-        _ => error.downcast_ref().and_then(Failure::help),
+        _ => error.downcast_ref().and_then(ClientError::help),
     };
     let help = help.map(|help| format!("help: {}\n", output::escape(&help)));
     format!(

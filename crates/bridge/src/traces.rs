@@ -1,6 +1,6 @@
 //! Distributed traces: the bridge exports a span for each message at each binding, by OTLP over HTTP.
 //!
-//! A span is made when the binding is done with the message. Before that, [`pass_on`] has put the id of the span into the
+//! A span is made when the binding is done with the message. Before that, [`propagate`] has put the id of the span into the
 //! outgoing message.
 
 mod collector;
@@ -27,7 +27,7 @@ use tokio_util::sync::CancellationToken;
 use tracing::{error, info};
 
 use self::collector::Collector;
-pub(crate) use self::context::pass_on;
+pub(crate) use self::context::propagate;
 use self::settings::OtlpSettings;
 
 /// At most this many ended messages wait until their spans are made. Further ones get no span.
@@ -64,7 +64,7 @@ fn log_off(error: &anyhow::Error) {
 
 impl TraceExporter for Otlp {
     fn annotate(&self) -> Annotate {
-        pass_on
+        propagate
     }
 
     fn start(

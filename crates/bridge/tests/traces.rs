@@ -25,7 +25,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const PARENT: &str = "00f067aa0ba902b7";
 
@@ -59,7 +59,7 @@ impl Collector {
 
     /// Waits for the span of the message with this topic, and returns it with its resource.
     async fn span(&self, topic: &str) -> (Value, Value) {
-        wait_for(&format!("the span of {topic}"), PATIENCE, async || {
+        wait_for(&format!("the span of {topic}"), TIMEOUT, async || {
             let requests = self.requests.lock().unwrap();
             let of_request = |(_, body): &(String, Value)| {
                 let all = &body["resourceSpans"][0];
@@ -187,7 +187,7 @@ async fn a_trace_goes_on_from_the_sender_over_the_bridge_to_the_consumer() {
     assert_eq!(named(&destination, "unrecorded"), Some(unrecorded));
     // What ends last is exported before the process ends.
     publish(source.port(), [RawPublish::new("last", "x")]).await;
-    wait_until("the last one arrives", PATIENCE, || {
+    wait_until("the last one arrives", TIMEOUT, || {
         named(&destination, "last").is_some()
     })
     .await;
@@ -219,13 +219,13 @@ async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
     let told = |event: &str| bridge.stderr().matches(event).count();
 
     publish(source.port(), [RawPublish::new("early", "x")]).await;
-    wait_until("the log says that the collector is away", PATIENCE, || {
+    wait_until("the log says that the collector is away", TIMEOUT, || {
         told("traces_failed") > 0
     })
     .await;
     let many = (0..5_000).map(|n| RawPublish::new(format!("t/{n}"), "x"));
     publish(source.port(), many).await;
-    wait_until("all messages arrive", PATIENCE, || {
+    wait_until("all messages arrive", TIMEOUT, || {
         destination.publish_count() == 5_001
     })
     .await;
@@ -235,14 +235,14 @@ async fn a_collector_that_is_away_holds_nothing_up_and_gets_the_spans_later() {
             .await
             .whole("bridge_spans_dropped_total", &[])
     };
-    wait_for("spans are dropped", PATIENCE, async || {
+    wait_for("spans are dropped", TIMEOUT, async || {
         dropped().await.filter(|dropped| *dropped > 0)
     })
     .await;
 
     let collector = Collector::start(&port).await;
     collector.span("early").await;
-    wait_for("every span is counted", PATIENCE, async || {
+    wait_for("every span is counted", TIMEOUT, async || {
         let exported = bridge
             .metrics()
             .await
@@ -268,7 +268,7 @@ async fn spans_are_sent_as_compressed_protobuf_if_the_environment_asks_for_it() 
         .env("OTEL_EXPORTER_OTLP_COMPRESSION", "gzip");
     let _bridge = process.start().await;
     publish(source.port(), [RawPublish::new("t", "x")]).await;
-    let (head, _) = wait_for("a request", PATIENCE, async || collector.accepted().pop()).await;
+    let (head, _) = wait_for("a request", TIMEOUT, async || collector.accepted().pop()).await;
     assert_eq!(
         ["content-type", "content-encoding"].map(|name| head.header(name)),
         [Some("application/x-protobuf"), Some("gzip")]

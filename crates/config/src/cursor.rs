@@ -14,16 +14,16 @@ use crate::env::{Host, substitute};
 use crate::report::{Diagnostic, Report, Severity};
 use crate::schema::Schema;
 use crate::secrets;
-use crate::source::Source;
+use crate::source::SourceFile;
 use crate::types::ReadFileError;
-use crate::yaml::{self, Entry, Node, Value};
+use crate::yaml::{self, MapEntry, Node, Value};
 
 /// Further errors or warnings are not noted, so that a file of garbage is refused quickly.
 const MAX_DIAGNOSTICS: usize = 500;
 
 /// A parsed file, and what was found in it so far.
 pub(crate) struct Document<'a> {
-    pub(crate) source: Source,
+    pub(crate) source: SourceFile,
     root: Node,
     pub(crate) folder: &'a Path,
     host: &'a dyn Host,
@@ -65,7 +65,7 @@ pub struct Cursor<'a> {
 
 impl<'a> Document<'a> {
     pub(crate) fn parse(
-        mut source: Source,
+        mut source: SourceFile,
         folder: Option<&'a Path>,
         host: &'a dyn Host,
     ) -> Result<Self, Report> {
@@ -295,18 +295,18 @@ impl<'a> Cursor<'a> {
         state.invalid.insert(self.path.clone());
     }
 
-    pub(crate) fn entries(&self) -> &'a [Entry] {
+    pub(crate) fn entries(&self) -> &'a [MapEntry] {
         match self.node.map(|node| &node.value) {
             Some(Value::Map(entries)) => entries,
             _ => &[],
         }
     }
 
-    fn entry(&self, name: &str) -> Option<&'a Entry> {
+    fn entry(&self, name: &str) -> Option<&'a MapEntry> {
         self.entries().iter().find(|entry| entry.key == name)
     }
 
-    pub(crate) fn child(&self, name: &str, entry: Option<&'a Entry>) -> Self {
+    pub(crate) fn child(&self, name: &str, entry: Option<&'a MapEntry>) -> Self {
         let key_span = entry.map_or(&self.key_span, |entry| &entry.key_span);
         let separator = if self.path.is_empty() { "" } else { "." };
         let child = Self {

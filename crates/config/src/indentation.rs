@@ -5,7 +5,7 @@ use std::ops::Range;
 use super::parse_error::ParseError;
 
 /// A line that is not empty.
-struct Line<'a> {
+struct IndentedLine<'a> {
     /// The byte at which its text begins, after the spaces.
     start: usize,
     /// How many spaces it begins with.
@@ -83,25 +83,25 @@ pub(crate) fn unquoted(text: &str, at: usize) -> Option<(Range<usize>, ParseErro
     Some((from..from + value.len(), problem))
 }
 
-fn lines(text: &str) -> Vec<Line<'_>> {
+fn lines(text: &str) -> Vec<IndentedLine<'_>> {
     let mut end = 0;
     let whole = text.split_inclusive('\n').zip(1..).map(|(whole, number)| {
         let start = end;
         end += whole.len();
         let indent = whole.len() - whole.trim_start_matches(' ').len();
-        Line {
+        IndentedLine {
             start: start + indent,
             indent,
             number,
             text: whole.trim(),
         }
     });
-    let said = |line: &Line<'_>| !line.text.is_empty() && !line.text.starts_with('#');
+    let said = |line: &IndentedLine<'_>| !line.text.is_empty() && !line.text.starts_with('#');
     whole.filter(said).collect()
 }
 
 /// By how many spaces most sections of the file are indented.
-fn step(lines: &[Line<'_>]) -> usize {
+fn step(lines: &[IndentedLine<'_>]) -> usize {
     let mut counts = [0_usize; 9];
     for pair in lines.windows(2) {
         if let [above, line] = pair
@@ -137,7 +137,7 @@ sessions:
     /// The line and the message of the error that is reported when `line` is indented by `spaces`.
     fn said(line: &str, spaces: usize) -> Option<(usize, String)> {
         let text = GOOD.replacen(line, &format!("{}{}", " ".repeat(spaces), line.trim()), 1);
-        let source = crate::source::Source::new("x".to_owned(), text);
+        let source = crate::source::SourceFile::new("x".to_owned(), text);
         let (at, problem) = crate::yaml::parse(&source).err()?;
         Some((source.place(at.start).line, problem.to_string()))
     }
@@ -158,7 +158,7 @@ sessions:
     #[test]
     fn a_line_with_a_tab_is_named_and_not_the_one_before() {
         let text = "a:\n  b: 1\n\tc: 1\n";
-        let source = crate::source::Source::new("x".to_owned(), text.to_owned());
+        let source = crate::source::SourceFile::new("x".to_owned(), text.to_owned());
         let (at, problem) = crate::yaml::parse(&source).err().unwrap();
         assert_eq!(
             (source.place(at.start).line, problem),
@@ -188,7 +188,7 @@ sessions:
     #[test]
     fn a_value_that_begins_like_a_map_is_to_be_put_in_quotes() {
         let at = |line: &str| GOOD.replacen("client_id: plant-7", line, 1);
-        let source = |text| crate::source::Source::new("x".to_owned(), text);
+        let source = |text| crate::source::SourceFile::new("x".to_owned(), text);
         let parsed = crate::yaml::parse(&source(at("client_id: {topic}/x")));
         let (span, problem) = parsed.err().unwrap();
         assert_eq!(problem, ParseError::NeedsQuotes("{topic}/x".to_owned()));

@@ -35,7 +35,6 @@ mod cursor;
 mod env;
 mod indentation;
 mod machine;
-mod nearest;
 mod nonce;
 mod parse_error;
 mod report;
@@ -43,6 +42,7 @@ mod scalar;
 mod schema;
 mod secrets;
 mod source;
+mod suggest;
 mod walk;
 mod yaml;
 
@@ -51,18 +51,18 @@ use std::path::Path;
 pub use cursor::Cursor;
 use cursor::Document;
 pub use env::Host;
-pub use machine::{Machine, WatchedMachine};
-pub use nearest::{did_you_mean, listed};
-pub use nonce::{Circumstances, Nonce};
-pub use report::{ConfigErrors, Diagnostic, Paint, Report, Severity, Warning};
+pub use machine::{RecordingHost, SystemHost};
+pub use nonce::{Nonce, NonceSeed};
+pub use report::{ColorMode, ConfigErrors, Diagnostic, Report, Severity, Warning};
 pub use schema::{Schema, Settings};
 pub use secrets::is_credential_header;
-pub use source::Source;
+pub use source::SourceFile;
+pub use suggest::{did_you_mean, listed};
 
 /// Parses `source`, and lets `read` take the settings from its root. Relative paths begin at
 /// `folder`. The result is `None` if the report has an error.
-pub fn examine<T>(
-    source: Source,
+pub fn validate<T>(
+    source: SourceFile,
     folder: &Path,
     host: &dyn Host,
     read: impl FnOnce(&Cursor<'_>) -> Option<T>,
@@ -88,7 +88,7 @@ pub fn read_section<T>(
     name: &str,
     read: impl FnOnce(&Cursor<'_>) -> Option<T>,
 ) -> Result<Option<T>, ConfigErrors> {
-    let (source, host) = (Source::read(path)?, Machine::default());
+    let (source, host) = (SourceFile::read(path)?, SystemHost::default());
     let parse = |source| Document::parse(source, path.parent(), &host);
     let alone = source.section_alone(name);
     let document = parse(source).or_else(|report| {
@@ -113,8 +113,8 @@ pub fn read_section<T>(
     reason = "the method is not general over the lifetime of the cursor"
 )]
 pub fn from_yaml<T: Settings>(text: &str) -> Result<T, ConfigErrors> {
-    let source = Source::decode("settings".to_owned(), text.into())?;
-    let host = Machine::default();
-    let (settings, report) = examine(source, Path::new(""), &host, |root| root.parse());
+    let source = SourceFile::decode("settings".to_owned(), text.into())?;
+    let host = SystemHost::default();
+    let (settings, report) = validate(source, Path::new(""), &host, |root| root.parse());
     settings.ok_or(ConfigErrors(report))
 }

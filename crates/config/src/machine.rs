@@ -10,19 +10,19 @@ use rand::TryRng as _;
 use rand::rngs::SysRng;
 
 use super::env::Host;
-use super::nonce::{Circumstances, Nonce};
+use super::nonce::{Nonce, NonceSeed};
 
 /// The real environment, hostname and source of randomness.
 ///
 /// The hostname and the nonce are determined once, so that a reload of the configuration does not
 /// change the client ids.
 #[derive(Debug, Default)]
-pub struct Machine {
+pub struct SystemHost {
     hostname: OnceLock<Result<String, String>>,
     nonce: OnceLock<Nonce>,
 }
 
-impl Host for Machine {
+impl Host for SystemHost {
     fn variable(&self, name: &str) -> Option<Result<String, ()>> {
         match std::env::var(name) {
             Ok(value) => Some(Ok(value)),
@@ -42,7 +42,7 @@ impl Host for Machine {
 
     fn nonce(&self) -> Nonce {
         let drawn = self.nonce.get_or_init(|| {
-            Nonce::draw(SysRng.try_next_u32(), || Circumstances {
+            Nonce::draw(SysRng.try_next_u32(), || NonceSeed {
                 wall: SystemClock::new().wall(),
                 process: std::process::id(),
                 hostname: hostname::get().unwrap_or_default(),
@@ -54,11 +54,11 @@ impl Host for Machine {
 
 /// The real machine, which also notes whether an environment variable was read.
 #[derive(Debug)]
-pub struct WatchedMachine<'a>(Cell<bool>, &'a Machine);
+pub struct RecordingHost<'a>(Cell<bool>, &'a SystemHost);
 
-impl<'a> WatchedMachine<'a> {
+impl<'a> RecordingHost<'a> {
     /// Watches `machine`.
-    pub const fn new(machine: &'a Machine) -> Self {
+    pub const fn new(machine: &'a SystemHost) -> Self {
         Self(Cell::new(false), machine)
     }
 
@@ -68,7 +68,7 @@ impl<'a> WatchedMachine<'a> {
     }
 }
 
-impl Host for WatchedMachine<'_> {
+impl Host for RecordingHost<'_> {
     fn variable(&self, name: &str) -> Option<Result<String, ()>> {
         self.0.set(true);
         self.1.variable(name)
@@ -89,7 +89,7 @@ mod tests {
 
     #[test]
     fn i15_a_process_has_one_nonce_and_one_hostname_for_as_long_as_it_lives() {
-        let machine = Machine::default();
+        let machine = SystemHost::default();
         let nonce = machine.nonce();
         assert_eq!(nonce.digits().len(), 8);
         assert_eq!(nonce.mixed(), None, "this machine has randomness");

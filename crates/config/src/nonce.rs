@@ -21,7 +21,7 @@ impl Nonce {
     /// differ between replicas, even if they start at the same moment.
     pub fn draw<E: ToString>(
         random: Result<u32, E>,
-        otherwise: impl FnOnce() -> Circumstances,
+        otherwise: impl FnOnce() -> NonceSeed,
     ) -> Self {
         let (number, mixed) = match random {
             Ok(number) => (number, None),
@@ -46,7 +46,7 @@ impl Nonce {
 
 /// Values that differ between two replicas, even if they start at the same moment.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Circumstances {
+pub struct NonceSeed {
     /// The wall clock.
     pub wall: Timestamp,
     /// The process id. In containers it is often the same in all replicas.
@@ -55,7 +55,7 @@ pub struct Circumstances {
     pub hostname: OsString,
 }
 
-impl Circumstances {
+impl NonceSeed {
     /// Mixes the values into one number. The process id goes in through a one-to-one function, so
     /// two processes that start on one host at the same moment get different numbers. Across hosts,
     /// the number is a hash of 32 bits.
@@ -76,8 +76,8 @@ mod tests {
 
     use super::*;
 
-    fn circumstances(wall: u64, process: u32, hostname: &str) -> Circumstances {
-        Circumstances {
+    fn circumstances(wall: u64, process: u32, hostname: &str) -> NonceSeed {
+        NonceSeed {
             wall: Timestamp::default().after(Duration::from_millis(wall)),
             process,
             hostname: hostname.into(),

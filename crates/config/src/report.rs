@@ -7,7 +7,7 @@ use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet}
 use serde_json::{Map, Value, json};
 
 use super::parse_error::ParseError;
-use super::source::{LineColumn, Source};
+use super::source::{LineColumn, SourceFile};
 
 /// A longer line is cut around the mark.
 const WIDTH: usize = 170;
@@ -60,7 +60,7 @@ impl Diagnostic {
         Self { notes, ..self }
     }
 
-    pub(crate) fn at(self, source: &Source, span: Range<usize>, path: &str) -> Self {
+    pub(crate) fn at(self, source: &SourceFile, span: Range<usize>, path: &str) -> Self {
         Self {
             place: source.place(span.start),
             span,
@@ -102,7 +102,7 @@ impl Diagnostic {
 /// The errors and warnings of a configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Report {
-    source: Source,
+    source: SourceFile,
     diagnostics: Vec<Diagnostic>,
 }
 
@@ -115,7 +115,7 @@ pub struct Warning {
 
 impl Warning {
     /// Whether the session logs the same warning for each of its connections.
-    pub const fn is_told_by_its_session(&self) -> bool {
+    pub const fn is_logged_by_session(&self) -> bool {
         matches!(self.diagnostic.severity, Severity::SessionWarning)
     }
 }
@@ -142,20 +142,20 @@ impl fmt::Debug for ConfigErrors {
 
 impl fmt::Display for ConfigErrors {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.render(Paint::Plain))
+        f.write_str(&self.0.render(ColorMode::Plain))
     }
 }
 
 /// Whether the output has colours.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Paint {
+pub enum ColorMode {
     /// Without colours.
     Plain,
     /// With colours, for a terminal.
     Coloured,
 }
 
-impl Paint {
+impl ColorMode {
     /// The text in red.
     pub fn red(self, text: &str) -> String {
         self.with("1;31", text)
@@ -190,7 +190,7 @@ impl Paint {
 }
 
 impl Report {
-    pub(crate) fn new(source: Source, diagnostics: Vec<Diagnostic>) -> Self {
+    pub(crate) fn new(source: SourceFile, diagnostics: Vec<Diagnostic>) -> Self {
         Self {
             source,
             diagnostics,
@@ -198,7 +198,7 @@ impl Report {
     }
 
     /// A report of one problem.
-    pub(crate) fn single(source: Source, span: Range<usize>, error: &ParseError) -> Self {
+    pub(crate) fn single(source: SourceFile, span: Range<usize>, error: &ParseError) -> Self {
         let diagnostic =
             Diagnostic::new(Severity::Error, error, &error.remedy()).at(&source, span, "");
         Self::new(source, vec![diagnostic])
@@ -275,7 +275,7 @@ impl Report {
     }
 
     /// The whole report for people. The last line has the numbers of errors and warnings.
-    pub fn render(&self, paint: Paint) -> String {
+    pub fn render(&self, paint: ColorMode) -> String {
         let mut out = String::new();
         for diagnostic in &self.diagnostics {
             out.push_str(&self.render_one(diagnostic, paint));
@@ -295,7 +295,7 @@ impl Report {
         out
     }
 
-    fn render_one(&self, diagnostic: &Diagnostic, paint: Paint) -> String {
+    fn render_one(&self, diagnostic: &Diagnostic, paint: ColorMode) -> String {
         let level = if diagnostic.is_warning() {
             Level::WARNING
         } else {
@@ -326,8 +326,8 @@ impl Report {
         let lines = field.into_iter().chain(notes).chain(remedy);
         let group = group.elements(lines.map(|(level, text)| level.message(printable(text))));
         let renderer = match paint {
-            Paint::Plain => Renderer::plain(),
-            Paint::Coloured => Renderer::styled(),
+            ColorMode::Plain => Renderer::plain(),
+            ColorMode::Coloured => Renderer::styled(),
         };
         renderer.term_width(WIDTH).render(&[group])
     }

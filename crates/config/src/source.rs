@@ -14,7 +14,7 @@ pub(crate) const MAX_BYTES: u64 = 1024 * 1024;
 
 /// A file's name and text.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Source {
+pub struct SourceFile {
     name: String,
     text: String,
     /// The parts of the text that are never shown.
@@ -28,14 +28,14 @@ pub(crate) struct LineColumn {
     pub(crate) column: usize,
 }
 
-impl fmt::Debug for Source {
+impl fmt::Debug for SourceFile {
     /// Only the name, because the text may contain secrets.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_tuple("Source").field(&self.name).finish()
     }
 }
 
-impl Source {
+impl SourceFile {
     pub(crate) fn new(name: String, text: String) -> Self {
         Self {
             name,

@@ -13,11 +13,11 @@ use bridge_core::Name;
 use serde_json::{Map, Value as Json, json};
 
 use crate::cursor::{Cursor, excerpt};
-use crate::nearest::{did_you_mean, listed, nearest};
 use crate::report::{Diagnostic, Severity};
 use crate::scalar::describe;
 use crate::schema::{Schema, Settings, as_clause, keyword, properties, texts};
 use crate::secrets::is_credential_header;
+use crate::suggest::{did_you_mean, listed, nearest};
 use crate::yaml::{MERGE, Value};
 
 /// Keys with this prefix are ignored. They hold values that are used elsewhere through anchors.

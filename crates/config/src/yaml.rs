@@ -11,7 +11,7 @@ use granit_parser::{Event, Parser, ScalarStyle, Span, StrInput};
 
 use super::indentation;
 use super::parse_error::ParseError;
-use super::source::Source;
+use super::source::SourceFile;
 
 /// The largest number of nodes, with all aliases replaced.
 const MAX_NODES: usize = 100_000;
@@ -41,12 +41,12 @@ pub(crate) enum Value {
         plain: bool,
     },
     List(Vec<Node>),
-    Map(Vec<Entry>),
+    Map(Vec<MapEntry>),
 }
 
 /// A key of a map with its value.
 #[derive(Clone, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct MapEntry {
     pub(crate) key: String,
     pub(crate) key_span: Range<usize>,
     pub(crate) node: Node,
@@ -95,7 +95,7 @@ impl Node {
 
 /// The entries of a map, together with those of its merged maps. If a key is in several maps, the
 /// map itself wins, then the first merged map.
-fn merged(entries: Vec<Entry>) -> Vec<Entry> {
+fn merged(entries: Vec<MapEntry>) -> Vec<MapEntry> {
     let (mut own, mut brought) = (Vec::new(), Vec::new());
     for entry in entries {
         let node = entry.node.merged();
@@ -108,7 +108,7 @@ fn merged(entries: Vec<Entry>) -> Vec<Entry> {
                 }));
             }
             // A merge key with any other value stays, and is reported later.
-            value => own.push(Entry {
+            value => own.push(MapEntry {
                 node: Node { value, ..node },
                 ..entry
             }),
@@ -129,7 +129,7 @@ fn is_null(text: &str) -> bool {
 }
 
 /// Parses the only document of `source`.
-pub(crate) fn parse(source: &Source) -> Result<Node, Located> {
+pub(crate) fn parse(source: &SourceFile) -> Result<Node, Located> {
     let tab = |at: &Range<usize>| indentation::tab(source.text(), at.start);
     read(source).map_err(|(at, problem)| match problem {
         ParseError::Syntax(_) if tab(&at).is_some() => {
@@ -147,7 +147,7 @@ pub(crate) fn parse(source: &Source) -> Result<Node, Located> {
     })
 }
 
-fn read(source: &Source) -> Result<Node, Located> {
+fn read(source: &SourceFile) -> Result<Node, Located> {
     let mut events = Events {
         parser: Parser::new_from_str(source.text()),
         length: source.text().len(),
@@ -264,12 +264,12 @@ impl<'a> Events<'a> {
         event: &Event<'a>,
         key_span: Range<usize>,
         map: &Range<usize>,
-    ) -> Result<Entry, Located> {
+    ) -> Result<MapEntry, Located> {
         let Value::Scalar { text: key, .. } = self.node(event, key_span.clone())?.value else {
             return Err((key_span, ParseError::KeyNotText));
         };
         let (event, value_span) = self.inside(map)?;
-        Ok(Entry {
+        Ok(MapEntry {
             key,
             key_span,
             node: self.node(&event, value_span)?,

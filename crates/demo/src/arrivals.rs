@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use serde::Deserialize;
 
-use super::client::Client;
+use super::client::DemoClient;
 use super::traffic::{Kind, Sample};
 
 /// The messages that a subscriber at the destination has received.
@@ -13,12 +13,12 @@ use super::traffic::{Kind, Sample};
 pub(crate) struct Arrivals {
     seen: HashSet<u64>,
     latest: Option<u64>,
-    tally: Tally,
+    tally: Counts,
 }
 
 /// The numbers of received messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Tally {
+pub(crate) struct Counts {
     /// Different messages.
     pub(crate) distinct: u64,
     /// Messages that arrived again.
@@ -61,7 +61,7 @@ impl Arrivals {
     }
 
     /// The numbers so far.
-    pub(crate) const fn tally(&self) -> Tally {
+    pub(crate) const fn tally(&self) -> Counts {
         self.tally
     }
 
@@ -76,7 +76,7 @@ impl Arrivals {
 
 /// A subscriber at the destination.
 pub(crate) struct Subscriber {
-    client: Client,
+    client: DemoClient,
     arrivals: Arc<Mutex<Arrivals>>,
 }
 
@@ -85,7 +85,7 @@ impl Subscriber {
     pub(crate) async fn start(port: u16, prefix: &'static str) -> anyhow::Result<Self> {
         let arrivals = Arc::new(Mutex::new(Arrivals::default()));
         let counted = arrivals.clone();
-        let client = Client::start("demo-observer", port, move |message| {
+        let client = DemoClient::start("demo-observer", port, move |message| {
             counted
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
@@ -100,7 +100,7 @@ impl Subscriber {
     }
 
     /// The numbers so far.
-    pub(crate) fn tally(&self) -> Tally {
+    pub(crate) fn tally(&self) -> Counts {
         self.arrivals
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -141,10 +141,10 @@ mod tests {
     fn a_message_that_arrives_again_is_a_duplicate_and_not_out_of_order() {
         assert_eq!(
             after(&[0, 1, 2, 1, 2, 3]).tally(),
-            Tally {
+            Counts {
                 distinct: 4,
                 duplicates: 2,
-                ..Tally::default()
+                ..Counts::default()
             }
         );
     }

@@ -25,12 +25,12 @@ const RECEIVE_MAXIMUM: u16 = u16::MAX;
 const WAITING: usize = 100_000;
 
 /// A running broker on a free port of 127.0.0.1.
-pub(crate) struct Broker {
+pub(crate) struct DemoBroker {
     port: u16,
     running: JoinHandle<()>,
 }
 
-impl Broker {
+impl DemoBroker {
     /// Starts a broker that lets everyone do everything, except to publish to `denied`: that is
     /// answered with 0x87, not authorized.
     pub(crate) async fn start(denied: Option<&'static str>) -> anyhow::Result<Self> {
@@ -57,12 +57,12 @@ impl Broker {
 }
 
 /// A topic filter, and the connection that its messages go to.
-struct Subscription {
+struct ClientSubscription {
     filter: TopicFilter,
     messages: mpsc::Sender<Publish>,
 }
 
-type Subscriptions = Arc<Mutex<Vec<Subscription>>>;
+type Subscriptions = Arc<Mutex<Vec<ClientSubscription>>>;
 
 /// Serves every connection, until the task is aborted.
 async fn accept(listener: TcpListener, denied: Option<&'static str>, all: Subscriptions) {
@@ -86,7 +86,7 @@ async fn serve(
 ) -> anyhow::Result<()> {
     stream.set_nodelay(true)?;
     let (to_here, mut messages) = mpsc::channel(WAITING);
-    let mut client = Client {
+    let mut client = ConnectedClient {
         denied,
         subscriptions,
         to_here,
@@ -120,7 +120,7 @@ async fn serve(
 }
 
 /// What the broker knows of a connected client.
-struct Client {
+struct ConnectedClient {
     denied: Option<&'static str>,
     subscriptions: Subscriptions,
     to_here: mpsc::Sender<Publish>,
@@ -130,7 +130,7 @@ struct Client {
     last_id: u16,
 }
 
-impl Client {
+impl ConnectedClient {
     fn answer(&mut self, packet: Packet) -> anyhow::Result<Option<Packet>> {
         Ok(match packet {
             Packet::Connect(connect, _, _) => Some(self.welcome(&connect)),
@@ -202,7 +202,7 @@ impl Client {
     fn subscribe(&self, subscribe: Subscribe) -> anyhow::Result<Packet> {
         let mut return_codes = Vec::new();
         for asked in subscribe.filters {
-            self.subscriptions().push(Subscription {
+            self.subscriptions().push(ClientSubscription {
                 filter: TopicFilter::parse(&asked.path)?,
                 messages: self.to_here.clone(),
             });
@@ -241,7 +241,7 @@ impl Client {
         message
     }
 
-    fn subscriptions(&self) -> std::sync::MutexGuard<'_, Vec<Subscription>> {
+    fn subscriptions(&self) -> std::sync::MutexGuard<'_, Vec<ClientSubscription>> {
         self.subscriptions
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
@@ -252,12 +252,12 @@ impl Client {
 mod tests {
     use super::*;
 
-    use crate::client::Client;
+    use crate::client::ConnectedClient;
 
     #[tokio::test]
     async fn a_denied_topic_is_refused_and_the_connection_goes_on() {
-        let broker = Broker::start(Some("secret")).await.unwrap();
-        let client = Client::start("test", broker.port(), |_| ());
+        let broker = DemoBroker::start(Some("secret")).await.unwrap();
+        let client = ConnectedClient::start("test", broker.port(), |_| ());
         let refused = client.publish("secret", "1").await.unwrap_err();
         assert!(
             format!("{refused:#}").contains("NotAuthorized"),
@@ -271,14 +271,14 @@ mod tests {
     #[tokio::test]
     async fn a_subscriber_gets_its_messages_in_order() {
         const MESSAGES: u32 = 1000;
-        let broker = Broker::start(None).await.unwrap();
+        let broker = DemoBroker::start(None).await.unwrap();
         let (arrived, mut arrivals) = mpsc::channel(MESSAGES as usize);
-        let subscriber = Client::start("subscriber", broker.port(), move |message| {
+        let subscriber = ConnectedClient::start("subscriber", broker.port(), move |message| {
             // Nobody listens when the test has failed.
             let _ = arrived.try_send(message.payload);
         });
         subscriber.subscribe("a/#").await.unwrap();
-        let publisher = Client::start("publisher", broker.port(), |_| ());
+        let publisher = ConnectedClient::start("publisher", broker.port(), |_| ());
         for number in 0..MESSAGES {
             publisher.publish("b", "not this").await.unwrap();
             publisher.publish("a/b", number.to_string()).await.unwrap();
@@ -291,7 +291,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_stopped_broker_listens_no_more() {
-        let broker = Broker::start(None).await.unwrap();
+        let broker = DemoBroker::start(None).await.unwrap();
         let address = (Ipv4Addr::LOCALHOST, broker.port());
         TcpStream::connect(address).await.unwrap();
         broker.stop().await;

@@ -35,11 +35,11 @@ pub(crate) struct Cable {
     address: SocketAddr,
     leads_to: u16,
     speed: BytesPerSecond,
-    state: State,
+    state: CableState,
 }
 
 #[derive(Debug)]
-enum State {
+enum CableState {
     Whole {
         cut: CancellationToken,
         carrier: JoinHandle<io::Result<()>>,
@@ -59,7 +59,7 @@ impl Cable {
             address: socket.local_addr()?,
             leads_to,
             speed,
-            state: State::Cut(socket),
+            state: CableState::Cut(socket),
         };
         cable.mend()?;
         Ok(cable)
@@ -72,25 +72,25 @@ impl Cable {
 
     /// Ends every connection and refuses new ones, until [`Self::mend`].
     pub(crate) async fn cut(&mut self) -> io::Result<()> {
-        let State::Whole { cut, carrier } = &mut self.state else {
+        let CableState::Whole { cut, carrier } = &mut self.state else {
             return Ok(());
         };
         cut.cancel();
         carrier.await??;
         let socket = reusable_socket()?;
         socket.bind(self.address)?;
-        self.state = State::Cut(socket);
+        self.state = CableState::Cut(socket);
         Ok(())
     }
 
     /// Makes the cable whole again.
     pub(crate) fn mend(&mut self) -> io::Result<()> {
-        match std::mem::replace(&mut self.state, State::Broken) {
-            State::Cut(socket) => {
+        match std::mem::replace(&mut self.state, CableState::Broken) {
+            CableState::Cut(socket) => {
                 let listener = socket.listen(16)?;
                 let cut = CancellationToken::new();
                 let carrier = carry(listener, self.leads_to, self.speed, cut.clone());
-                self.state = State::Whole {
+                self.state = CableState::Whole {
                     cut,
                     carrier: tokio::spawn(carrier),
                 };

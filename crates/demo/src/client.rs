@@ -11,12 +11,12 @@ const REQUESTS: usize = 16;
 
 /// A connection to a broker on this machine. It ends at the first error, because no error is
 /// expected here.
-pub(crate) struct Client {
+pub(crate) struct DemoClient {
     requests: AsyncClient,
     connection: JoinHandle<()>,
 }
 
-impl Client {
+impl DemoClient {
     /// Connects in the background. Calls `arrived` with every message that arrives.
     pub(crate) fn start(
         client_id: &str,

@@ -9,7 +9,7 @@ pub(crate) struct Ledger {
     pub(crate) received: u64,
     pub(crate) delivered: u64,
     /// Messages that the binding has received, but not settled yet.
-    pub(crate) under_way: u64,
+    pub(crate) in_flight: u64,
     pub(crate) queued: u64,
     pub(crate) deferred: u64,
     pub(crate) dead_lettered: u64,
@@ -29,7 +29,7 @@ impl Ledger {
         Self {
             received: of("bridge_received_total"),
             delivered: of("bridge_delivered_total"),
-            under_way: of("bridge_in_progress"),
+            in_flight: of("bridge_in_progress"),
             queued: of("bridge_queue_depth"),
             deferred: of("bridge_queue_deferred"),
             dead_lettered: of("bridge_dead_letters"),

@@ -17,7 +17,7 @@ mod broker;
 mod cable;
 mod client;
 mod ledger;
-mod reckoning;
+mod reconciliation;
 mod screen;
 mod stage;
 mod story;
@@ -39,10 +39,10 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::MissedTickBehavior;
 use tracing_subscriber::EnvFilter;
 
-use self::screen::{Screen, Surroundings};
+use self::screen::{Screen, TerminalInfo};
 use self::stage::{Props, Stage};
 use self::story::{Cue, Pace, Story};
-use self::text::{Line, Style};
+use self::text::{Style, TextLine};
 use self::trend::Trend;
 
 /// The demo ends after this time, whatever happens: within a minute.
@@ -96,10 +96,10 @@ pub fn run(args: DemoArgs) -> anyhow::Result<ExitCode> {
 
 async fn perform(args: DemoArgs, folder: &mut TempDir) -> anyhow::Result<ExitCode> {
     // Listen for signals from the beginning, so that no signal is lost.
-    let mut signals = Signals::listen()?;
+    let mut signals = InterruptSignals::listen()?;
     log_to(&folder.path().join("bridge.log"))?;
     let pace = if args.fast { Pace::FAST } else { Pace::CALM };
-    let mut screen = Screen::open(Surroundings::look());
+    let mut screen = Screen::open(TerminalInfo::look());
 
     let props = Props::fetch().await?;
     let text = props.config(&folder.path().join("data"))?;
@@ -112,7 +112,10 @@ async fn perform(args: DemoArgs, folder: &mut TempDir) -> anyhow::Result<ExitCod
     let story = match tell(Story::new(pace), &mut stage, &mut screen, &mut signals).await? {
         Ok(story) => story,
         Err(status) => {
-            screen.print(&[Line::new(), Line::new().with(Style::Plain, "  interrupted")])?;
+            screen.print(&[
+                TextLine::new(),
+                TextLine::new().with(Style::Plain, "  interrupted"),
+            ])?;
             stage.clear(0).await?;
             return Ok(ExitCode::from(status));
         }
@@ -141,7 +144,7 @@ async fn tell(
     mut story: Story,
     stage: &mut Stage,
     screen: &mut Screen,
-    signals: &mut Signals,
+    signals: &mut InterruptSignals,
 ) -> anyhow::Result<Result<Story, u8>> {
     let mut trend = Trend::default();
     let mut frames = tokio::time::interval(FRAME);
@@ -177,12 +180,12 @@ async fn tell(
 }
 
 /// The signals that interrupt the demo.
-struct Signals {
+struct InterruptSignals {
     interrupt: Signal,
     terminate: Signal,
 }
 
-impl Signals {
+impl InterruptSignals {
     fn listen() -> anyhow::Result<Self> {
         let listen = |kind| signal(kind).context("cannot listen for signals");
         Ok(Self {

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _, Stdout, Write as _};
 
-use super::text::Line;
+use super::text::TextLine;
 use super::view::MIN_WIDTH;
 
 /// The panel needs this many rows. On a smaller terminal it would scroll.
@@ -13,7 +13,7 @@ const USUAL_WIDTH: usize = 80;
 
 /// The facts about the terminal and the environment that decide how the demo is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Surroundings {
+pub(crate) struct TerminalInfo {
     /// Standard output is a terminal.
     pub(crate) terminal: bool,
     /// The terminal does not understand escape sequences, or this runs on a build server.
@@ -24,7 +24,7 @@ pub(crate) struct Surroundings {
     pub(crate) size: Option<(usize, usize)>,
 }
 
-impl Surroundings {
+impl TerminalInfo {
     /// Reads the terminal and the environment.
     pub(crate) fn look() -> Self {
         let set = |name| std::env::var_os(name).is_some_and(|value| !value.is_empty());
@@ -69,7 +69,7 @@ pub(crate) struct Screen {
 
 impl Screen {
     /// A screen with or without a panel and colours, as the surroundings allow.
-    pub(crate) fn open(surroundings: Surroundings) -> Self {
+    pub(crate) fn open(surroundings: TerminalInfo) -> Self {
         Self {
             out: io::stdout(),
             panel: surroundings.has_panel(),
@@ -84,7 +84,7 @@ impl Screen {
     }
 
     /// Prints lines that stay on the screen.
-    pub(crate) fn print(&mut self, lines: &[Line]) -> io::Result<()> {
+    pub(crate) fn print(&mut self, lines: &[TextLine]) -> io::Result<()> {
         let mut text = String::new();
         for line in lines {
             text.push_str(&line.render(usize::MAX, self.colours));
@@ -96,7 +96,7 @@ impl Screen {
     }
 
     /// Replaces the panel by a new one, with a single write so that it does not flicker.
-    pub(crate) fn draw(&mut self, lines: &[Line]) -> io::Result<()> {
+    pub(crate) fn draw(&mut self, lines: &[TextLine]) -> io::Result<()> {
         let frame = frame(lines, self.drawn, width(), self.colours);
         self.drawn = lines.len();
         self.out.write_all(frame.as_bytes())?;
@@ -115,7 +115,7 @@ impl Drop for Screen {
 }
 
 /// The text that replaces the `drawn` lines above the cursor by `lines`.
-fn frame(lines: &[Line], drawn: usize, width: usize, colours: bool) -> String {
+fn frame(lines: &[TextLine], drawn: usize, width: usize, colours: bool) -> String {
     let mut text = String::from("\x1b[?25l");
     if drawn > 0 {
         // Writing to a `String` cannot fail.
@@ -136,7 +136,7 @@ mod tests {
     use super::*;
     use crate::text::Style;
 
-    const TERMINAL: Surroundings = Surroundings {
+    const TERMINAL: TerminalInfo = TerminalInfo {
         terminal: true,
         plain: false,
         no_colour: false,
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn a_panel_needs_a_real_terminal_that_is_large_enough() {
-        let with = |change: fn(&mut Surroundings)| {
+        let with = |change: fn(&mut TerminalInfo)| {
             let mut surroundings = TERMINAL;
             change(&mut surroundings);
             (surroundings.has_panel(), surroundings.has_colours())
@@ -162,8 +162,8 @@ mod tests {
     #[test]
     fn a_frame_replaces_the_one_before() {
         let lines = [
-            Line::new().with(Style::Plain, "one"),
-            Line::new().with(Style::Plain, "two and more"),
+            TextLine::new().with(Style::Plain, "one"),
+            TextLine::new().with(Style::Plain, "two and more"),
         ];
         assert_eq!(
             frame(&lines, 2, 8, false),

@@ -12,10 +12,10 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::arrivals::Subscriber;
-use super::broker::Broker;
+use super::broker::DemoBroker;
 use super::cable::{BytesPerSecond, Cable};
 use super::ledger::Ledger;
-use super::reckoning::Reckoning;
+use super::reconciliation::Reconciliation;
 use super::story::{Cue, REFUSED_MESSAGES, Snapshot};
 use super::traffic::{self, FILTERS, Published};
 
@@ -32,8 +32,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(20);
 
 /// All running parts of the demo.
 pub(crate) struct Stage {
-    plant: Broker,
-    cloud: Broker,
+    plant: DemoBroker,
+    cloud: DemoBroker,
     cable: Cable,
     observer: Subscriber,
     published: Arc<Published>,
@@ -49,16 +49,16 @@ pub(crate) struct Stage {
 
 /// The brokers and the cable, before the bridge starts.
 pub(crate) struct Props {
-    plant: Broker,
-    cloud: Broker,
+    plant: DemoBroker,
+    cloud: DemoBroker,
     cable: Cable,
 }
 
 impl Props {
     /// Starts both brokers and the cable.
     pub(crate) async fn fetch() -> anyhow::Result<Self> {
-        let plant = Broker::start(None).await?;
-        let cloud = Broker::start(Some(DENIED)).await?;
+        let plant = DemoBroker::start(None).await?;
+        let cloud = DemoBroker::start(Some(DENIED)).await?;
         let cable = Cable::lay(cloud.port(), UPLINK)
             .context("cannot open a port between the bridge and the destination")?;
         Ok(Self {
@@ -155,7 +155,7 @@ async fn wait_until_settled(service: &Service, published: u64) -> anyhow::Result
     loop {
         looks.tick().await;
         let ledger = Ledger::read(&service.observer().metrics());
-        if ledger.received >= published && ledger.under_way == 0 {
+        if ledger.received >= published && ledger.in_flight == 0 {
             return Ok(());
         }
         if Instant::now() >= deadline {
@@ -236,7 +236,7 @@ impl Stage {
 
     /// Stops everything and returns the numbers for the final check. The bridge stops first, after
     /// the sensors.
-    pub(crate) async fn clear(mut self, waited: u64) -> anyhow::Result<Reckoning> {
+    pub(crate) async fn clear(mut self, waited: u64) -> anyhow::Result<Reconciliation> {
         self.stop_sensors.cancel();
         (&mut self.sensors).await??;
         let service = self.service.take().ok_or_else(no_bridge)?;
@@ -244,7 +244,7 @@ impl Stage {
             .before
             .continued_by(&Ledger::read(&service.observer().metrics()));
         let stopped = service.shutdown().await?;
-        let sums = Reckoning {
+        let sums = Reconciliation {
             published: self.published.count(),
             arrived: self.observer.tally(),
             missing: self.observer.missing(&self.published.kinds()),

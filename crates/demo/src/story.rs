@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::arrivals::Tally;
+use super::arrivals::Counts;
 use super::ledger::Ledger;
 use super::text::{counted, grouped};
 use super::traffic::Count;
@@ -19,7 +19,7 @@ pub(crate) struct Snapshot {
     /// Whether the sensors still publish.
     pub(crate) publishing: bool,
     pub(crate) published: Count,
-    pub(crate) arrived: Tally,
+    pub(crate) arrived: Counts,
     pub(crate) ledger: Ledger,
     /// The state of the binding: `live`, `replaying`, `blocked`, `link_down` or `recalling`.
     pub(crate) state: &'static str,
@@ -121,7 +121,7 @@ pub(crate) struct Pace {
     /// At least this long. The chapter ends when every message has arrived or is a dead letter.
     pub(crate) balance: Duration,
     /// How much longer a chapter may take while it waits for something.
-    pub(crate) patience: Duration,
+    pub(crate) timeout: Duration,
 }
 
 impl Pace {
@@ -133,7 +133,7 @@ impl Pace {
         back: Duration::from_secs(4),
         refused: Duration::from_secs(5),
         balance: Duration::from_secs(2),
-        patience: Duration::from_secs(12),
+        timeout: Duration::from_secs(12),
     };
     /// For tests.
     pub(crate) const FAST: Self = Self {
@@ -143,7 +143,7 @@ impl Pace {
         back: Duration::from_millis(300),
         refused: Duration::from_millis(900),
         balance: Duration::from_millis(200),
-        patience: Duration::from_secs(12),
+        timeout: Duration::from_secs(12),
     };
 
     /// About how long the whole demo takes.
@@ -217,7 +217,7 @@ impl Story {
         let lasted = now.at.saturating_sub(self.opening.at);
         let least = self.pace.of(self.chapter);
         let waits =
-            lasted < least || (!self.is_fulfilled(now) && lasted < least + self.pace.patience);
+            lasted < least || (!self.is_fulfilled(now) && lasted < least + self.pace.timeout);
         if waits && now.at < LATEST {
             return None;
         }
@@ -254,7 +254,7 @@ impl Story {
             Chapter::Balance => {
                 !now.publishing
                     && ledger.received >= now.published.all()
-                    && ledger.under_way == 0
+                    && ledger.in_flight == 0
                     && ledger.queued == 0
                     && now.arrived.distinct >= now.published.readings
             }
@@ -315,7 +315,7 @@ mod tests {
         back: Duration::from_secs(1),
         refused: Duration::from_secs(1),
         balance: Duration::from_secs(1),
-        patience: Duration::from_secs(10),
+        timeout: Duration::from_secs(10),
     };
 
     fn at(seconds: u64, change: impl FnOnce(&mut Snapshot)) -> Snapshot {

@@ -33,11 +33,11 @@ impl Style {
 
 /// One line that consists of styled pieces. The width assumes that each character has one column.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(crate) struct Line {
+pub(crate) struct TextLine {
     pieces: Vec<(Style, String)>,
 }
 
-impl Line {
+impl TextLine {
     /// An empty line.
     pub(crate) fn new() -> Self {
         Self::default()
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn a_line_is_cut_to_the_width_with_and_without_colours() {
-        let line = Line::new()
+        let line = TextLine::new()
             .with(Style::Good, "✔ good")
             .with(Style::Plain, " and long");
         assert_eq!(line.render(8, false), "✔ good a");

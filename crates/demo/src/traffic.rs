@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 use tokio_util::sync::CancellationToken;
 
-use super::client::Client;
+use super::client::DemoClient;
 
 /// The topic filters of the bridge. They match all sample messages.
 pub(crate) const FILTERS: [&str; 2] = ["sensors/#", "audit/#"];
@@ -140,7 +140,7 @@ pub(crate) async fn publish(
     published: Arc<Published>,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
-    let client = Client::start("demo-sensors", port, |_| ());
+    let client = DemoClient::start("demo-sensors", port, |_| ());
     let mut ticks = tokio::time::interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut since_audit = 0;

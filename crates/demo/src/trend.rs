@@ -17,13 +17,13 @@ const WINDOW: Duration = Duration::from_secs(1);
 /// The numbers of the last seconds.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Trend {
-    recent: VecDeque<Point>,
+    recent: VecDeque<TrendPoint>,
     bars: VecDeque<Bar>,
-    bar_began: Option<Point>,
+    bar_began: Option<TrendPoint>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Point {
+struct TrendPoint {
     at: Duration,
     published: u64,
     delivered: u64,
@@ -39,7 +39,7 @@ struct Bar {
 impl Trend {
     /// Adds a snapshot.
     pub(crate) fn add(&mut self, now: &Snapshot) {
-        let point = Point {
+        let point = TrendPoint {
             at: now.at,
             published: now.published.all(),
             delivered: now.ledger.delivered,

@@ -1,8 +1,8 @@
 //! The text of the demo: pure functions that turn the state into lines.
 
-use super::reckoning::Reckoning;
+use super::reconciliation::Reconciliation;
 use super::story::{Chapter, Snapshot, Story};
-use super::text::{Line, Style, bytes, grouped, sparkline, stopwatch};
+use super::text::{Style, TextLine, bytes, grouped, sparkline, stopwatch};
 use super::trend::Trend;
 
 /// The narrowest terminal for the panel.
@@ -13,34 +13,36 @@ const MAX_WIDTH: usize = 78;
 const LABELS: usize = 33;
 
 /// The introduction, before the demo begins.
-pub(crate) fn opening(total: std::time::Duration, config: &str) -> Vec<Line> {
+pub(crate) fn opening(total: std::time::Duration, config: &str) -> Vec<TextLine> {
     let mut lines = vec![
-        Line::new(),
-        Line::new().with(Style::Strong, "  mqtt-bridge demo").with(
-            Style::Plain,
-            "  the real bridge, between two brokers in this process",
-        ),
-        Line::new().with(
+        TextLine::new(),
+        TextLine::new()
+            .with(Style::Strong, "  mqtt-bridge demo")
+            .with(
+                Style::Plain,
+                "  the real bridge, between two brokers in this process",
+            ),
+        TextLine::new().with(
             Style::Quiet,
             format!(
                 "  {} seconds, nothing to install, nothing to set up",
                 total.as_secs()
             ),
         ),
-        Line::new(),
-        Line::new().with(Style::Plain, "  Its whole configuration:"),
-        Line::new(),
+        TextLine::new(),
+        TextLine::new().with(Style::Plain, "  Its whole configuration:"),
+        TextLine::new(),
     ];
     let config = config
         .lines()
-        .map(|line| Line::new().with(Style::Accent, format!("    {line}")));
+        .map(|line| TextLine::new().with(Style::Accent, format!("    {line}")));
     lines.extend(config);
-    lines.push(Line::new());
+    lines.push(TextLine::new());
     lines
 }
 
 /// The panel, for a terminal of `width` columns.
-pub(crate) fn panel(now: &Snapshot, story: &Story, trend: &Trend, width: usize) -> Vec<Line> {
+pub(crate) fn panel(now: &Snapshot, story: &Story, trend: &Trend, width: usize) -> Vec<TextLine> {
     let width = width.min(MAX_WIDTH);
     let mut lines = Vec::new();
     let clock = format!(
@@ -50,23 +52,23 @@ pub(crate) fn panel(now: &Snapshot, story: &Story, trend: &Trend, width: usize) 
     );
     lines.push(rule(width, &clock));
     lines.extend(chapters(story));
-    lines.push(Line::new());
+    lines.push(TextLine::new());
     lines.push(flow(now, trend));
-    lines.push(Line::new());
+    lines.push(TextLine::new());
     lines.extend(gauges(now, trend, width.saturating_sub(LABELS + 3)));
-    lines.push(Line::new());
+    lines.push(TextLine::new());
     lines.extend(ledger_lines(now));
     lines
 }
 
-fn rule(width: usize, clock: &str) -> Line {
+fn rule(width: usize, clock: &str) -> TextLine {
     let dashes = width.saturating_sub(clock.chars().count() + 5);
-    Line::new()
+    TextLine::new()
         .with(Style::Quiet, format!("  {} ", "─".repeat(dashes)))
         .with(Style::Plain, clock)
 }
 
-fn chapters(story: &Story) -> impl Iterator<Item = Line> + '_ {
+fn chapters(story: &Story) -> impl Iterator<Item = TextLine> + '_ {
     Chapter::ALL
         .into_iter()
         .enumerate()
@@ -74,23 +76,23 @@ fn chapters(story: &Story) -> impl Iterator<Item = Line> + '_ {
             let number = index + 1;
             let title = format!("{number} {:<9}", chapter.title());
             match story.outcomes().get(index) {
-                Some(outcome) => Line::new()
+                Some(outcome) => TextLine::new()
                     .with(Style::Good, "  ✔ ")
                     .with(Style::Plain, title)
                     .with(Style::Quiet, outcome),
-                None if chapter == story.chapter() => Line::new()
+                None if chapter == story.chapter() => TextLine::new()
                     .with(Style::Waiting, "  ▸ ")
                     .with(Style::Strong, title)
                     .with(Style::Plain, chapter.telling()),
-                None => Line::new().with(Style::Quiet, format!("    {title}")),
+                None => TextLine::new().with(Style::Quiet, format!("    {title}")),
             }
         })
 }
 
 /// The line that shows how messages flow from the sensors through the bridge to the cloud.
-fn flow(now: &Snapshot, trend: &Trend) -> Line {
+fn flow(now: &Snapshot, trend: &Trend) -> TextLine {
     let (published, delivered) = trend.rates();
-    let line = Line::new()
+    let line = TextLine::new()
         .with(Style::Strong, "  sensors ")
         .with(Style::Quiet, "──")
         .with(
@@ -115,14 +117,14 @@ fn flow(now: &Snapshot, trend: &Trend) -> Line {
     }
 }
 
-fn gauges(now: &Snapshot, trend: &Trend, bars: usize) -> Vec<Line> {
+fn gauges(now: &Snapshot, trend: &Trend, bars: usize) -> Vec<TextLine> {
     let ledger = &now.ledger;
     let gauge = |label: &str, style: Style, number: u64| {
-        Line::new()
+        TextLine::new()
             .with(Style::Quiet, format!("  {label:<14}"))
             .with(style, format!("{:>9}", grouped(number)))
     };
-    let spark = |line: Line, note: &str, style: Style, bars: String| {
+    let spark = |line: TextLine, note: &str, style: Style, bars: String| {
         line.with(Style::Quiet, format!("{note:>8}  "))
             .with(style, bars)
     };
@@ -148,7 +150,7 @@ fn gauges(now: &Snapshot, trend: &Trend, bars: usize) -> Vec<Line> {
             Style::Waiting,
             sparkline(trend.queued(bars), trend.full_queue()),
         ),
-        Line::new()
+        TextLine::new()
             .with(Style::Quiet, format!("  {:<14}", ""))
             .with(Style::Quiet, queue_state(now)),
         gauge(
@@ -188,24 +190,24 @@ fn queue_state(now: &Snapshot) -> String {
     )
 }
 
-fn ledger_lines(now: &Snapshot) -> Vec<Line> {
+fn ledger_lines(now: &Snapshot) -> Vec<TextLine> {
     let ledger = &now.ledger;
-    let term = |line: Line, sign: &str, number: u64, word: &str| {
+    let term = |line: TextLine, sign: &str, number: u64, word: &str| {
         line.with(Style::Quiet, format!(" {sign} "))
             .with(Style::Plain, grouped(number))
             .with(Style::Quiet, format!(" {word}"))
     };
-    let first = Line::new()
+    let first = TextLine::new()
         .with(Style::Strong, "  ledger  ")
         .with(Style::Plain, grouped(ledger.received))
         .with(Style::Quiet, " received");
     let first = term(first, "=", ledger.delivered, "delivered");
     let first = term(first, "+", ledger.queued, "queued");
-    let second = Line::new().with(Style::Plain, "         ");
+    let second = TextLine::new().with(Style::Plain, "         ");
     let second = term(second, "+", ledger.deferred, "deferred");
     let second = term(second, "+", ledger.dead_lettered, "dead-lettered");
     let second = term(second, "+", ledger.dropped, "dropped");
-    let third = Line::new()
+    let third = TextLine::new()
         .with(Style::Strong, "  cloud   ")
         .with(Style::Plain, grouped(now.arrived.distinct))
         .with(Style::Quiet, " arrived there");
@@ -215,9 +217,9 @@ fn ledger_lines(now: &Snapshot) -> Vec<Line> {
 }
 
 /// The state in one line, for output without a terminal.
-pub(crate) fn plain(now: &Snapshot) -> Line {
+pub(crate) fn plain(now: &Snapshot) -> TextLine {
     let ledger = &now.ledger;
-    Line::new().with(
+    TextLine::new().with(
         Style::Plain,
         format!(
             "{:>5}  published {} · delivered {} · queue {} ({}) · dead letters {}",
@@ -232,17 +234,17 @@ pub(crate) fn plain(now: &Snapshot) -> Line {
 }
 
 /// The result of the last chapter and the beginning of the next one, for output without a terminal.
-pub(crate) fn plain_chapter(story: &Story) -> Vec<Line> {
+pub(crate) fn plain_chapter(story: &Story) -> Vec<TextLine> {
     let mut lines = Vec::new();
     let told = story.outcomes().len();
     if let Some((chapter, outcome)) = Chapter::ALL.iter().zip(story.outcomes()).next_back() {
-        lines.push(Line::new().with(
+        lines.push(TextLine::new().with(
             Style::Plain,
             format!("✔ {told} {}: {outcome}", chapter.title()),
         ));
     }
     if let Some(chapter) = Chapter::ALL.get(told) {
-        lines.push(Line::new().with(
+        lines.push(TextLine::new().with(
             Style::Plain,
             format!("▸ {} {}: {}", told + 1, chapter.title(), chapter.telling()),
         ));
@@ -251,42 +253,43 @@ pub(crate) fn plain_chapter(story: &Story) -> Vec<Line> {
 }
 
 /// The result of the demo.
-pub(crate) fn summary(sums: &Reckoning, kept: Option<&str>) -> Vec<Line> {
+pub(crate) fn summary(sums: &Reconciliation, kept: Option<&str>) -> Vec<TextLine> {
     let findings = sums.findings();
-    let mut lines = vec![Line::new()];
+    let mut lines = vec![TextLine::new()];
     if findings.is_empty() {
-        lines.push(Line::new().with(Style::Good, "  ✔ ").with(
+        lines.push(TextLine::new().with(Style::Good, "  ✔ ").with(
             Style::Strong,
             "Nothing was lost, and every message is accounted for.",
         ));
-        lines.push(Line::new());
+        lines.push(TextLine::new());
         lines.extend(numbers(sums));
     } else {
         lines.push(
-            Line::new()
+            TextLine::new()
                 .with(Style::Bad, "  ✘ ")
                 .with(Style::Strong, "The numbers do not agree."),
         );
-        lines.push(Line::new());
+        lines.push(TextLine::new());
         let findings = findings.into_iter();
-        lines
-            .extend(findings.map(|finding| Line::new().with(Style::Bad, format!("    {finding}"))));
+        lines.extend(
+            findings.map(|finding| TextLine::new().with(Style::Bad, format!("    {finding}"))),
+        );
     }
-    lines.push(Line::new());
+    lines.push(TextLine::new());
     lines.push(balance(sums));
     if let Some(folder) = kept {
-        lines.push(Line::new());
-        lines.push(Line::new().with(
+        lines.push(TextLine::new());
+        lines.push(TextLine::new().with(
             Style::Plain,
             format!("  Configuration, log and journal are in {folder}"),
         ));
     }
-    lines.push(Line::new());
+    lines.push(TextLine::new());
     lines
 }
 
-fn numbers(sums: &Reckoning) -> Vec<Line> {
-    let Reckoning {
+fn numbers(sums: &Reconciliation) -> Vec<TextLine> {
+    let Reconciliation {
         published,
         arrived,
         ledger,
@@ -294,7 +297,7 @@ fn numbers(sums: &Reckoning) -> Vec<Line> {
         ..
     } = sums;
     let row = |number: u64, word: &str, note: String| {
-        Line::new()
+        TextLine::new()
             .with(Style::Strong, format!("  {:>8} ", grouped(number)))
             .with(Style::Plain, format!("{word:<14}"))
             .with(Style::Quiet, note)
@@ -333,9 +336,9 @@ fn numbers(sums: &Reckoning) -> Vec<Line> {
     lines
 }
 
-fn balance(sums: &Reckoning) -> Line {
+fn balance(sums: &Reconciliation) -> TextLine {
     let ledger = &sums.ledger;
-    Line::new().with(Style::Strong, "  ledger: ").with(
+    TextLine::new().with(Style::Strong, "  ledger: ").with(
         Style::Plain,
         format!(
             "received {} = delivered {} + queued {} + deferred {} + dead-lettered {} + dropped {}",
@@ -350,14 +353,14 @@ fn balance(sums: &Reckoning) -> Line {
 }
 
 /// What to read next.
-pub(crate) fn next_steps() -> Vec<Line> {
+pub(crate) fn next_steps() -> Vec<TextLine> {
     let step = |what: &str, why: &str| {
-        Line::new()
+        TextLine::new()
             .with(Style::Accent, format!("    {what:<35}"))
             .with(Style::Quiet, why)
     };
     vec![
-        Line::new().with(Style::Plain, "  Next:"),
+        TextLine::new().with(Style::Plain, "  Next:"),
         step("README.md", "your own bridge, in ten lines of YAML"),
         step("config/reference.yaml", "every field, explained"),
         step(
@@ -369,7 +372,7 @@ pub(crate) fn next_steps() -> Vec<Line> {
             "where a message on that topic goes",
         ),
         step("mqtt-bridge run bridge.yaml", "the real thing"),
-        Line::new(),
+        TextLine::new(),
     ]
 }
 

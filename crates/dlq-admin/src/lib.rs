@@ -14,7 +14,7 @@
 //!                                 └─► audit   who changed or read what
 //! ```
 //!
-//! If no bridge is running, [`Offline`] answers the calls that do not need one, within its own
+//! If no bridge is running, [`OfflineApi`] answers the calls that do not need one, within its own
 //! process.
 //!
 //! [`types`] has the requests and responses, and [`client`] builds the calls that use them.
@@ -50,7 +50,7 @@ pub use bridge::{
 };
 pub use error::{FileError, InvalidToken, StartError};
 pub use listener::TlsFiles;
-pub use local::Offline;
+pub use local::OfflineApi;
 pub use monitor::Monitor;
 pub use openapi::openapi;
 pub use settings::{AdminAccess, AdminSecret, AdminSection, MonitorSection};

@@ -61,7 +61,7 @@ pub(crate) async fn bind(
 
 /// Cancelled when the listener stops. Every request has this as an extension.
 #[derive(Debug, Clone)]
-pub(crate) struct Stops(pub(crate) CancellationToken);
+pub(crate) struct ShutdownToken(pub(crate) CancellationToken);
 
 /// Answers until `stop` is cancelled, and then until running requests have ended.
 pub(crate) async fn serve(
@@ -72,7 +72,7 @@ pub(crate) async fn serve(
     stop: CancellationToken,
 ) {
     let routes = TowerToHyperService::new(routes);
-    let (encrypted, stops) = (certificate.is_some(), Stops(stop.clone()));
+    let (encrypted, stops) = (certificate.is_some(), ShutdownToken(stop.clone()));
     let serving = bridge_net::http::serve(
         listener,
         certificate,

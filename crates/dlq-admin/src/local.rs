@@ -22,13 +22,13 @@ const PIPE: usize = 64 << 10;
 /// Answers the same calls as the listener, but only to its own process. There is no login, because
 /// the operating system has already decided who may open the data folder. The audit log has all
 /// changes as usual.
-pub struct Offline {
+pub struct OfflineApi {
     app: Arc<AppState>,
     routes: Router,
     connections: TaskTracker,
 }
 
-impl Offline {
+impl OfflineApi {
     /// `control` works on the data folder. `who` is the name of the client in the audit log.
     /// `described` has no routes if the configuration of the folder is not known.
     pub fn new(
@@ -66,7 +66,7 @@ impl Offline {
     }
 }
 
-impl std::fmt::Debug for Offline {
+impl std::fmt::Debug for OfflineApi {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Offline").finish_non_exhaustive()
     }

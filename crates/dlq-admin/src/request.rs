@@ -16,7 +16,7 @@ use serde_json::error::Category;
 use tokio::time::timeout;
 
 use crate::auth::Principal;
-use crate::listener::{Peer, Stops};
+use crate::listener::{Peer, ShutdownToken};
 use crate::problem::{Problem, ProblemKind};
 use crate::types::MAX_WAIT_SECONDS;
 
@@ -40,10 +40,10 @@ pub(crate) async fn body(request: Request, limit: usize) -> Result<bytes::Bytes,
     if announced.is_some_and(|length| length > limit as u64) {
         return Err(too_large());
     }
-    let stops = request.extensions().get::<Stops>().cloned();
+    let stops = request.extensions().get::<ShutdownToken>().cloned();
     let stopped = async {
         match stops {
-            Some(Stops(stops)) => stops.cancelled_owned().await,
+            Some(ShutdownToken(stops)) => stops.cancelled_owned().await,
             None => std::future::pending().await,
         }
     };

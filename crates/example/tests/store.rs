@@ -7,7 +7,7 @@ use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Message, Store, Topic};
 use bridge_runtime::InjectTarget;
 use bridge_service::{
-    Environment, Registry, Samples, Service, ServiceError, Storage, StoreContext, StoreProvider,
+    Environment, OpenStore, Registry, Samples, Service, ServiceError, StoreContext, StoreProvider,
     StoreSettings,
 };
 use bridge_testkit::store_conformance::StoreUnderTest;
@@ -40,14 +40,14 @@ impl StoreProvider for InMemory {
     fn open<'a>(
         &'a self,
         context: &'a StoreContext<'a>,
-    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+    ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
         let settings = context.config.store.settings.get::<MemorySettings>();
         assert!(settings.is_some_and(|settings| settings.label == "test"));
         Box::pin(async { Ok(Arc::new(self.clone()) as _) })
     }
 }
 
-impl Storage for InMemory {
+impl OpenStore for InMemory {
     fn store(&self) -> Arc<dyn Store> {
         self.0.clone()
     }

@@ -24,13 +24,13 @@ use tracing::warn;
 use crate::Address;
 use crate::keys::{KeyError, KeyRing, Secret, Tls, client_config};
 
-pub use deadline::{Deadline, Steps};
+pub use deadline::{Deadline, DialTimings};
 pub use error::DialError;
 pub use proxy::HttpProxy;
 pub use resolver::Resolver;
 pub use tls::{bare_host, encrypt, is_closed};
 
-/// The name of the step that looks up the host, in [`Steps`] and [`DialError::TimedOut`].
+/// The name of the step that looks up the host, in [`DialTimings`] and [`DialError::TimedOut`].
 pub const RESOLVING: &str = "resolving the name";
 
 /// A connection, plain or encrypted.
@@ -88,7 +88,7 @@ impl TcpDialer {
     /// # Errors
     /// If a file of `target` cannot be used, or if a step fails or does not end in time.
     pub async fn dial(&self, target: DialTarget<'_>) -> Result<MaybeTlsStream, DialError> {
-        let deadline = Deadline::after(target.timeout, &Steps::default());
+        let deadline = Deadline::after(target.timeout, &DialTimings::default());
         let login = target.proxy.and_then(|proxy| proxy.credentials.as_ref());
         let password = match login {
             Some((_, password)) => Some(
@@ -211,7 +211,7 @@ mod tests {
         let half = dialer.tls_config(&tls).await.unwrap();
         assert!(Arc::ptr_eq(&first, &half), "half a pair is not used");
         let never_valid = TcpDialer::default().tls_config(&tls).await;
-        assert!(matches!(never_valid, Err(KeyError::HalfPair { .. })));
+        assert!(matches!(never_valid, Err(KeyError::KeyMismatch { .. })));
         old.replace_key_with(&new);
         let renewed = dialer.tls_config(&tls).await.unwrap();
         assert!(!Arc::ptr_eq(&first, &renewed), "the files have changed");

@@ -12,7 +12,7 @@ use std::path::PathBuf;
 
 use tokio_rustls::rustls;
 
-pub use files::Contents;
+pub use files::FileContents;
 pub use reload::{Reload, Reloading};
 pub use ring::KeyRing;
 pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
@@ -42,7 +42,7 @@ pub enum KeyError {
         certificate.display(),
         key.display()
     )]
-    HalfPair { certificate: PathBuf, key: PathBuf },
+    KeyMismatch { certificate: PathBuf, key: PathBuf },
     #[error(
         "the certificate in {} cannot be used: {}",
         path.display(),
@@ -77,7 +77,7 @@ impl Password {
     ///
     /// # Errors
     /// If the file is unreadable, empty or not UTF-8.
-    pub fn find_in(&self, contents: &Contents) -> Result<Secret, KeyError> {
+    pub fn find_in(&self, contents: &FileContents) -> Result<Secret, KeyError> {
         let path = match self {
             Self::Text(secret) => return Ok(secret.clone()),
             Self::File(path) => path,
@@ -102,7 +102,7 @@ impl Password {
             Self::File(path) => {
                 // A disk may hang.
                 let (password, path) = (self.clone(), path.clone());
-                let read = move || password.find_in(&Contents::read([&path].into_iter()));
+                let read = move || password.find_in(&FileContents::read([&path].into_iter()));
                 let done = tokio::task::spawn_blocking(read).await;
                 done.map_err(|error| KeyError::Defect(error.to_string()))?
             }

@@ -44,7 +44,7 @@ impl Activity {
     ///
     /// # Errors
     /// If that time has passed.
-    pub async fn in_time<T>(
+    pub async fn with_timeout<T>(
         &self,
         limit: Duration,
         answer: impl Future<Output = T>,

@@ -42,7 +42,7 @@ impl Drop for Connection {
 
 /// Why there is no connection.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum Failure {
+pub enum ConnectError {
     /// The database may work again without help.
     #[error("{why}")]
     Unreachable {
@@ -65,7 +65,7 @@ pub enum Failure {
     },
 }
 
-impl Failure {
+impl ConnectError {
     /// Translates an error of the database.
     pub fn of(error: &tokio_postgres::Error) -> Self {
         let why = cause(error);
@@ -86,7 +86,7 @@ impl Failure {
     }
 }
 
-impl From<tokio_postgres::Error> for Failure {
+impl From<tokio_postgres::Error> for ConnectError {
     fn from(error: tokio_postgres::Error) -> Self {
         Self::of(&error)
     }
@@ -95,12 +95,12 @@ impl From<tokio_postgres::Error> for Failure {
 /// Prepares a new connection for its requests.
 pub trait Prepare: Sync {
     /// The time that this takes is a part of the time for the host.
-    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), Failure>>;
+    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>>;
 }
 
 /// Nothing has to be prepared.
 impl Prepare for () {
-    fn prepare<'a>(&'a self, _: &'a Client) -> BoxFuture<'a, Result<(), Failure>> {
+    fn prepare<'a>(&'a self, _: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }
@@ -139,7 +139,7 @@ impl Connector {
         &self,
         within: Duration,
         prepare: &dyn Prepare,
-    ) -> Result<Connection, Failure> {
+    ) -> Result<Connection, ConnectError> {
         let (password, tls) = (
             read_password(&self.settings.password).await?,
             self.tls().await?,
@@ -174,21 +174,21 @@ impl Connector {
                     return Ok(connection);
                 }
                 // Prefer an error that a person has to correct over the timeout of another host.
-                Ok(Err(failure)) if !matches!(failed, Some(Failure::Unusable { .. })) => {
+                Ok(Err(failure)) if !matches!(failed, Some(ConnectError::Unusable { .. })) => {
                     failed = Some(failure);
                 }
                 Ok(Err(_)) => {}
                 Err(_) => {
-                    failed.get_or_insert(Failure::TimedOut { after: share });
+                    failed.get_or_insert(ConnectError::TimedOut { after: share });
                 }
             }
         }
-        Err(failed.unwrap_or(Failure::Unreachable {
+        Err(failed.unwrap_or(ConnectError::Unreachable {
             why: "the URL has no host".to_owned(),
         }))
     }
 
-    async fn tls(&self) -> Result<Option<MakeRustlsConnect>, Failure> {
+    async fn tls(&self) -> Result<Option<MakeRustlsConnect>, ConnectError> {
         if !self.settings.is_encrypted() {
             return Ok(None);
         }
@@ -205,7 +205,7 @@ impl Connector {
         config: &mut Config,
         within: Duration,
         share: Duration,
-    ) -> Result<(), Failure> {
+    ) -> Result<(), ConnectError> {
         let mut timeout = within;
         if let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) {
             let address = Address {
@@ -213,7 +213,7 @@ impl Connector {
                 port: 0,
             };
             let found = self.dialer.resolver().resolve(&address).await;
-            let found = found.map_err(|error| Failure::Unreachable {
+            let found = found.map_err(|error| ConnectError::Unreachable {
                 why: error.to_string(),
             })?;
             for at in &found {
@@ -238,7 +238,7 @@ impl Connector {
         mut config: Config,
         tls: Option<MakeRustlsConnect>,
         within: Duration,
-    ) -> Result<Connection, Failure> {
+    ) -> Result<Connection, ConnectError> {
         if config.get_tcp_user_timeout().is_none() {
             config.tcp_user_timeout(within);
         }
@@ -273,7 +273,7 @@ where
     Connection { client, driver }
 }
 
-async fn read_password(password: &DatabasePassword) -> Result<Option<Secret>, Failure> {
+async fn read_password(password: &DatabasePassword) -> Result<Option<Secret>, ConnectError> {
     let remedy = "write the password into this file, and let the bridge's user read it";
     match password {
         DatabasePassword::None => Ok(None),
@@ -285,8 +285,8 @@ async fn read_password(password: &DatabasePassword) -> Result<Option<Secret>, Fa
     }
 }
 
-fn unusable(error: &KeyError, remedy: &str) -> Failure {
-    Failure::Unusable {
+fn unusable(error: &KeyError, remedy: &str) -> ConnectError {
+    ConnectError::Unusable {
         why: error.to_string(),
         remedy: remedy.to_owned(),
     }

@@ -7,6 +7,6 @@ mod connect;
 mod section;
 mod settings;
 
-pub use connect::{Connection, Connector, Failure, Prepare, cause};
+pub use connect::{ConnectError, Connection, Connector, Prepare, cause};
 pub use section::DatabaseSection;
 pub use settings::{DatabasePassword, InvalidPostgresUrl, PostgresSettings};

@@ -14,7 +14,7 @@ use bridge_core::{
     BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, Quantity,
     ReadFrom, ReadLimit, Seq, StoreError, StoredEntry,
 };
-use bridge_postgres::{Connection, Connector, Failure, PostgresSettings, Prepare, cause};
+use bridge_postgres::{ConnectError, Connection, Connector, PostgresSettings, Prepare, cause};
 use futures_util::future::{try_join, try_join3, try_join5};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
@@ -104,7 +104,7 @@ impl PostgresDatabase {
             self.connector.connect(CONNECT_TIMEOUT, &session),
         )
         .await;
-        let connected = connected.unwrap_or(Err(Failure::TimedOut {
+        let connected = connected.unwrap_or(Err(ConnectError::TimedOut {
             after: RESPONSE_TIMEOUT,
         }));
         let connection = connected.map_err(|failure| self.error("connect to", failure))?;
@@ -170,7 +170,7 @@ impl PostgresDatabase {
     fn unanswered(&self, action: &'static str) -> StoreError {
         self.error(
             action,
-            Failure::TimedOut {
+            ConnectError::TimedOut {
                 after: RESPONSE_TIMEOUT,
             },
         )
@@ -263,7 +263,7 @@ struct QueueSessionSetup {
 }
 
 impl Prepare for QueueSessionSetup {
-    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), Failure>> {
+    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
             client.batch_execute(SESSION_SETUP).await?;
             if self.creates_schema {
@@ -276,7 +276,7 @@ impl Prepare for QueueSessionSetup {
 }
 
 /// Makes the tables if they are missing.
-async fn create_schema(client: &Client) -> Result<(), Failure> {
+async fn create_schema(client: &Client) -> Result<(), ConnectError> {
     let made = async {
         client.batch_execute("BEGIN").await?;
         client.batch_execute(LOCK_SCHEMA).await?;
@@ -296,7 +296,7 @@ async fn create_schema(client: &Client) -> Result<(), Failure> {
     };
     match made.await {
         Ok(Some(VERSION)) => Ok(()),
-        Ok(version) => Err(Failure::Unusable {
+        Ok(version) => Err(ConnectError::Unusable {
             why: format!(
                 "the tables of the queue have version {}, and this program knows version {VERSION}",
                 version.unwrap_or_default()
@@ -307,14 +307,14 @@ async fn create_schema(client: &Client) -> Result<(), Failure> {
             if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE)
                 || error.code() == Some(&SqlState::INVALID_SCHEMA_NAME) =>
         {
-            Err(Failure::Unusable {
+            Err(ConnectError::Unusable {
                 why: cause(&error),
                 remedy: "the bridge makes and drops tables while it runs: GRANT CREATE ON SCHEMA \
                          public TO the user of the bridge, or give it a schema of its own"
                     .to_owned(),
             })
         }
-        Err(error) => Err(Failure::of(&error)),
+        Err(error) => Err(ConnectError::of(&error)),
     }
 }
 

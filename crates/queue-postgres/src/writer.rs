@@ -232,9 +232,9 @@ impl BatchWriter {
             Err(refused) => {
                 let refused = refused.plain();
                 let failure = refused.clone().into_error();
-                let only_tidies = draft.only_compacts;
+                let only_compacts = draft.only_compacts;
                 self.shared.state().fail(draft, &failure);
-                if only_tidies && matches!(refused, TransactionError::Failed(_)) {
+                if only_compacts && matches!(refused, TransactionError::Failed(_)) {
                     warn!(
                         event = "table_kept",
                         error = %failure,

@@ -123,14 +123,14 @@ impl JournalWriter {
         let stages = self.pipeline.lock();
         let (idle, broken) = (stages.is_idle(), stages.is_broken());
         drop(stages);
-        let tidies = self.needs_compaction(!idle || !self.work.is_empty());
+        let compacts = self.needs_compaction(!idle || !self.work.is_empty());
         if broken {
             return NextWake::Never;
         }
         if !idle {
-            return self.draft_while_busy(tidies);
+            return self.draft_while_busy(compacts);
         }
-        if tidies {
+        if compacts {
             self.compact();
         }
         if !self.work.is_empty() || settles_due {
@@ -138,7 +138,7 @@ impl JournalWriter {
         } else if closing {
             self.end();
             return NextWake::Never;
-        } else if !(tidies || self.background_step()) {
+        } else if !(compacts || self.background_step()) {
             return NextWake::Until(self.due_at());
         }
         NextWake::Now

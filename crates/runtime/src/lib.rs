@@ -12,13 +12,13 @@
 
 mod ages;
 mod binding;
+mod block_reason;
 mod control;
 mod head_refusals;
 mod intake;
 mod lane;
 mod mapping;
 mod metrics;
-mod obstacle;
 mod poison;
 mod pressure;
 mod refusal_log;
@@ -31,6 +31,7 @@ mod tap;
 mod topology;
 mod worker;
 
+pub use block_reason::BlockReason;
 pub use bridge_trail::{MessageOutcome, Trail, TrailGap, TrailQuery};
 pub use control::{
     Control, ControlError, DeadLetter, DeadLetterExport, DeadLetterFilter, DeadLetterImport,
@@ -42,7 +43,6 @@ pub use control::{
 };
 pub use head_refusals::HeadRefusals;
 pub use intake::subscriptions_of;
-pub use obstacle::Obstacle;
 pub use runtime::{
     Annotate, BindingStatus, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError,
     RuntimeStatus, ShutdownReport, StatusReader,

@@ -25,7 +25,7 @@ use crate::lane::LaneStatus;
 use crate::metrics::RuntimeMetrics;
 use crate::session::SinkSession;
 use crate::topology::{SharedTopology, Topology};
-use crate::{Control, HeadRefusals, Obstacle, RouteSpec};
+use crate::{BlockReason, Control, HeadRefusals, RouteSpec};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -162,7 +162,7 @@ pub struct BindingStatus {
     /// The refusals, if the latest attempt ended with a refusal.
     pub held: Option<Arc<HeadRefusals>>,
     /// What prevents the binding from sending, or slows it down.
-    pub obstacle: Option<Obstacle>,
+    pub obstacle: Option<BlockReason>,
     /// The messages that wait there, and their size.
     pub usage: StoreUsage,
     /// Messages that are being sent, or have not settled.
@@ -258,7 +258,7 @@ fn removed(topology: &Topology, store: &dyn Store) -> BTreeMap<BindingKey, u64> 
 
 fn binding_status(topology: &Topology, binding: &RunningBinding) -> BindingStatus {
     let (usage, status) = (binding.usage(), binding.status());
-    let obstacle = Obstacle::of(topology, binding, &usage, &status);
+    let obstacle = BlockReason::of(topology, binding, &usage, &status);
     let blocked = is_blocked(&usage, &status);
     BindingStatus {
         key: binding.key.clone(),

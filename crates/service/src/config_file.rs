@@ -23,7 +23,7 @@ use crate::metrics::Samples;
 use crate::registry::Registry;
 
 /// How often the bridge checks whether the file has changed.
-const PACE: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How many bytes of the file are read at most: more than a configuration file may have. Without a
 /// limit, a wrong path could fill the memory.
 const MAX_BYTES: u64 = 2 << 20;
@@ -44,7 +44,7 @@ pub struct ConfigFile {
     registry: Registry,
     ask: mpsc::Sender<oneshot::Sender<Reloaded>>,
     requests: Arc<Mutex<Option<Requests>>>,
-    facts: Arc<Mutex<ConfigStatus>>,
+    status: Arc<Mutex<ConfigStatus>>,
     /// The content of the file when it was last read.
     read: Arc<Mutex<Option<FileContent>>>,
 }
@@ -53,7 +53,7 @@ impl ConfigFile {
     /// The file at `path`, for the transports of `registry`. It is not read yet.
     pub fn new(path: PathBuf, registry: Registry) -> Self {
         let (ask, requests) = mpsc::channel(MAX_REQUESTS);
-        let facts = ConfigStatus {
+        let status = ConfigStatus {
             since: SystemClock::new().wall(),
             problems: Vec::new(),
         };
@@ -62,7 +62,7 @@ impl ConfigFile {
             registry,
             ask,
             requests: Arc::new(Mutex::new(Some(requests))),
-            facts: Arc::new(Mutex::new(facts)),
+            status: Arc::new(Mutex::new(status)),
             read: Arc::default(),
         }
     }
@@ -92,12 +92,12 @@ impl ConfigFile {
 
     /// Logs and remembers the result of a reload.
     pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
-        let mut facts = self.lock();
+        let mut status = self.lock();
         match &reloaded {
             Ok(changes) => {
-                facts.problems.clear();
+                status.problems.clear();
                 if !changes.is_empty() {
-                    facts.since = SystemClock::new().wall();
+                    status.since = SystemClock::new().wall();
                 }
                 for change in changes {
                     info!(event = "config_change", "{change}");
@@ -109,8 +109,8 @@ impl ConfigFile {
                 );
             }
             Err(why) => {
-                facts.problems = why.to_string().lines().map(str::to_owned).collect();
-                for problem in &facts.problems {
+                status.problems = why.to_string().lines().map(str::to_owned).collect();
+                for problem in &status.problems {
                     error!(event = "config_not_applied", "{problem}");
                 }
                 warn!(
@@ -123,27 +123,27 @@ impl ConfigFile {
     }
 
     pub(crate) fn metrics(&self, samples: &mut Samples) {
-        let facts = self.lock();
+        let status = self.lock();
         samples.gauge(
             "bridge_config_last_reload_successful",
             "1 while the current configuration file is in use; 0 when it has an error or needs a restart.",
             &[],
-            facts.problems.is_empty().into(),
+            status.problems.is_empty().into(),
         );
         samples.gauge(
             "bridge_config_last_reload_success_timestamp_seconds",
             "When the configuration that is in use was read, in seconds since 1970.",
             &[],
-            facts.since.as_millis() / 1_000,
+            status.since.as_millis() / 1_000,
         );
     }
 
     fn lock(&self) -> MutexGuard<'_, ConfigStatus> {
-        self.facts.lock().unwrap_or_else(PoisonError::into_inner)
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether the file is in use, and why not.
-    pub(crate) fn facts(&self) -> ConfigStatus {
+    pub(crate) fn status(&self) -> ConfigStatus {
         self.lock().clone()
     }
 
@@ -180,7 +180,7 @@ impl ConfigFile {
     pub(crate) async fn watch(self) {
         let mut before = self.content().clone();
         loop {
-            sleep(PACE).await;
+            sleep(POLL_INTERVAL).await;
             let path = self.path.clone();
             let now = tokio::task::spawn_blocking(move || Some(FileContent::of(&path)));
             let Ok(now) = now.await else { return };
@@ -207,7 +207,7 @@ impl FileContent {
 
 /// Logs the warnings about a configuration.
 pub fn log_warnings(warnings: &[Warning]) {
-    for warning in warnings.iter().filter(|w| !w.is_told_by_its_session()) {
+    for warning in warnings.iter().filter(|w| !w.is_logged_by_session()) {
         warn!(event = "config_warning", "{warning}");
     }
 }

@@ -13,7 +13,7 @@ use crate::sessions::{keeps, roles, wanted};
 
 /// All differences between two configurations.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Difference {
+pub struct ConfigDiff {
     /// Changed fields that need a restart. If there are any, a reload changes nothing.
     pub restart: Vec<&'static str>,
     /// Changed fields outside of sessions and routes that a reload applies.
@@ -75,7 +75,7 @@ impl BindingChange {
     }
 }
 
-impl Difference {
+impl ConfigDiff {
     /// What changes from `old` to `new`.
     pub fn between(old: &Config, new: &Config) -> Self {
         let restart = [

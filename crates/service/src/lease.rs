@@ -93,7 +93,7 @@ impl Lease {
     }
 
     /// The state of the lease for the monitor and the admin API.
-    pub(crate) fn facts(&self) -> LeaseStatus {
+    pub(crate) fn status(&self) -> LeaseStatus {
         let held = |owner: &LeaseOwner, token| LeaseHolder {
             owner: owner.instance().to_owned(),
             token,

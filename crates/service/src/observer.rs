@@ -10,25 +10,25 @@ use bridge_dlq_admin::{
     BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, ReloadError, ReloadPlan,
     SessionSummary,
 };
-use bridge_runtime::{Obstacle, RuntimeStatus, StatusReader};
+use bridge_runtime::{BlockReason, RuntimeStatus, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};
 use prometheus::proto::MetricFamily;
 
 use crate::config::Config;
 use crate::config_file::{ConfigFile, Reloaded};
-use crate::difference::Difference;
+use crate::difference::ConfigDiff;
 use crate::environment::{Environment, Log};
 use crate::lease::Lease;
 use crate::metrics::{Samples, process};
 use crate::sessions::{Sessions, roles};
-use crate::storage::Storage;
+use crate::storage::OpenStore;
 
 /// Reads the status and the metrics of a service.
 pub struct Observer {
     overview: StatusReader,
     /// The metrics of the routes.
     metrics: prometheus::Registry,
-    storage: Arc<dyn Storage>,
+    storage: Arc<dyn OpenStore>,
     lease: Option<Arc<Lease>>,
     file: Option<ConfigFile>,
     log: Option<Arc<dyn Log>>,
@@ -71,7 +71,7 @@ impl Observer {
         environment: &Environment,
         overview: StatusReader,
         metrics: prometheus::Registry,
-        (storage, lease): (Arc<dyn Storage>, Option<Arc<Lease>>),
+        (storage, lease): (Arc<dyn OpenStore>, Option<Arc<Lease>>),
         (config, sessions): (&Config, &Sessions),
         now: Timestamp,
     ) -> Self {
@@ -144,7 +144,7 @@ impl Observer {
     }
 
     /// The differences, with the number of messages that wait at each binding.
-    pub(crate) fn planned(&self, difference: &Difference) -> ReloadPlan {
+    pub(crate) fn planned(&self, difference: &ConfigDiff) -> ReloadPlan {
         let store = self.storage.store();
         difference.planned(&|binding| {
             let usage = store.usage(binding);
@@ -185,7 +185,7 @@ impl ManagedBridge for Observer {
             status.sources.retain(|session, _| expected(session));
             status.sinks.retain(|session, _| expected(session));
             for binding in &mut status.bindings {
-                if let Some(Obstacle::NotConnected { session, .. }) = &binding.obstacle
+                if let Some(BlockReason::NotConnected { session, .. }) = &binding.obstacle
                     && !expected(session)
                 {
                     (binding.obstacle, binding.blocked, binding.held) = (None, false, None);
@@ -209,7 +209,7 @@ impl ManagedBridge for Observer {
     }
 
     fn lease(&self) -> Option<LeaseStatus> {
-        self.lease.as_ref().map(|lease| lease.facts())
+        self.lease.as_ref().map(|lease| lease.status())
     }
 
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
@@ -222,14 +222,14 @@ impl ManagedBridge for Observer {
     }
 
     fn configuration(&self) -> Option<ConfigStatus> {
-        self.file.as_ref().map(ConfigFile::facts)
+        self.file.as_ref().map(ConfigFile::status)
     }
 
     fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         Box::pin(async {
             let file = self.file.as_ref().ok_or(ReloadError::NoFile)?;
             let new = file.parse(text).await?;
-            Ok(self.planned(&Difference::between(&self.config(), &new)))
+            Ok(self.planned(&ConfigDiff::between(&self.config(), &new)))
         })
     }
 

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use bridge_config::{ConfigErrors, Host, Machine, Report, Source, Warning, WatchedMachine};
+use bridge_config::{ConfigErrors, Host, RecordingHost, Report, SourceFile, SystemHost, Warning};
 use bridge_transport_kit::TransportProvider;
 
 use crate::config::{self, Config};
@@ -31,7 +31,7 @@ const TRANSPORTS: &[&dyn TransportProvider] = &[
 pub struct Registry {
     transports: Vec<&'static dyn TransportProvider>,
     stores: Vec<Arc<dyn StoreProvider>>,
-    machine: Arc<Machine>,
+    machine: Arc<SystemHost>,
 }
 
 impl Registry {
@@ -62,7 +62,7 @@ impl Registry {
     /// # Errors
     /// The file cannot be read, or has errors.
     pub fn load(&self, path: &Path) -> Result<(Config, Vec<Warning>), ConfigErrors> {
-        match self.examine(path) {
+        match self.validate(path) {
             (Some(config), report) => Ok((config, report.to_warnings())),
             (None, report) => Err(ConfigErrors(report)),
         }
@@ -74,7 +74,7 @@ impl Registry {
     /// # Errors
     /// The file cannot be read, or has errors.
     pub fn load_for(&self, path: &Path, place: &Path) -> Result<Config, ConfigErrors> {
-        let (config, report) = self.examine_source(Source::read(path), place, &*self.machine);
+        let (config, report) = self.validate_source(SourceFile::read(path), place, &*self.machine);
         config.ok_or(ConfigErrors(report))
     }
 
@@ -85,9 +85,9 @@ impl Registry {
     /// One line for each error. If the text uses environment variables, the lines only say where
     /// the errors are, because a message could contain the value of a variable.
     pub fn parse_for(&self, text: Vec<u8>, place: &Path) -> Result<Config, Vec<String>> {
-        let host = WatchedMachine::new(&self.machine);
-        let source = Source::decode("configuration".to_owned(), text);
-        match self.examine_source(source, place, &host) {
+        let host = RecordingHost::new(&self.machine);
+        let source = SourceFile::decode("configuration".to_owned(), text);
+        match self.validate_source(source, place, &host) {
             (Some(config), _) => Ok(config),
             (None, report) if host.has_read_variables() => Err(report.error_places()),
             (None, report) => Err(report.error_lines()),
@@ -95,20 +95,20 @@ impl Registry {
     }
 
     /// Like [`Self::load`], but always returns the whole report.
-    pub fn examine(&self, path: &Path) -> (Option<Config>, Report) {
-        self.examine_source(Source::read(path), path, &*self.machine)
+    pub fn validate(&self, path: &Path) -> (Option<Config>, Report) {
+        self.validate_source(SourceFile::read(path), path, &*self.machine)
     }
 
     /// Checks a text as if it were the file at `path`.
-    pub(crate) fn examine_source(
+    pub(crate) fn validate_source(
         &self,
-        source: Result<Source, ConfigErrors>,
+        source: Result<SourceFile, ConfigErrors>,
         path: &Path,
         host: &dyn Host,
     ) -> (Option<Config>, Report) {
         let folder = path.parent().unwrap_or(Path::new(""));
         match source {
-            Ok(source) => bridge_config::examine(source, folder, host, |root| {
+            Ok(source) => bridge_config::validate(source, folder, host, |root| {
                 config::read(root, &self.transports, &self.stores)
             }),
             Err(ConfigErrors(report)) => (None, report),

@@ -18,14 +18,14 @@ use tracing::{error, info, warn};
 
 use crate::clock::{ClockRecorder, TrackedClock};
 use crate::config::Config;
-use crate::difference::Difference;
+use crate::difference::ConfigDiff;
 use crate::environment::Environment;
 use crate::error::ServiceError;
 use crate::lease::Lease;
 use crate::listener::ListenerTask;
 use crate::observer::Observer;
 use crate::sessions::Sessions;
-use crate::storage::{Storage, StorageChange, StoreContext};
+use crate::storage::{OpenStore, StoreChange, StoreContext};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now
 /// or could not be stored.
@@ -39,7 +39,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a start waits for a shared store to say which bindings are paused.
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long received messages may settle when another replica has taken over the queue.
-const WITHOUT_QUEUE: Duration = Duration::from_secs(2);
+const QUEUE_LOST_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The folder of the trail in the data folder.
 pub const TRAIL: &str = "trail";
@@ -64,7 +64,7 @@ pub struct Service {
     sessions: Sessions,
     runtime: Runtime,
     observer: Arc<Observer>,
-    storage: Arc<dyn Storage>,
+    storage: Arc<dyn OpenStore>,
     lease: Option<Arc<Lease>>,
     listeners: Vec<ListenerTask>,
     /// Stops the export of traces.
@@ -121,7 +121,7 @@ impl Service {
         config: &Config,
         environment: Environment,
         (clock, tracked): (Arc<dyn Clock>, Option<Arc<TrackedClock>>),
-        (storage, lease): (Arc<dyn Storage>, Option<Arc<Lease>>),
+        (storage, lease): (Arc<dyn OpenStore>, Option<Arc<Lease>>),
     ) -> Result<Self, ServiceError> {
         let handle = environment.listeners.clone();
         let handle = handle.unwrap_or_else(Handle::current);
@@ -258,9 +258,9 @@ impl Service {
     ///
     /// # Errors
     /// A route names a session that the configuration does not have.
-    pub async fn reload(&mut self, config: Config) -> Result<Difference, ServiceError> {
+    pub async fn reload(&mut self, config: Config) -> Result<ConfigDiff, ServiceError> {
         let current = self.observer.config();
-        let difference = Difference::between(&current, &config);
+        let difference = ConfigDiff::between(&current, &config);
         if difference.is_empty() || !difference.restart.is_empty() {
             return Ok(difference);
         }
@@ -291,10 +291,11 @@ impl Service {
                 }
                 change = self.storage.changed() => change,
             };
-            if change == StorageChange::Lost {
+            if change == StoreChange::Lost {
                 return Interruption::QueueLost;
             }
-            self.storage.announce(&|| self.runtime.read_again());
+            self.storage
+                .notify_new_messages(&|| self.runtime.read_again());
             warn_of_orphans(&self.observer.config(), &*self.storage.store());
         }
     }
@@ -314,7 +315,7 @@ impl Service {
     pub async fn stop_without_queue(self) -> Config {
         let config = Config::clone(&self.observer.config());
         // The source brokers send again what has not settled.
-        if let Err(failure) = self.stop(WITHOUT_QUEUE).await {
+        if let Err(failure) = self.stop(QUEUE_LOST_DRAIN_TIMEOUT).await {
             info!(
                 event = "stopped_without_queue",
                 error = failure.with_sources()
@@ -369,7 +370,7 @@ fn start_sessions(
     sessions: &mut Sessions,
     config: &Config,
     clock: &Arc<dyn Clock>,
-    storage: &dyn Storage,
+    storage: &dyn OpenStore,
     lease: Option<&Lease>,
 ) {
     let exclusive = |session: &Name| -> Option<Arc<dyn Permit>> {
@@ -381,7 +382,7 @@ fn start_sessions(
 
 /// The bindings that an operator has paused at any replica. If the store does not answer in time,
 /// the admin API learns of them later.
-async fn paused(storage: &dyn Storage) -> Vec<BindingKey> {
+async fn paused(storage: &dyn OpenStore) -> Vec<BindingKey> {
     let Some(replicas) = storage.replicas() else {
         return Vec::new();
     };

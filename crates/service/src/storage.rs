@@ -44,7 +44,7 @@ pub trait StoreProvider: Send + Sync + fmt::Debug {
     fn open<'a>(
         &'a self,
         context: &'a StoreContext<'a>,
-    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>>;
+    ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>>;
 }
 
 /// What a store gets when it is opened.
@@ -61,7 +61,7 @@ pub struct StoreContext<'a> {
 
 /// An open store, as the service sees it. The defaults are right for a store that belongs to one
 /// process.
-pub trait Storage: Send + Sync + fmt::Debug {
+pub trait OpenStore: Send + Sync + fmt::Debug {
     /// The queues.
     fn store(&self) -> Arc<dyn Store>;
 
@@ -84,12 +84,12 @@ pub trait Storage: Send + Sync + fmt::Debug {
     }
 
     /// The next change that another replica causes. No change is missed if the future is dropped.
-    fn changed(&self) -> BoxFuture<'_, StorageChange> {
+    fn changed(&self) -> BoxFuture<'_, StoreChange> {
         Box::pin(std::future::pending())
     }
 
-    /// Called after [`StorageChange::MoreMessages`]. `read_again` lets the bindings learn of them.
-    fn announce(&self, read_again: &dyn Fn()) {
+    /// Called after [`StoreChange::MoreMessages`]. `read_again` lets the bindings learn of them.
+    fn notify_new_messages(&self, read_again: &dyn Fn()) {
         read_again();
     }
 
@@ -123,7 +123,7 @@ pub trait Storage: Send + Sync + fmt::Debug {
 
 /// What another replica has done to a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum StorageChange {
+pub enum StoreChange {
     /// The queues have more messages now.
     MoreMessages,
     /// Another replica has taken the queues over.

@@ -8,7 +8,7 @@ use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Permission, StoreError, SystemClock};
 use bridge_lease::{FileLease, LeaseClaim, LeaseOwner, LeaseStore as _};
 use bridge_service::{
-    Environment, Registry, Service, ServiceError, Storage, StoreContext, StoreProvider,
+    Environment, OpenStore, Registry, Service, ServiceError, StoreContext, StoreProvider,
     StoreSettings,
 };
 
@@ -35,7 +35,7 @@ impl StoreProvider for Failing {
     fn open<'a>(
         &'a self,
         context: &'a StoreContext<'a>,
-    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+    ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
         Box::pin(async {
             (context.lease)()
                 .unwrap()

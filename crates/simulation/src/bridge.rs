@@ -22,7 +22,7 @@ use bridge_service::{
     Registry, Service, SharedQueue, StoreConfig, StoreSettings,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
-use bridge_transport::{Address, Brokers, Endpoint, Network as Lines, SessionConfig, SessionKind};
+use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
 use prometheus::TextEncoder;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep, timeout};
@@ -31,7 +31,7 @@ use crate::clock::{ProcessClock, SimClock};
 use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk;
 use crate::lease::{LeaseLine, PAIR, SimLeases};
-use crate::network::{Network, Uplink};
+use crate::network::{SimNetwork, Uplink};
 use crate::plan::{Binding, Plan, ROUTES, SOURCE};
 use crate::storage::{SimJournal, SimStore};
 use crate::trace::Trace;
@@ -64,7 +64,7 @@ const DRAIN: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Bridge {
     trace: Arc<Trace>,
-    network: Arc<Network>,
+    network: Arc<SimNetwork>,
     clock: Arc<SimClock>,
     /// The number of the instance in a pair.
     instance: u32,
@@ -85,7 +85,7 @@ pub struct Bridge {
     earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
     life: u32,
-    running: Option<Running>,
+    running: Option<RunningProcess>,
     /// How many messages the earlier processes have dropped because of a policy, by binding.
     dropped: BTreeMap<&'static str, u64>,
     bindings: Vec<&'static str>,
@@ -96,7 +96,7 @@ pub struct Bridge {
 }
 
 #[derive(Debug)]
-struct Running {
+struct RunningProcess {
     service: Service,
     clock: Arc<ProcessClock>,
     uplink: Arc<Uplink>,
@@ -287,7 +287,7 @@ impl Bridge {
             ..Environment::default()
         };
         let service = Service::start(self.config(&uplink), environment).await;
-        self.running = Some(Running {
+        self.running = Some(RunningProcess {
             service: service.unwrap(),
             clock,
             uplink,
@@ -303,7 +303,7 @@ impl Bridge {
     /// it are not used, because the environment replaces the stores.
     fn config(&self, uplink: &Arc<Uplink>) -> Config {
         let sessions = self.sessions.iter().map(|(name, session)| {
-            let network = Lines::Embedded(uplink.clone());
+            let network = Network::Embedded(uplink.clone());
             let session = SessionConfig {
                 network,
                 ..session.clone()

@@ -15,11 +15,11 @@ use std::time::Duration;
 use bridge_testkit::codec::{RawProperty, RawPublish};
 use tokio::time::Instant;
 
-use crate::network::{End, Host};
+use crate::network::{End, SimHost};
 use crate::trace::Trace;
-pub use policy::{Policy, Quota, Refusal, Rule, Which};
+pub use policy::{BrokerRefusal, Policy, Quota, Rule, Which};
 pub use record::{Arrival, Record};
-use session::Session;
+use session::BrokerSession;
 
 /// `max_inflight_messages` of Mosquitto: its window if a client announces none, and its Receive
 /// Maximum.
@@ -31,16 +31,16 @@ pub const QUOTA_EXCEEDED: u8 = 0x97;
 
 /// A broker. Its name is also the name of its host.
 #[derive(Debug)]
-pub struct Broker {
+pub struct SimBroker {
     name: &'static str,
     trace: Arc<Trace>,
-    state: Mutex<State>,
+    state: Mutex<BrokerState>,
 }
 
 #[derive(Debug)]
-struct State {
+struct BrokerState {
     policy: Policy,
-    sessions: BTreeMap<String, Session>,
+    sessions: BTreeMap<String, BrokerSession>,
     /// The retained messages by topic, with the time at which they were published.
     retained: BTreeMap<String, (Instant, RawPublish)>,
     /// The number of connections so far.
@@ -48,13 +48,13 @@ struct State {
     record: Record,
 }
 
-impl Broker {
+impl SimBroker {
     /// A new broker without connections.
     pub fn new(name: &'static str, trace: Arc<Trace>, policy: Policy) -> Arc<Self> {
         Arc::new(Self {
             name,
             trace,
-            state: Mutex::new(State {
+            state: Mutex::new(BrokerState {
                 policy,
                 sessions: BTreeMap::new(),
                 retained: BTreeMap::new(),
@@ -64,7 +64,7 @@ impl Broker {
         })
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, BrokerState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -103,7 +103,7 @@ impl Broker {
     /// The caller cuts the connections in the network.
     pub fn restart(&self, keeping: bool) {
         let mut state = self.state();
-        let State {
+        let BrokerState {
             sessions, record, ..
         } = &mut *state;
         for session in sessions.values_mut() {
@@ -118,13 +118,13 @@ impl Broker {
     }
 }
 
-impl Host for Broker {
+impl SimHost for SimBroker {
     fn accept(self: Arc<Self>, end: End) {
         tokio::spawn(connection::serve(self, end));
     }
 }
 
-impl State {
+impl BrokerState {
     /// Retains a message if necessary, and adds it to every session with a matching subscription.
     fn distribute(&mut self, publish: &RawPublish) {
         self.retain(publish);

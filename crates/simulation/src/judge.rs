@@ -21,10 +21,10 @@ use bridge_core::{BindingKey, Name, ReadLimit, Reason, View};
 use tokio::time::Instant;
 
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, Refusal, number_of};
+use crate::broker::{Arrival, BrokerRefusal, number_of};
 use crate::plan::{Binding, Plan, SOURCE};
 use crate::world::Surroundings;
-use history::History;
+use history::MessageHistory;
 pub use pair::judge_pair;
 
 /// How long a message may take if nothing holds it up. A session can wait up to a minute before it
@@ -160,7 +160,9 @@ async fn places(bridge: &Bridge, around: &Surroundings, binding: &Binding) -> Pl
             for arrival in arrivals.filter(|arrival| arrival.topic.starts_with(&prefix)) {
                 match arrival.refusal {
                     None => places.arrived.extend(arrival.number),
-                    Some(Refusal::Silently) => drop(places.silenced.insert(arrival.topic.clone())),
+                    Some(BrokerRefusal::Silently) => {
+                        drop(places.silenced.insert(arrival.topic.clone()))
+                    }
                     Some(_) => {}
                 }
                 if arrival.refusal.is_none_or(|refusal| !refusal.is_seen()) {
@@ -214,7 +216,7 @@ struct Judge<'a> {
     places: Places,
     /// What the destination has received from this binding, in order.
     arrivals: Vec<Arrival>,
-    histories: BTreeMap<u64, History<'a>>,
+    histories: BTreeMap<u64, MessageHistory<'a>>,
     times: Times,
     findings: &'a mut Vec<Finding>,
 }
@@ -232,8 +234,9 @@ impl<'a> Judge<'a> {
         let mut arrivals =
             around.brokers[binding.host].with_record(|record| record.arrivals.clone());
         arrivals.retain(|arrival| arrival.topic.starts_with(&prefix));
-        let histories = around.brokers[SOURCE]
-            .with_record(|source| History::all(plan, binding, source, &arrivals, times.begun));
+        let histories = around.brokers[SOURCE].with_record(|source| {
+            MessageHistory::all(plan, binding, source, &arrivals, times.begun)
+        });
         Self {
             plan,
             around,

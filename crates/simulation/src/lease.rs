@@ -24,21 +24,21 @@ const DELAY: Duration = Duration::from_millis(3);
 /// The leases that all processes share.
 #[derive(Debug, Default)]
 pub struct SimLeases {
-    state: Mutex<State>,
+    state: Mutex<LeaseTable>,
     away: AtomicBool,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct LeaseTable {
     /// The latest token of all leases.
     latest: FencingToken,
-    tenures: BTreeMap<Name, Tenure>,
+    held: BTreeMap<Name, HeldLease>,
     /// The first process that wrote to a broker without the lease of the pair, and when.
     unleased_write: Option<(u32, Instant)>,
 }
 
 #[derive(Debug)]
-struct Tenure {
+struct HeldLease {
     owner: LeaseOwner,
     /// The number of the owner's process.
     life: u32,
@@ -52,15 +52,15 @@ impl SimLeases {
         self.away.store(away, Ordering::Relaxed);
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LeaseTable> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Checks that a process that writes to a broker holds the lease of the pair.
     pub fn watch(&self, life: u32) {
         let (mut state, now) = (self.state(), Instant::now());
-        let tenure = state.tenures.iter().find(|(name, _)| name.as_str() == PAIR);
-        if !tenure.is_some_and(|(_, tenure)| tenure.life == life && now < tenure.until) {
+        let held = state.held.iter().find(|(name, _)| name.as_str() == PAIR);
+        if !held.is_some_and(|(_, held)| held.life == life && now < held.until) {
             state.unleased_write.get_or_insert((life, now));
         }
     }
@@ -87,7 +87,10 @@ impl fmt::Display for LeaseLine {
 }
 
 impl LeaseLine {
-    async fn ask<T>(&self, answer: impl FnOnce(&mut State) -> T) -> Result<T, LeaseStoreError> {
+    async fn ask<T>(
+        &self,
+        answer: impl FnOnce(&mut LeaseTable) -> T,
+    ) -> Result<T, LeaseStoreError> {
         sleep(DELAY).await;
         if self.uplink.is_dead() {
             return std::future::pending().await;
@@ -100,9 +103,7 @@ impl LeaseLine {
         }
         let answer = {
             let mut state = self.leases.state();
-            state
-                .tenures
-                .retain(|_, tenure| Instant::now() < tenure.until);
+            state.held.retain(|_, held| Instant::now() < held.until);
             answer(&mut state)
         };
         sleep(DELAY).await;
@@ -115,21 +116,21 @@ impl LeaseStore for LeaseLine {
         &'a self,
         claim: &'a LeaseClaim,
     ) -> BoxFuture<'a, Result<FencingToken, AcquireError>> {
-        let acquired = self.ask(|state| match state.tenures.get(&claim.name) {
-            Some(tenure) if tenure.owner != claim.owner => Err(AcquireError::Held(CurrentHolder {
-                owner: tenure.owner.clone(),
-                token: tenure.token,
-                remaining: tenure.until.saturating_duration_since(Instant::now()),
+        let acquired = self.ask(|state| match state.held.get(&claim.name) {
+            Some(held) if held.owner != claim.owner => Err(AcquireError::Held(CurrentHolder {
+                owner: held.owner.clone(),
+                token: held.token,
+                remaining: held.until.saturating_duration_since(Instant::now()),
             })),
             _ => {
                 state.latest += 1;
-                let tenure = Tenure {
+                let held = HeldLease {
                     owner: claim.owner.clone(),
                     life: self.uplink.life,
                     token: state.latest,
                     until: Instant::now() + claim.ttl,
                 };
-                state.tenures.insert(claim.name.clone(), tenure);
+                state.held.insert(claim.name.clone(), held);
                 Ok(state.latest)
             }
         });
@@ -141,9 +142,9 @@ impl LeaseStore for LeaseLine {
         claim: &'a LeaseClaim,
         token: FencingToken,
     ) -> BoxFuture<'a, Result<(), RenewError>> {
-        let renewed = self.ask(move |state| match state.tenures.get_mut(&claim.name) {
-            Some(tenure) if tenure.token == token => {
-                tenure.until = Instant::now() + claim.ttl;
+        let renewed = self.ask(move |state| match state.held.get_mut(&claim.name) {
+            Some(held) if held.token == token => {
+                held.until = Instant::now() + claim.ttl;
                 Ok(())
             }
             _ => Err(RenewError::Lost),
@@ -156,9 +157,9 @@ impl LeaseStore for LeaseLine {
         claim: &'a LeaseClaim,
         token: FencingToken,
     ) -> BoxFuture<'a, Result<(), RenewError>> {
-        let released = self.ask(move |state| match state.tenures.get(&claim.name) {
-            Some(tenure) if tenure.token == token => {
-                state.tenures.remove(&claim.name);
+        let released = self.ask(move |state| match state.held.get(&claim.name) {
+            Some(held) if held.token == token => {
+                state.held.remove(&claim.name);
                 Ok(())
             }
             _ => Err(RenewError::Lost),

@@ -31,4 +31,4 @@ pub mod world;
 
 pub use judge::Finding;
 pub use plan::{Plan, Without};
-pub use world::Outcome;
+pub use world::WorldOutcome;

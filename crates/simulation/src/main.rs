@@ -13,7 +13,7 @@ use bridge_simulation::{Finding, Plan, Without, world};
 use clap::{Parser, ValueEnum};
 
 /// How long a world may run in real time. A world that runs longer probably never ends.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Run the whole bridge in simulated worlds, and report broken promises
 #[derive(Debug, Parser)]
@@ -76,7 +76,7 @@ fn one(seed: u64, without: &Without, show: Show) -> ExitCode {
     }
     let (ended, end) = mpsc::channel();
     thread::spawn(move || ended.send(world::run(&plan, show != Show::Findings)));
-    let outcome = end.recv_timeout(PATIENCE);
+    let outcome = end.recv_timeout(TIMEOUT);
     let panics = std::mem::take(&mut *panics.lock().unwrap_or_else(PoisonError::into_inner));
     let panics = panics.into_iter().map(|seen| Finding {
         promise: "I25",
@@ -96,7 +96,7 @@ fn one(seed: u64, without: &Without, show: Show) -> ExitCode {
         Err(RecvTimeoutError::Disconnected) => {}
         Err(RecvTimeoutError::Timeout) => findings.push(Finding {
             promise: "I11",
-            seen: format!("the world did not end within {PATIENCE:?} of real time"),
+            seen: format!("the world did not end within {TIMEOUT:?} of real time"),
         }),
     }
     for finding in &findings {

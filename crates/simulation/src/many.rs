@@ -10,14 +10,14 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use bridge_simulation::{Outcome, Without};
+use bridge_simulation::{Without, WorldOutcome};
 
 /// How many failures of each promise are simplified. Further ones are only counted.
 const REDUCED: u64 = 1;
 
 /// The result that a process has printed for its world.
 #[derive(Debug)]
-struct Report {
+struct WorldReport {
     /// The findings, one per line. Each begins with the promise.
     findings: Vec<String>,
     lasted: Duration,
@@ -32,7 +32,7 @@ struct Sum {
 }
 
 /// The last line in the output of a process.
-pub(crate) fn end(outcome: &Outcome) -> String {
+pub(crate) fn end(outcome: &WorldOutcome) -> String {
     let millis = outcome.lasted.as_millis();
     format!(
         "ended after {millis} ms with digest {:016x}",
@@ -83,7 +83,7 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
 
 impl Sum {
     /// Counts a world. Returns a broken promise that should be simplified, if there is one.
-    fn add(&mut self, seed: u64, report: &Report) -> Option<String> {
+    fn add(&mut self, seed: u64, report: &WorldReport) -> Option<String> {
         self.worlds += 1;
         self.lasted += report.lasted;
         let mut new = None;
@@ -110,13 +110,13 @@ fn promise(finding: &str) -> &str {
 }
 
 /// Runs one world in its own process.
-fn world(seed: u64, without: &Without) -> io::Result<Report> {
+fn world(seed: u64, without: &Without) -> io::Result<WorldReport> {
     let mut command = Command::new(std::env::current_exe()?);
     command.args(["--show", "findings", "--seed", &seed.to_string()]);
     command.args(["--without", &without.to_string()]);
     let output = command.output()?;
     let text = String::from_utf8_lossy(&output.stdout);
-    let mut report = Report {
+    let mut report = WorldReport {
         findings: Vec::new(),
         lasted: Duration::ZERO,
     };

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bridge_core::BoxFuture;
 use bridge_testkit::SeededRng;
-use bridge_transport::{Dialer, Duplex, Place};
+use bridge_transport::{BrokerAddress, Dialer, Duplex};
 use tokio::time::sleep;
 
 use crate::lease::SimLeases;
@@ -57,20 +57,20 @@ pub enum Reach {
 }
 
 /// Accepts the connections to a host.
-pub trait Host: fmt::Debug + Send + Sync {
+pub trait SimHost: fmt::Debug + Send + Sync {
     /// Handles a new connection.
     fn accept(self: Arc<Self>, end: End);
 }
 
 /// All hosts, and all open connections.
 #[derive(Debug)]
-pub struct Network {
+pub struct SimNetwork {
     trace: Arc<Trace>,
-    state: Mutex<State>,
+    state: Mutex<NetworkState>,
 }
 
 #[derive(Debug)]
-struct State {
+struct NetworkState {
     chance: SeededRng,
     hosts: BTreeMap<String, Site>,
     /// The numbers of the processes that have ended.
@@ -79,18 +79,18 @@ struct State {
 
 #[derive(Debug)]
 struct Site {
-    host: Arc<dyn Host>,
+    host: Arc<dyn SimHost>,
     reach: Reach,
     link: Link,
     lines: Vec<(u32, Line)>,
 }
 
-impl Network {
+impl SimNetwork {
     /// A network without hosts. Its random delays and cuts come from `seed`.
     pub fn new(trace: Arc<Trace>, seed: u64) -> Self {
         Self {
             trace,
-            state: Mutex::new(State {
+            state: Mutex::new(NetworkState {
                 chance: SeededRng::new(seed),
                 hosts: BTreeMap::new(),
                 dead: BTreeSet::new(),
@@ -98,12 +98,12 @@ impl Network {
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, NetworkState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Adds a host behind this link.
-    pub fn add(&self, name: &str, host: Arc<dyn Host>, link: Link) {
+    pub fn add(&self, name: &str, host: Arc<dyn SimHost>, link: Link) {
         let site = Site {
             host,
             reach: Reach::Open,
@@ -123,7 +123,7 @@ impl Network {
     /// Cuts the connections to a host, at a random byte of the data that is on its way.
     pub fn cut(&self, host: &str) {
         let mut state = self.state();
-        let State { chance, hosts, .. } = &mut *state;
+        let NetworkState { chance, hosts, .. } = &mut *state;
         for (_, line) in hosts.get_mut(host).iter_mut().flat_map(|site| &site.lines) {
             line.cut(chance);
         }
@@ -146,7 +146,7 @@ impl Network {
     pub fn end_process(&self, life: u32) {
         let mut state = self.state();
         state.dead.insert(life);
-        let State { chance, hosts, .. } = &mut *state;
+        let NetworkState { chance, hosts, .. } = &mut *state;
         for site in hosts.values_mut() {
             let (dead, alive): (Vec<_>, _) = site.lines.drain(..).partition(|(of, _)| *of == life);
             site.lines = alive;
@@ -159,7 +159,7 @@ impl Network {
     async fn connect(&self, life: u32, address: &str) -> io::Result<End> {
         let (reach, delay) = {
             let mut state = self.state();
-            let State { chance, hosts, .. } = &mut *state;
+            let NetworkState { chance, hosts, .. } = &mut *state;
             let site = hosts.get(address).ok_or(io::ErrorKind::NotFound)?;
             let delay = site.link.latency;
             let jitter = chance.below(1 + u64::try_from(delay.as_micros()).unwrap_or(u64::MAX) / 4);
@@ -198,7 +198,7 @@ impl Network {
 #[derive(Debug)]
 pub struct Uplink {
     /// The network.
-    pub network: Arc<Network>,
+    pub network: Arc<SimNetwork>,
     /// The number of the process.
     pub life: u32,
     /// Set if the process needs a lease for writing: the leases, and the number of the process.
@@ -213,10 +213,10 @@ impl Uplink {
 }
 
 impl Dialer for Uplink {
-    fn dial(&self, place: &Place) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>> {
+    fn dial(&self, place: &BrokerAddress) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>> {
         let host = match place {
-            Place::Tcp(address) => address.host.clone(),
-            Place::Unix(path) => path.display().to_string(),
+            BrokerAddress::Tcp(address) => address.host.clone(),
+            BrokerAddress::Unix(path) => path.display().to_string(),
         };
         Box::pin(async move {
             let mut end = self.network.connect(self.life, &host).await?;

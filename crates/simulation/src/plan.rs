@@ -13,7 +13,7 @@ use bridge_testkit::codec::{RawProperty, RawPublish};
 use bridge_testkit::{ProtocolLevel, SeededRng};
 use bytes::Bytes;
 
-use crate::broker::{Refusal, Rule, Which};
+use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
 pub use load::{Bottleneck, CONGESTED};
 pub use without::{InvalidWithout, Without};
@@ -499,7 +499,11 @@ impl Draw {
     /// later live ones. One more thing happens within the window of the deferred messages.
     fn refused_backlog(&mut self, host: &'static str, span: Duration) -> Vec<Fault> {
         let mut rule = self.topic_rule(1);
-        rule.refusal = self.pick(&[rule.refusal, Refusal::Code(0x87), Refusal::Code(0x99)]);
+        rule.refusal = self.pick(&[
+            rule.refusal,
+            BrokerRefusal::Code(0x87),
+            BrokerRefusal::Code(0x99),
+        ]);
         let denied = self.pick(&[
             Trouble::Denied(host, rule.clone()),
             Trouble::DeniedForGood(host, rule),
@@ -595,11 +599,11 @@ impl Draw {
         match self.between(0, 4) {
             0 => Rule {
                 which: Which::All,
-                refusal: Refusal::Code(0x97),
+                refusal: BrokerRefusal::Code(0x97),
             },
             1 => Rule {
                 which: Which::Number(self.0.below(messages as u64)),
-                refusal: Refusal::NoAnswer,
+                refusal: BrokerRefusal::NoAnswer,
             },
             _ => self.topic_rule(topics),
         }
@@ -607,14 +611,14 @@ impl Draw {
 
     fn topic_rule(&mut self, topics: u64) -> Rule {
         let refusal = self.pick(&[
-            Refusal::Code(0x87),
-            Refusal::Code(0x87),
-            Refusal::Code(0x90),
-            Refusal::Code(0x99),
-            Refusal::Code(0xE5),
-            Refusal::CodeThenClose(0x87),
-            Refusal::Close,
-            Refusal::Silently,
+            BrokerRefusal::Code(0x87),
+            BrokerRefusal::Code(0x87),
+            BrokerRefusal::Code(0x90),
+            BrokerRefusal::Code(0x99),
+            BrokerRefusal::Code(0xE5),
+            BrokerRefusal::CodeThenClose(0x87),
+            BrokerRefusal::Close,
+            BrokerRefusal::Silently,
         ]);
         Rule {
             which: Which::Topic(self.0.below(topics).to_string()),

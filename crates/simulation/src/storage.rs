@@ -7,7 +7,7 @@ use bridge_core::{BoxFuture, Store};
 use bridge_lease::LeaseStore;
 use bridge_queue::Journal;
 use bridge_service::{
-    Replica, ServiceError, SharedDatabase, Storage, StoreConfig, StoreContext, StoreProvider,
+    OpenStore, Replica, ServiceError, SharedDatabase, StoreConfig, StoreContext, StoreProvider,
 };
 use tokio::task::{AbortHandle, JoinHandle};
 
@@ -39,7 +39,7 @@ impl SimJournal {
     }
 }
 
-impl Storage for SimJournal {
+impl OpenStore for SimJournal {
     fn store(&self) -> Arc<dyn Store> {
         self.journal.clone()
     }
@@ -60,10 +60,10 @@ impl StoreProvider for SimStore {
     fn open<'a>(
         &'a self,
         context: &'a StoreContext<'a>,
-    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+    ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
         Box::pin(async move {
             let (database, leases) = match self {
-                Self::Journal(journal) => return Ok(journal.clone() as Arc<dyn Storage>),
+                Self::Journal(journal) => return Ok(journal.clone() as Arc<dyn OpenStore>),
                 Self::Shared(database, leases) => (database, leases.clone() as Arc<dyn LeaseStore>),
             };
             let others = leases.clone();

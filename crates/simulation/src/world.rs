@@ -10,13 +10,13 @@ use futures_util::future::select_all;
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::bridge::{Bridge, OTHER_FILTER};
-use crate::broker::{Broker, Policy, Quota};
+use crate::broker::{Policy, Quota, SimBroker};
 use crate::clock::SimClock;
 use crate::database::SimDatabase;
 use crate::judge::{self, Finding, Times};
 use crate::lease::SimLeases;
 use crate::machine;
-use crate::network::{Direction, Network, Reach};
+use crate::network::{Direction, Reach, SimNetwork};
 use crate::plan::{DESTINATIONS, Fault, Plan, SOURCE, Trouble};
 use crate::trace::Trace;
 
@@ -31,7 +31,7 @@ const BEFORE: Duration = Duration::from_secs(5);
 
 /// The result of a world.
 #[derive(Debug)]
-pub struct Outcome {
+pub struct WorldOutcome {
     /// The broken promises.
     pub findings: Vec<Finding>,
     /// The duration in virtual time.
@@ -41,7 +41,7 @@ pub struct Outcome {
 }
 
 /// Runs a world and judges it. It needs a new thread that has run nothing else.
-pub fn run(plan: &Plan, shown: bool) -> std::io::Result<Outcome> {
+pub fn run(plan: &Plan, shown: bool) -> std::io::Result<WorldOutcome> {
     machine::seed(plan.seed);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
@@ -56,18 +56,18 @@ pub struct Surroundings {
     /// The events.
     pub trace: Arc<Trace>,
     /// The network.
-    pub network: Arc<Network>,
+    pub network: Arc<SimNetwork>,
     /// The clocks.
     pub clock: Arc<SimClock>,
     /// The brokers by their hosts.
-    pub brokers: BTreeMap<&'static str, Arc<Broker>>,
+    pub brokers: BTreeMap<&'static str, Arc<SimBroker>>,
     /// The leases.
     pub leases: Arc<SimLeases>,
     /// The database with the queue, if the plan has one.
     pub database: Arc<SimDatabase>,
 }
 
-async fn live(plan: &Plan, shown: bool) -> Outcome {
+async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     machine::follow_virtual_time();
     let around = Surroundings::new(plan, shown);
     let instances = 0..1 + u32::from(plan.pair || plan.spare);
@@ -99,7 +99,7 @@ async fn live(plan: &Plan, shown: bool) -> Outcome {
         [bridge] => judge::judge(plan, bridge, &around, times).await,
         pair => judge::judge_pair(plan, pair, &around, times).await,
     };
-    Outcome {
+    WorldOutcome {
         findings,
         lasted: BEFORE + start.elapsed(),
         digest: around.trace.digest(),
@@ -133,7 +133,7 @@ fn session_to(host: &str) -> String {
 impl Surroundings {
     fn new(plan: &Plan, shown: bool) -> Self {
         let trace = Arc::new(Trace::new(shown));
-        let network = Arc::new(Network::new(Arc::clone(&trace), plan.seed));
+        let network = Arc::new(SimNetwork::new(Arc::clone(&trace), plan.seed));
         let hosts = [SOURCE].into_iter().chain(DESTINATIONS);
         let brokers = hosts.map(|host| {
             let mut policy = Policy::default();
@@ -142,7 +142,7 @@ impl Surroundings {
             } else {
                 policy.max_packet_size = plan.max_packet_size;
             }
-            let broker = Broker::new(host, Arc::clone(&trace), policy);
+            let broker = SimBroker::new(host, Arc::clone(&trace), policy);
             network.add(host, broker.clone(), plan.link(host));
             (host, broker)
         });

@@ -18,7 +18,7 @@ use bridge_core::{
 use bridge_queue_postgres::{QueueOwner, SharedStore};
 use bridge_simulation::clock::SimClock;
 use bridge_simulation::database::{DatabaseLine, SimDatabase};
-use bridge_simulation::network::{Network, Reach, Uplink};
+use bridge_simulation::network::{Reach, SimNetwork, Uplink};
 use bridge_simulation::trace::Trace;
 use bridge_testkit::ScriptedPermit;
 use bridge_testkit::store_conformance::StoreUnderTest;
@@ -43,7 +43,7 @@ fn begin(database: &Arc<SimDatabase>, token: u64) -> SharedStore {
     let line = DatabaseLine {
         database: database.clone(),
         uplink: Arc::new(Uplink {
-            network: Arc::new(Network::new(trace, 0)),
+            network: Arc::new(SimNetwork::new(trace, 0)),
             life: 0,
             bound_by: None,
         }),

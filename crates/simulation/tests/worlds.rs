@@ -5,7 +5,7 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Duration;
 
-use bridge_simulation::broker::{Refusal, Rule, Which};
+use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
 use bridge_simulation::plan::{Bottleneck, Fault, Plan, Trouble};
 
 /// Enough for one world under load with each bottleneck.
@@ -89,7 +89,7 @@ fn i13_the_dead_letters_of_a_killed_replica_are_kept_beyond_the_limit() {
     assert!(plan.shared && plan.bindings[1].max_dead_letters == 3);
     let rule = Rule {
         which: Which::Topic("0".to_owned()),
-        refusal: Refusal::Code(0x99),
+        refusal: BrokerRefusal::Code(0x99),
     };
     let fault = |at, trouble| Fault {
         at: Duration::from_secs(at),

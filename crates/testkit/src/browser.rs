@@ -18,7 +18,7 @@ use crate::wait::wait_for;
 pub use self::keys::{BACKSPACE, ENTER, ESCAPE, SHIFT_TAB, SPACE, TAB};
 
 /// How long a test waits for a page to show something.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The preferred colour scheme of the user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,7 +79,7 @@ impl Browser {
     /// # Panics
     /// If this does not happen in time; the message contains the text of the page.
     pub async fn until(&self, expression: &str) {
-        let end = tokio::time::Instant::now() + PATIENCE;
+        let end = tokio::time::Instant::now() + TIMEOUT;
         while !self.is(expression).await {
             if tokio::time::Instant::now() > end {
                 let shown = self.text().await;
@@ -109,7 +109,7 @@ impl Browser {
     /// # Panics
     /// If there is none in time.
     pub async fn find(&self, xpath: &str) -> Element<'_> {
-        wait_for(xpath, PATIENCE, async || {
+        wait_for(xpath, TIMEOUT, async || {
             let using = json!({ "using": "xpath", "value": xpath });
             let found = self.driver.post("/elements", using).await;
             for element in found.as_array().into_iter().flatten() {

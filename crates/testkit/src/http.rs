@@ -11,7 +11,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 /// How long a server may take to answer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The response of a server.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +53,7 @@ pub async fn request(
     headers: &[(&str, &str)],
     body: &str,
 ) -> io::Result<Response> {
-    request_within(PATIENCE, port, method, path, headers, body).await
+    request_within(TIMEOUT, port, method, path, headers, body).await
 }
 
 /// Like [`request`], with a time limit for the whole exchange.
@@ -61,7 +61,7 @@ pub async fn request(
 /// # Errors
 /// The server cannot be reached, or its answer is not HTTP.
 pub async fn request_within(
-    patience: Duration,
+    time_limit: Duration,
     port: u16,
     method: &str,
     path: &str,
@@ -79,9 +79,9 @@ pub async fn request_within(
     let request = request
         .body(Bytes::from(body.to_owned()))
         .map_err(io::Error::other)?;
-    let response = timeout(patience, async {
+    let response = timeout(time_limit, async {
         let stream = TcpStream::connect(("127.0.0.1", port)).await?;
-        let response = exchange(stream, &format!("127.0.0.1:{port}"), request, patience).await;
+        let response = exchange(stream, &format!("127.0.0.1:{port}"), request, time_limit).await;
         response.map_err(io::Error::other)
     });
     response.await?
@@ -115,14 +115,12 @@ mod tests {
 
     async fn parse(answer: &str) -> Option<Response> {
         let (near, mut far) = tokio::io::duplex(1_024);
-        let (response, ()) = tokio::join!(
-            exchange(near, "host", Request::default(), PATIENCE),
-            async {
+        let (response, ()) =
+            tokio::join!(exchange(near, "host", Request::default(), TIMEOUT), async {
                 far.read_u8().await.unwrap();
                 far.write_all(answer.as_bytes()).await.unwrap();
                 far.shutdown().await.unwrap();
-            }
-        );
+            });
         response.ok()
     }
 

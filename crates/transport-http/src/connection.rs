@@ -51,7 +51,7 @@ impl PooledConnection {
         let (head, mut body) = self.connection.send(request, limit).await?.into_parts();
         let mut bytes = Vec::new();
         let read = settings
-            .in_time(read_body(&mut body, &mut bytes, LONGEST_BODY))
+            .with_timeout(read_body(&mut body, &mut bytes, LONGEST_BODY))
             .await;
         self.idle_since = matches!(read, Ok(Ok(()))).then(Instant::now);
         Ok(Response::from_parts(head, bytes))

@@ -110,14 +110,14 @@ impl HttpEndpoint {
         }
         let topic = self.topic(head.uri.path())?;
         let (payload, memory) = self.read(body).await?;
-        let patience = self.settings.options.settle_timeout;
+        let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
         let key = head
             .headers
             .get("idempotency-key")
             .filter(|key| !key.is_empty());
         let key = key.map(|key| KeyedRequest::new(key.as_bytes(), &message));
-        let settled = timeout(patience, async {
+        let settled = timeout(time_limit, async {
             let progress = self.put(message, key).await?;
             drop(memory);
             progress.settled().await;

@@ -48,7 +48,7 @@ impl HttpListener {
             return Ok(None);
         };
         let read = spawn_blocking(|| ServerCertificate::read(tls)).await;
-        Ok(Some(Arc::new(read.map_err(LinkFault::away)??)))
+        Ok(Some(Arc::new(read.map_err(LinkFault::unavailable)??)))
     }
 
     /// Checks the files of the certificate for ever.
@@ -112,7 +112,7 @@ impl Receiver for HttpListener {
 }
 
 fn cannot_listen(error: &std::io::Error) -> LinkFault {
-    LinkFault::Away(format!(
+    LinkFault::Unavailable(format!(
         "cannot listen: {error}; the URL of an HTTP source is a free address of this machine"
     ))
 }

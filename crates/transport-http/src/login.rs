@@ -45,7 +45,7 @@ impl Authorization {
         let (text, lifetime) = obtain(settings).await?;
         let value = text.map(HeaderValue::try_from).transpose();
         let value = value.map_err(|_| {
-            LinkFault::away("the token contains a character that a header cannot have")
+            LinkFault::unavailable("the token contains a character that a header cannot have")
         })?;
         *current = Some((value.clone(), Instant::now() + lifetime));
         Ok(value)
@@ -55,10 +55,11 @@ impl Authorization {
 async fn obtain(settings: &HttpSettings) -> Result<(Option<String>, Duration), LinkFault> {
     let options = &settings.options;
     if let Some(oauth2) = &options.oauth2 {
-        let url = HttpUrl::parse(&oauth2.token_url).map_err(LinkFault::away)?;
+        let url = HttpUrl::parse(&oauth2.token_url).map_err(LinkFault::unavailable)?;
         let token = fetch_token(settings, oauth2, &url).await;
-        let (token, lifetime) = token
-            .map_err(|fault| LinkFault::Away(format!("no OAuth 2 token from {url}: {fault}")))?;
+        let (token, lifetime) = token.map_err(|fault| {
+            LinkFault::Unavailable(format!("no OAuth 2 token from {url}: {fault}"))
+        })?;
         return Ok((Some(format!("Bearer {token}")), lifetime));
     }
     let text = match &options.login.username {
@@ -93,7 +94,7 @@ async fn fetch_token(
 ) -> Result<(String, Duration), LinkFault> {
     let secret = settings.secret(oauth2.secret()).await?;
     let request = token_request(oauth2, url, secret.as_ref().map_or("", Secret::expose))
-        .map_err(LinkFault::away)?;
+        .map_err(LinkFault::unavailable)?;
     let tls = url.tls.is_some().then(|| Tls {
         server_name: None,
         ..settings.tls.clone().unwrap_or_default()
@@ -110,7 +111,7 @@ async fn fetch_token(
     let Some(token) = text("access_token").filter(|_| response.status().is_success()) else {
         // The rest of the body is not shown, because it may contain a secret.
         let error = text("error").unwrap_or("the answer has no `access_token`");
-        return Err(LinkFault::Away(format!(
+        return Err(LinkFault::Unavailable(format!(
             "HTTP {}: {error}",
             response.status()
         )));

@@ -30,7 +30,7 @@ const MOST_HEADERS: usize = 1_000;
 
 /// Why a message cannot become a request.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum NoRequest {
+pub(crate) enum RequestBuildError {
     #[error("not sent: with a level `.` or `..`, the path could leave the URL of the session")]
     DotLevel,
     #[error("not sent: the message has more than {MOST_HEADERS} headers")]
@@ -91,9 +91,9 @@ pub(crate) fn of_session(settings: &HttpSettings) -> Builder {
 pub(crate) fn of(
     settings: &HttpSettings,
     outgoing: &Outgoing,
-) -> Result<Request<Bytes>, NoRequest> {
+) -> Result<Request<Bytes>, RequestBuildError> {
     if outgoing.message.properties.user_properties.len() > MOST_HEADERS {
-        return Err(NoRequest::TooManyHeaders);
+        return Err(RequestBuildError::TooManyHeaders);
     }
     let mut request = of_session(settings)
         .method(outgoing.parameter("method").unwrap_or("POST"))
@@ -130,13 +130,13 @@ pub(crate) fn of(
 }
 
 /// The path and the query of the request. `base` contains those of the session's URL.
-fn target(base: &str, outgoing: &Outgoing) -> Result<String, NoRequest> {
+fn target(base: &str, outgoing: &Outgoing) -> Result<String, RequestBuildError> {
     let path = outgoing.message.topic.as_str();
     if path
         .split(['/', '\\'])
         .any(|level| matches!(level, "." | ".."))
     {
-        return Err(NoRequest::DotLevel);
+        return Err(RequestBuildError::DotLevel);
     }
     let (base, fixed_query) = base.split_once('?').unwrap_or((base, ""));
     let mut target = match path.strip_prefix('/').unwrap_or(path) {

@@ -28,7 +28,10 @@ pub(crate) fn answer(response: &Response<Vec<u8>>, now: Timestamp) -> Result<Ans
         // A gateway cannot reach the server. The codes from 520 on are those of Cloudflare. The
         // body is left out: it often differs each time, and each new reason is logged.
         (502 | 504 | 520..=530, _) => {
-            return Err(LinkFault::Away(format!("HTTP {}", response.status())));
+            return Err(LinkFault::Unavailable(format!(
+                "HTTP {}",
+                response.status()
+            )));
         }
         (401 | 403, _) => Refusal::Forbidden,
         (404 | 410, _) => Refusal::NotFound,

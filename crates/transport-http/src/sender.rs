@@ -152,7 +152,7 @@ impl HttpSender {
             .method(Method::HEAD)
             .uri(self.settings.url.path.expose())
             .body(Bytes::new())
-            .map_err(LinkFault::away)?;
+            .map_err(LinkFault::unavailable)?;
         request
             .headers_mut()
             .extend(login.map(|login| (AUTHORIZATION, login)));

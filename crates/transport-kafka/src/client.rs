@@ -181,12 +181,12 @@ impl ClientErrors {
     /// The fault for a failed request. The error of the connection says more than that of the request.
     pub(crate) fn explain(&self, error: &KafkaError) -> LinkFault {
         let latest = self.latest.lock().unwrap_or_else(PoisonError::into_inner);
-        LinkFault::Away(latest.clone().unwrap_or_else(|| error.to_string()))
+        LinkFault::Unavailable(latest.clone().unwrap_or_else(|| error.to_string()))
     }
 
     /// How long a request for metadata may take. It ends before `connect_timeout`, so that the outage
     /// shows the error of librdkafka.
-    pub(crate) fn patience(&self) -> Duration {
+    pub(crate) fn timeout(&self) -> Duration {
         self.settings.connect_timeout / 2
     }
 
@@ -220,9 +220,9 @@ impl ClientContext for ClientErrors {
 pub(crate) fn topic_error(
     client: &Client<impl ClientContext>,
     topic: &str,
-    patience: Duration,
+    timeout: Duration,
 ) -> KafkaResult<Option<RDKafkaErrorCode>> {
-    let metadata = client.fetch_metadata(Some(topic), patience)?;
+    let metadata = client.fetch_metadata(Some(topic), timeout)?;
     Ok(metadata
         .topics()
         .first()
@@ -240,7 +240,7 @@ pub(crate) async fn blocking<T: Send + 'static>(
         .spawn(move || drop(done.send(call())))?;
     result
         .await
-        .map_err(|_| LinkFault::away("the Kafka client has a defect; please report it"))
+        .map_err(|_| LinkFault::unavailable("the Kafka client has a defect; please report it"))
 }
 
 /// Drops a client on another thread, because this waits for the cluster.

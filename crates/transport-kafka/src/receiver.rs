@@ -96,7 +96,7 @@ impl KafkaReceiver {
             let error = topic_error(
                 consumer.client(),
                 topic.as_str(),
-                consumer.context().errors.patience(),
+                consumer.context().errors.timeout(),
             )?;
             refused.extend(error.map(|code| (topic.clone(), code.to_string())));
         }
@@ -126,7 +126,9 @@ impl KafkaReceiver {
         let context = consumer.context();
         inbox.subscribed(&self.first_contact(consumer)?);
         let topics: Vec<_> = self.topics.iter().map(TopicFilter::as_str).collect();
-        consumer.subscribe(&topics).map_err(LinkFault::away)?;
+        consumer
+            .subscribe(&topics)
+            .map_err(LinkFault::unavailable)?;
         let [mut stored, mut checked, mut had_room] = [Instant::now(); 3];
         let (mut paused, mut logged) = (false, None);
         while !inbox.is_closed() {
@@ -153,7 +155,7 @@ impl KafkaReceiver {
                     consumer
                         .assignment()
                         .and_then(|all| consumer.resume(&all))
-                        .map_err(LinkFault::away)?;
+                        .map_err(LinkFault::unavailable)?;
                 }
             } else if now - had_room < PAUSE_AFTER {
                 std::thread::park_timeout(FULL);
@@ -165,10 +167,10 @@ impl KafkaReceiver {
                         consumer
                             .assignment()
                             .and_then(|all| consumer.pause(&all))
-                            .map_err(LinkFault::away)?;
+                            .map_err(LinkFault::unavailable)?;
                         paused = true;
                     }
-                    let topic = Topic::parse(record.topic()).map_err(LinkFault::away)?;
+                    let topic = Topic::parse(record.topic()).map_err(LinkFault::unavailable)?;
                     let progress = inbox.put(message(topic.clone(), &record), false);
                     context
                         .offsets()
@@ -214,7 +216,9 @@ fn new_consumer(config: &ClientConfig, errors: ClientErrors) -> Result<GroupCons
         offsets: Mutex::default(),
         commit_error: Mutex::default(),
     };
-    config.create_with_context(context).map_err(LinkFault::away)
+    config
+        .create_with_context(context)
+        .map_err(LinkFault::unavailable)
 }
 
 impl GroupContext {
@@ -225,8 +229,8 @@ impl GroupContext {
     /// Commits the end of each partition if the group has never read the topic. With
     /// `auto.offset.reset=latest`, each restart before the first commit would skip more records.
     fn skip_old_records(&self, consumer: &GroupConsumer, topic: &str) -> KafkaResult<()> {
-        let (patience, mut ends) = (self.errors.patience(), TopicPartitionList::new());
-        let metadata = consumer.fetch_metadata(Some(topic), patience)?;
+        let (timeout, mut ends) = (self.errors.timeout(), TopicPartitionList::new());
+        let metadata = consumer.fetch_metadata(Some(topic), timeout)?;
         for partition in metadata
             .topics()
             .iter()
@@ -234,7 +238,7 @@ impl GroupContext {
         {
             ends.add_partition_offset(topic, partition.id(), Offset::End)?;
         }
-        let committed = consumer.committed_offsets(ends.clone(), patience)?;
+        let committed = consumer.committed_offsets(ends.clone(), timeout)?;
         for partition in committed.elements() {
             partition.error()?;
             if partition.offset() != Offset::Invalid {
@@ -242,7 +246,7 @@ impl GroupContext {
             }
         }
         consumer.commit(
-            &consumer.offsets_for_times(ends, patience)?,
+            &consumer.offsets_for_times(ends, timeout)?,
             CommitMode::Sync,
         )
     }

@@ -61,7 +61,7 @@ impl KafkaSender {
         );
         let producer = blocking(move || config.create_with_context(errors))
             .await?
-            .map_err(LinkFault::away)?;
+            .map_err(LinkFault::unavailable)?;
         Ok(self.current().get_or_insert(producer).clone())
     }
 
@@ -79,8 +79,8 @@ impl KafkaSender {
 
     /// Succeeds if a broker answers.
     async fn ask_cluster(&self) -> Result<(), LinkFault> {
-        let (producer, patience) = (self.producer().await?, self.errors.patience());
-        let answered = blocking(move || producer.client().fetch_metadata(None, patience).map(drop));
+        let (producer, timeout) = (self.producer().await?, self.errors.timeout());
+        let answered = blocking(move || producer.client().fetch_metadata(None, timeout).map(drop));
         answered.await?.map_err(|error| self.errors.explain(&error))
     }
 
@@ -94,7 +94,7 @@ impl KafkaSender {
         let mut groups: Vec<Vec<&mut BatchSlot>> = vec![batch.iter_mut().collect()];
         while let Some(mut group) = groups.pop() {
             let mut refusal = self.produce(&mut group).await;
-            if matches!(refusal, Err(LinkFault::Away(_))) {
+            if matches!(refusal, Err(LinkFault::Unavailable(_))) {
                 // Some brokers do not accept a producer any more after they have refused a batch.
                 self.end_producer();
                 refusal = self.produce(&mut group).await;
@@ -137,7 +137,7 @@ impl KafkaSender {
             .into_iter()
             .map(|record| producer.send_result(record).map_err(|(error, _)| error))
             .collect();
-        let (mut doubtful, mut fault, mut stuck) = (None, None, None);
+        let (mut uncertain, mut fault, mut stuck) = (None, None, None);
         for (slot, report) in slots.iter_mut().zip(reports) {
             let (error, was_sent) = match report {
                 Err(error) => (error, false),
@@ -157,13 +157,13 @@ impl KafkaSender {
                 Ok(answer @ Answer::Refused(Refusal::Forbidden | Refusal::NotFound, _)) => {
                     slot.answer = Some(answer);
                 }
-                Ok(answer) if was_sent => doubtful = Some(answer),
+                Ok(answer) if was_sent => uncertain = Some(answer),
                 Ok(answer) => slot.answer = Some(answer),
                 Err(new) => fault = fault.or(Some(new)),
             }
         }
         if let Some((_, words)) = producer.client().fatal_error() {
-            return Err(LinkFault::Away(words));
+            return Err(LinkFault::Unavailable(words));
         }
         if let Some(topic) = stuck {
             self.ask_cluster().await?;
@@ -175,7 +175,7 @@ impl KafkaSender {
                 retry_after: None,
             });
         }
-        fault.map_or(Ok(doubtful), Err)
+        fault.map_or(Ok(uncertain), Err)
     }
 }
 
@@ -269,7 +269,7 @@ fn answer(code: Code) -> Result<Answer, LinkFault> {
                 retry_after: None,
             });
         }
-        _ => return Err(LinkFault::Away(words)),
+        _ => return Err(LinkFault::Unavailable(words)),
     };
     Ok(Answer::Refused(refusal, words))
 }

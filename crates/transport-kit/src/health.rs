@@ -156,7 +156,7 @@ pub(crate) async fn without_panic<T>(
 ) -> Result<T, LinkFault> {
     let done = AssertUnwindSafe(work).catch_unwind().await;
     done.unwrap_or_else(|_| {
-        Err(LinkFault::away(
+        Err(LinkFault::unavailable(
             "the transport has a defect; please report it",
         ))
     })

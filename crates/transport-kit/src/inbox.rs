@@ -40,7 +40,7 @@ pub(crate) struct InboxState {
     unsettled_bytes: u64,
     /// The end of the pause after a message was left.
     not_before: Option<Instant>,
-    pub(crate) winding_down: bool,
+    pub(crate) draining: bool,
     pub(crate) owned: Vec<TopicFilter>,
     pub(crate) refused: Vec<TopicFilter>,
 }
@@ -115,7 +115,7 @@ impl SourceInbox {
     /// How many more messages the receiver may put in now.
     pub fn room(&self) -> usize {
         let state = self.state();
-        if state.winding_down || state.unsettled_bytes >= UNSETTLED_BYTES {
+        if state.draining || state.unsettled_bytes >= UNSETTLED_BYTES {
             return 0;
         }
         self.0

@@ -29,8 +29,8 @@ mod settings;
 mod sink;
 mod source;
 mod stats;
+mod subscriptions;
 mod transport;
-mod wanted;
 
 pub use batch_session::BatchSession;
 pub use bridge_net::dial::MaybeTlsStream;
@@ -49,8 +49,8 @@ pub use settings::{SessionSettings, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;
 pub use stats::SessionStats;
+pub use subscriptions::DesiredSubscriptions;
 pub use transport::{
     BatchSlot, Batching, Description, LinkFault, Receiver, RefusedFilters, Sender, Transport,
     UrlScheme,
 };
-pub use wanted::DesiredSubscriptions;

@@ -134,7 +134,7 @@ impl<O: ?Sized> SessionSettings<O> {
     ///
     /// # Errors
     /// The time has run out.
-    pub async fn in_time<T>(&self, answer: impl Future<Output = T>) -> Result<T, LinkFault> {
+    pub async fn with_timeout<T>(&self, answer: impl Future<Output = T>) -> Result<T, LinkFault> {
         let limit = self.answer_timeout;
         timeout(limit, answer)
             .await
@@ -158,7 +158,7 @@ impl<O: ?Sized> SessionSettings<O> {
     ) -> Result<T, LinkFault> {
         let limit = self.connect_timeout;
         timeout(limit, connecting).await.map_err(|_| {
-            LinkFault::Away(format!("no connection within {limit:?} (connect_timeout)"))
+            LinkFault::Unavailable(format!("no connection within {limit:?} (connect_timeout)"))
         })?
     }
 }

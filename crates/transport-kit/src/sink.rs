@@ -31,11 +31,11 @@ const CLOSING: Duration = Duration::from_secs(2);
 type SendRequest = (Outgoing, oneshot::Sender<Answer>);
 
 /// A transport with its settings, without their types.
-trait Connect: std::fmt::Debug + Send + Sync {
+trait DynTransport: std::fmt::Debug + Send + Sync {
     fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>>;
 }
 
-impl<T: Transport> Connect for BatchSession<T> {
+impl<T: Transport> DynTransport for BatchSession<T> {
     fn connect(&self) -> BoxFuture<'_, Result<Box<dyn Sender>, LinkFault>> {
         self.transport.connect(self.settings.clone())
     }
@@ -51,7 +51,7 @@ pub struct BatchSink {
 
 #[derive(Debug)]
 struct SinkDriver {
-    session: Box<dyn Connect>,
+    session: Box<dyn DynTransport>,
     batching: Batching,
     permit: Option<Arc<dyn Permit>>,
     health: Health,
@@ -268,7 +268,7 @@ impl SinkDriver {
                 }
                 () = fill(&mut waiting, &mut requests, batch_size), if calls.len() < most_calls => {
                     if token.is_none() || self.token() != token {
-                        break self.interrupt(&LinkFault::away("this replica did not renew its lease in time"));
+                        break self.interrupt(&LinkFault::unavailable("this replica did not renew its lease in time"));
                     }
                     grow_until = Instant::now() + self.health.settings.answer_timeout / 2;
                     calls.push(OpenBatch::take_from(&mut waiting, *batch_bytes).send(sender, &self.closing));
@@ -301,7 +301,7 @@ impl SinkDriver {
     fn interrupt(&self, fault: &LinkFault) -> Instant {
         let delay = self.health.failed(fault);
         let link = match fault {
-            LinkFault::Away(_) => LinkState::Down,
+            LinkFault::Unavailable(_) => LinkState::Down,
             LinkFault::Overloaded { .. } => LinkState::Overloaded,
         };
         self.link.send_replace((link, None));

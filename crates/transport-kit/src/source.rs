@@ -76,7 +76,7 @@ async fn receive(mut receiver: Box<dyn Receiver>, inbox: SourceInbox, asked: Arc
         && let Err(fault) = without_panic(receiver.run(&inbox)).await
     {
         // A receiver connects anew after every fault, also after an overload.
-        let delay = inbox.0.health.failed(&crate::LinkFault::away(fault));
+        let delay = inbox.0.health.failed(&crate::LinkFault::unavailable(fault));
         closed.run_until_cancelled(sleep(delay)).await;
     }
 }
@@ -126,7 +126,7 @@ impl Source for ReceiverSource {
     }
 
     fn begin_drain(&self) -> UnsettledMessages {
-        self.inbox.state().winding_down = true;
+        self.inbox.state().draining = true;
         UnsettledMessages::Kept
     }
 

@@ -134,7 +134,7 @@ pub trait Sender: Send + Sync {
     /// Sends the messages in their order, and writes the answer of the destination into each slot.
     /// A message without an answer is sent again later, and spends no attempt.
     ///
-    /// Every wait needs a limit: see [`SessionSettings::in_time`].
+    /// Every wait needs a limit: see [`SessionSettings::with_timeout`].
     fn send<'a>(&'a self, batch: &'a mut [BatchSlot]) -> BoxFuture<'a, Result<(), LinkFault>>;
 
     /// Completes when the connection is lost. With the default, only the next message finds this out.
@@ -172,7 +172,7 @@ pub trait Receiver: Send {
 pub enum LinkFault {
     /// The server cannot be reached, or refuses the login. The session connects again later.
     #[error("{0}")]
-    Away(String),
+    Unavailable(String),
     /// The server is full, or limits the rate. The session keeps its [`Sender`], and pauses.
     #[error("{words}")]
     Overloaded {
@@ -185,32 +185,32 @@ pub enum LinkFault {
 
 impl LinkFault {
     /// The server is away because of `error`.
-    pub fn away(error: impl fmt::Display) -> Self {
-        Self::Away(error.to_string())
+    pub fn unavailable(error: impl fmt::Display) -> Self {
+        Self::Unavailable(error.to_string())
     }
 }
 
 impl From<std::io::Error> for LinkFault {
     fn from(error: std::io::Error) -> Self {
-        Self::away(error)
+        Self::unavailable(error)
     }
 }
 
 impl From<KeyError> for LinkFault {
     fn from(error: KeyError) -> Self {
-        Self::away(error)
+        Self::unavailable(error)
     }
 }
 
 impl From<DialError> for LinkFault {
     fn from(error: DialError) -> Self {
-        Self::Away(error.with_remedy())
+        Self::Unavailable(error.with_remedy())
     }
 }
 
 impl From<IdleTimeout> for LinkFault {
     fn from(error: IdleTimeout) -> Self {
-        Self::Away(format!("{error} (answer_timeout)"))
+        Self::Unavailable(format!("{error} (answer_timeout)"))
     }
 }
 
@@ -219,7 +219,7 @@ impl From<HttpError> for LinkFault {
         match error {
             HttpError::Dial(error) => error.into(),
             HttpError::Timeout(error) => error.into(),
-            error => Self::away(error),
+            error => Self::unavailable(error),
         }
     }
 }

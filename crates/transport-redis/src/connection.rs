@@ -30,7 +30,7 @@ impl RedisConnection {
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
         let (commands, task) = MultiplexedConnection::new_with_config(&info, stream, config)
             .await
-            .map_err(LinkFault::away)?;
+            .map_err(LinkFault::unavailable)?;
         let connection = Self {
             settings: settings.clone(),
             commands,
@@ -59,7 +59,7 @@ impl RedisConnection {
     pub(crate) async fn ping(&self) -> Result<(), LinkFault> {
         match self.call(&cmd("PING")).await? {
             Value::ServerError(error) if error.code() != "NOPERM" => {
-                Err(LinkFault::Away(words(&error)))
+                Err(LinkFault::Unavailable(words(&error)))
             }
             _ => Ok(()),
         }
@@ -69,12 +69,12 @@ impl RedisConnection {
     pub(crate) async fn call(&self, command: &Cmd) -> Result<Value, LinkFault> {
         let mut commands = self.commands.clone();
         self.activity
-            .in_time(
+            .with_timeout(
                 self.settings.answer_timeout,
                 commands.send_packed_command(command),
             )
             .await?
-            .map_err(LinkFault::away)
+            .map_err(LinkFault::unavailable)
     }
 
     /// Sends commands together, and returns one value for each. The `largest` command has this
@@ -88,15 +88,15 @@ impl RedisConnection {
         let limit = self.settings.answer_timeout_for(largest);
         self.is_sending.store(true, Ordering::Relaxed);
         let replies = commands.send_packed_commands(pipeline, 0, pipeline.len());
-        let replies = self.activity.in_time(limit, replies).await;
+        let replies = self.activity.with_timeout(limit, replies).await;
         self.is_sending.store(false, Ordering::Relaxed);
-        replies?.map_err(LinkFault::away)
+        replies?.map_err(LinkFault::unavailable)
     }
 
     /// Sends a command that has to succeed.
     pub(crate) async fn ask<T: FromRedisValue>(&self, command: &Cmd) -> Result<T, LinkFault> {
         match self.call(command).await? {
-            Value::ServerError(error) => Err(LinkFault::Away(words(&error))),
+            Value::ServerError(error) => Err(LinkFault::Unavailable(words(&error))),
             value => T::from_redis_value(value).map_err(|_| unexpected()),
         }
     }
@@ -117,5 +117,5 @@ pub(crate) fn words(error: &ServerError) -> String {
 
 /// The answer itself is not shown, because it may contain a payload.
 pub(crate) fn unexpected() -> LinkFault {
-    LinkFault::away("the server has sent an answer that Redis does not send")
+    LinkFault::unavailable("the server has sent an answer that Redis does not send")
 }

@@ -221,7 +221,7 @@ impl Member<'_> {
             // Another replica has just created the group.
             "BUSYGROUP" => Ok(None),
             "NOPERM" | "WRONGTYPE" | "OOM" => Ok(Some(words(&error))),
-            _ => Err(LinkFault::Away(words(&error))),
+            _ => Err(LinkFault::Unavailable(words(&error))),
         }
     }
 

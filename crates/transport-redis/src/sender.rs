@@ -60,7 +60,7 @@ impl RedisConnection {
             (Some(fault), _) => Err(fault),
             (None, _) if answered => Ok(()),
             // The server became full or read-only after the last command.
-            (None, Value::ServerError(error)) => Err(LinkFault::Away(words(error))),
+            (None, Value::ServerError(error)) => Err(LinkFault::Unavailable(words(error))),
             (None, _) => Err(unexpected()),
         }
     }
@@ -122,10 +122,10 @@ fn answer(reply: &Value) -> Result<Option<Answer>, LinkFault> {
             words,
             retry_after: None,
         }),
-        "MOVED" | "ASK" | "CROSSSLOT" => Err(LinkFault::Away(format!(
+        "MOVED" | "ASK" | "CROSSSLOT" => Err(LinkFault::Unavailable(format!(
             "{words}; the bridge does not support Redis Cluster"
         ))),
         // For example READONLY: a new connection may reach the new primary.
-        _ => Err(LinkFault::Away(words)),
+        _ => Err(LinkFault::Unavailable(words)),
     }
 }

@@ -15,7 +15,7 @@ use serde::Deserialize;
 pub use bridge_net::Address;
 pub use bridge_net::dial::HttpProxy;
 pub use bridge_net::keys::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
-pub use endpoint::{Brokers, Endpoint, Place, WebSocket};
+pub use endpoint::{BrokerAddress, Brokers, Endpoint, WebSocket};
 pub use network::{Dialer, Duplex, Network};
 
 /// The settings of one session: its client id and its broker.

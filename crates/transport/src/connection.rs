@@ -33,7 +33,7 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, Sleep, sleep, timeout};
 use tracing::warn;
 
-use crate::dial::{SocketHandle, Stream};
+use crate::dial::{BrokerStream, SocketHandle};
 use crate::session::connector::BrokerConnector;
 use crate::session::gate::ConnectionPermit;
 use crate::session::reconnect::LossHint;
@@ -120,7 +120,7 @@ pub(crate) struct MqttConnection<R: MessageHandler> {
     receive: Option<R>,
     counters: Arc<Counters>,
     config: Arc<SessionConfig>,
-    stream: Stream,
+    stream: BrokerStream,
     /// A second handle to the socket, for an orderly disconnect.
     shutdown_handle: Option<SocketHandle>,
     pass: ConnectionPermit,

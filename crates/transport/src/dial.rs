@@ -9,17 +9,17 @@ mod websocket;
 
 use std::time::Duration;
 
-use bridge_net::dial::{self, Deadline, DialError, Resolver, Steps};
+use bridge_net::dial::{self, Deadline, DialError, DialTimings, Resolver};
 
 use crate::keys::Keys;
 use crate::session::gate::ConnectionPermit;
-use crate::{Endpoint, Network, Place};
+use crate::{BrokerAddress, Endpoint, Network};
 
 use socket::Socket;
 
-pub(crate) use fault::{EndpointError, Fault};
+pub(crate) use fault::{EndpointError, EndpointFault};
 pub(crate) use socket::SocketHandle;
-pub(crate) use stream::Stream;
+pub(crate) use stream::BrokerStream;
 
 /// The options for opening a connection.
 #[derive(Debug, Clone)]
@@ -33,7 +33,7 @@ pub(crate) struct DialOptions {
     /// The network that opens the socket.
     pub(crate) network: Network,
     /// Records the steps and their durations.
-    pub(crate) steps: Steps,
+    pub(crate) steps: DialTimings,
 }
 
 /// Opens a stream to a broker. `resolver` looks up its host name.
@@ -42,7 +42,7 @@ pub(crate) async fn connect(
     keys: &Keys,
     resolver: &Resolver,
     terms: DialOptions,
-) -> Result<Stream, EndpointError> {
+) -> Result<BrokerStream, EndpointError> {
     open(endpoint, keys, resolver, &terms)
         .await
         .map_err(|fault| EndpointError::new(endpoint, fault))
@@ -53,17 +53,19 @@ async fn open(
     keys: &Keys,
     resolver: &Resolver,
     terms: &DialOptions,
-) -> Result<Stream, Fault> {
+) -> Result<BrokerStream, EndpointFault> {
     let deadline = Deadline::after(terms.within, &terms.steps);
     let socket = reach(endpoint, keys, resolver, terms, &deadline).await?;
     let stream = match (&endpoint.tls, &keys.tls) {
-        (None, _) => Stream::plain(socket),
+        (None, _) => BrokerStream::plain(socket),
         (Some(tls), Some(config)) => {
             let host = host(&endpoint.place);
-            Stream::encrypted(dial::encrypt(socket, host, tls, config.clone(), &deadline).await?)
+            BrokerStream::encrypted(
+                dial::encrypt(socket, host, tls, config.clone(), &deadline).await?,
+            )
         }
         // This cannot happen: the keys were built for the same endpoint.
-        (Some(_), None) => return Err(Fault::NoTlsKeys),
+        (Some(_), None) => return Err(EndpointFault::NoTlsKeys),
     };
     let Some(websocket) = &endpoint.websocket else {
         return Ok(stream);
@@ -80,7 +82,7 @@ async fn reach(
     resolver: &Resolver,
     terms: &DialOptions,
     deadline: &Deadline,
-) -> Result<Socket, Fault> {
+) -> Result<Socket, EndpointFault> {
     if let Network::Embedded(dialer) = &terms.network {
         let dialing = async {
             dialer
@@ -92,13 +94,13 @@ async fn reach(
         return Ok(Socket::embedded(line, terms.pass.clone()));
     }
     match &endpoint.place {
-        Place::Tcp(address) => {
+        BrokerAddress::Tcp(address) => {
             let proxy = endpoint.proxy.as_ref();
             let proxy = proxy.map(|proxy| (proxy, keys.proxy_password.as_ref()));
             let fenced = |stream| Socket::tcp(stream, terms.pass.clone());
             Ok(dial::connect(address, proxy, resolver, deadline, fenced).await?)
         }
-        Place::Unix(path) => {
+        BrokerAddress::Unix(path) => {
             let connecting = Socket::unix(path, terms.pass.clone());
             deadline.run("connecting", connecting).await
         }
@@ -106,10 +108,10 @@ async fn reach(
 }
 
 /// The host of a broker. A Unix socket always belongs to this machine.
-fn host(place: &Place) -> &str {
+fn host(place: &BrokerAddress) -> &str {
     match place {
-        Place::Tcp(address) => &address.host,
-        Place::Unix(_) => "localhost",
+        BrokerAddress::Tcp(address) => &address.host,
+        BrokerAddress::Unix(_) => "localhost",
     }
 }
 

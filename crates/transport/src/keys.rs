@@ -10,7 +10,7 @@ use tokio_rustls::rustls::ClientConfig;
 use crate::{Credentials, Endpoint, Password, Secret, Tls};
 
 pub(crate) use bridge_net::keys::KeyError;
-use bridge_net::keys::{Contents, KeyRing, client_config};
+use bridge_net::keys::{FileContents, KeyRing, client_config};
 
 /// The keys for one endpoint, ready for use.
 #[derive(Debug, Clone, Default)]
@@ -27,13 +27,13 @@ pub(crate) struct Keys {
 
 /// The configured sources of the keys of one endpoint.
 #[derive(Debug, Clone)]
-pub(crate) struct Origin {
+pub(crate) struct KeySources {
     password: Option<Password>,
     proxy_password: Option<Password>,
     tls: Option<Tls>,
 }
 
-impl Origin {
+impl KeySources {
     pub(crate) fn new(endpoint: &Endpoint, credentials: Option<&Credentials>) -> Self {
         let proxy = endpoint.proxy.as_ref();
         let proxy = proxy.and_then(|proxy| proxy.credentials.as_ref());
@@ -63,7 +63,7 @@ impl Origin {
     }
 
     /// Builds the keys from the contents of the files.
-    fn build(&self, contents: &Contents) -> Result<Keys, KeyError> {
+    fn build(&self, contents: &FileContents) -> Result<Keys, KeyError> {
         let (tls, certificate_expiry) = match &self.tls {
             Some(tls) => {
                 let (config, expiry) = client_config(tls, contents)?;
@@ -80,7 +80,10 @@ impl Origin {
     }
 }
 
-fn password(password: Option<&Password>, contents: &Contents) -> Result<Option<Secret>, KeyError> {
+fn password(
+    password: Option<&Password>,
+    contents: &FileContents,
+) -> Result<Option<Secret>, KeyError> {
     password
         .map(|password| password.find_in(contents))
         .transpose()

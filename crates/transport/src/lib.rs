@@ -48,6 +48,7 @@
 
 mod adapter;
 mod config;
+mod connect_check;
 mod connection;
 mod dial;
 mod keys;
@@ -57,17 +58,16 @@ mod reader;
 mod session;
 mod settings;
 mod stats;
-mod trial;
 mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionStats};
 pub use config::{
-    Address, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint, HttpProxy, Network,
-    Oversized, Password, Place, QosUnavailable, RetainUnavailable, Secret, SessionConfig,
-    SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
+    Address, BrokerAddress, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint,
+    HttpProxy, Network, Oversized, Password, QosUnavailable, RetainUnavailable, Secret,
+    SessionConfig, SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
+pub use connect_check::ConnectCheck;
 pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};
 pub use settings::Mqtt;
-pub use trial::Trial;
 pub use writer::{MqttWriter, WriterIdentity};

@@ -14,7 +14,8 @@ use bridge_transport_kit::{ProbeReport, SessionUse};
 use tokio::time::timeout;
 
 use crate::{
-    Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, SessionKind, Trial, WriterIdentity,
+    Brokers, ConnectCheck, Endpoint, MqttReader, MqttWriter, SessionConfig, SessionKind,
+    WriterIdentity,
 };
 
 /// How long the broker may take to answer to the subscriptions, and to each test message.
@@ -41,7 +42,7 @@ pub(crate) async fn probe(
         brokers: Brokers::one(broker.clone()),
         ..session.clone()
     };
-    let trial = Trial::run(test_session.clone(), clock.clone()).await;
+    let trial = ConnectCheck::run(test_session.clone(), clock.clone()).await;
     let mut report = ProbeReport {
         server: broker.to_string(),
         steps: trial.steps,

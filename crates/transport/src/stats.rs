@@ -25,7 +25,9 @@ impl ConnectedGuard {
     pub(crate) fn begins(&mut self) {
         self.counters.connects.add(1);
         if !std::mem::replace(&mut self.begun, true) {
-            self.counters.standing.fetch_add(1, Ordering::Relaxed);
+            self.counters
+                .open_connections
+                .fetch_add(1, Ordering::Relaxed);
         }
     }
 }
@@ -33,7 +35,9 @@ impl ConnectedGuard {
 impl Drop for ConnectedGuard {
     fn drop(&mut self) {
         if self.begun {
-            self.counters.standing.fetch_sub(1, Ordering::Relaxed);
+            self.counters
+                .open_connections
+                .fetch_sub(1, Ordering::Relaxed);
         }
     }
 }
@@ -45,7 +49,7 @@ macro_rules! counters {
         pub(crate) struct Counters {
             /// The number of open connections. It can be more than one for a moment, if a new
             /// connection begins while the task of the old one is still ending.
-            standing: AtomicU64,
+            open_connections: AtomicU64,
             client_id: Mutex<String>,
             outage: Mutex<Option<Outage>>,
             pub(crate) certificate_expiry: Instant,
@@ -96,7 +100,7 @@ macro_rules! counters {
 
             pub(crate) fn snapshot(&self) -> SessionStats {
                 SessionStats {
-                    connected: self.standing.load(Ordering::Relaxed) > 0,
+                    connected: self.open_connections.load(Ordering::Relaxed) > 0,
                     certificate_expiry: self.certificate_expiry.get(),
                     $($name: self.$name.get(),)+
                 }

@@ -12,13 +12,13 @@ use rustix::event::PollFlags;
 use super::load::FILTER;
 
 /// How long a broker may take to answer CONNECT and SUBSCRIBE.
-const PATIENCE: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Connects to a port of 127.0.0.1.
 pub(super) fn connect(port: u16, connect: RawConnect) -> Result<TcpStream> {
     let socket = TcpStream::connect(("127.0.0.1", port))?;
     socket.set_nodelay(true)?;
-    socket.set_read_timeout(Some(PATIENCE))?;
+    socket.set_read_timeout(Some(TIMEOUT))?;
     let protocol = connect.protocol;
     match ask(&socket, &RawPacket::Connect(connect), protocol)? {
         RawPacket::ConnAck(answer) if answer.code == 0 => Ok(socket),

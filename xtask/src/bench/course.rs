@@ -10,7 +10,7 @@ use super::contender::{Contender, Way};
 use super::figures::Figures;
 use super::generator::Generator;
 use super::load::Load;
-use super::usage::{Machine, Usage, cpu_of_all};
+use super::usage::{MachineInfo, Usage, cpu_of_all};
 
 /// The conditions that are the same for all contenders.
 #[derive(Debug)]
@@ -49,10 +49,10 @@ impl Course {
             // state.
             generator.carry(messages / 10)?;
             let before = self.at_rest(pid).await?;
-            let machine = Machine::now(&ours)?;
+            let machine = MachineInfo::now(&ours)?;
             let brokers_before = cpu_of_all(&brokers)?;
             let took = generator.carry(messages)?;
-            let elsewhere = Machine::now(&ours)?.elsewhere_since(&machine);
+            let elsewhere = MachineInfo::now(&ours)?.elsewhere_since(&machine);
             let brokers = cpu_of_all(&brokers)?.saturating_sub(brokers_before);
             let after = self.at_rest(pid).await?;
             let usages = (&before, &after);

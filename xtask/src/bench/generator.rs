@@ -116,9 +116,9 @@ impl Generator {
                 PollFd::new(&self.publisher, interest(true, more)),
                 PollFd::new(&self.receiver, interest(true, !to_destination.is_empty())),
             ];
-            let patience = if waits { next.try_into()? } else { STALL };
+            let time_limit = if waits { next.try_into()? } else { STALL };
             ensure!(
-                retry_on_intr(|| poll(&mut sockets, Some(&patience)))? > 0 || waits,
+                retry_on_intr(|| poll(&mut sockets, Some(&time_limit)))? > 0 || waits,
                 "only {arrived} of {messages} messages arrived"
             );
             let [source, destination] = sockets.map(|socket| socket.revents());

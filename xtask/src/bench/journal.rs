@@ -16,8 +16,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result, bail};
 use clap::{Args, value_parser};
 
-use self::load::Load;
-use self::table::Table;
+use self::load::JournalLoad;
+use self::table::ResultTable;
 use super::build;
 
 /// The arguments of `cargo xtask bench journal`.
@@ -54,11 +54,14 @@ pub(super) fn run(args: &JournalArgs) -> Result<()> {
         .prefix("journal-")
         .tempdir_in(&data_dir)
         .with_context(|| format!("cannot create a folder in {}", data_dir.display()))?;
-    let load = Arc::new(Load::new(args.messages, usize::try_from(args.payload)?)?);
+    let load = Arc::new(JournalLoad::new(
+        args.messages,
+        usize::try_from(args.payload)?,
+    )?);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .build()
         .context("cannot start the producers")?;
-    let mut table = Table::new(&load);
+    let mut table = ResultTable::new(&load);
     for round in 1..=args.rounds {
         let place = folder.path().join(round.to_string());
         std::fs::create_dir(&place)?;

@@ -12,7 +12,7 @@ const PACE: Duration = Duration::from_millis(50);
 /// may wait before it writes settled messages, because their cost belongs to the measurement.
 const IDLE_CHECKS: u32 = 10;
 /// How long a process may take to become idle.
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What a process has used since its start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +43,7 @@ impl Usage {
 
     /// Waits until the process `pid` is idle, and returns its usage.
     pub(super) async fn at_rest(pid: u32) -> Result<Self> {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         let mut pace = interval(PACE);
         let mut latest = Self::of(pid)?;
         let mut quiet = 0;
@@ -53,7 +53,7 @@ impl Usage {
             quiet = if now.cpu == latest.cpu { quiet + 1 } else { 0 };
             latest = now;
             if Instant::now() > end {
-                bail!("the process was not idle within {PATIENCE:?}");
+                bail!("the process was not idle within {TIMEOUT:?}");
             }
         }
         Ok(latest)
@@ -62,7 +62,7 @@ impl Usage {
 
 /// The CPU time of the whole machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Machine {
+pub(super) struct MachineInfo {
     /// The whole time, with idle time.
     all: Duration,
     /// The time without idle time.
@@ -71,7 +71,7 @@ pub(super) struct Machine {
     ours: Duration,
 }
 
-impl Machine {
+impl MachineInfo {
     /// Reads the times up to now. `ours` are the processes that belong to the measurement.
     pub(super) fn now(ours: &[u32]) -> Result<Self> {
         let stat = fs::read_to_string("/proc/stat").context("cannot read /proc/stat")?;
@@ -191,7 +191,7 @@ mod tests {
 
     #[test]
     fn busy_time_of_other_processes_counts_as_elsewhere() {
-        let at = |all, busy, ours| Machine {
+        let at = |all, busy, ours| MachineInfo {
             all: Duration::from_secs(all),
             busy: Duration::from_secs(busy),
             ours: Duration::from_secs(ours),
@@ -218,7 +218,7 @@ mod tests {
             .spawn()
             .unwrap();
         burner.wait().unwrap();
-        let ours = Machine::now(&[std::process::id()]).unwrap().ours;
+        let ours = MachineInfo::now(&[std::process::id()]).unwrap().ours;
         let (own, reaped) = cpu_of(std::process::id()).unwrap();
         assert!(reaped > Duration::ZERO);
         assert!(ours <= own, "{ours:?} of {own:?}, {reaped:?} reaped");

@@ -8,7 +8,7 @@ use hyper::Method;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use super::error::{Failure, Target};
+use super::error::{ClientError, Target};
 use super::http::{ApiConnection, ApiResponse};
 use super::lines::LineBuffer;
 use crate::output::{self, FolderStatus};
@@ -28,11 +28,11 @@ impl AdminClient {
 
     /// Whether the admin API is inside this process, so that its jobs end with this process.
     pub(crate) const fn is_local(&self) -> bool {
-        self.http.is_here()
+        self.http.is_in_process()
     }
 
     /// Sends a call, and returns its response.
-    pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call<T>) -> Result<T, Failure> {
+    pub(crate) async fn call<T: DeserializeOwned>(&self, call: Call<T>) -> Result<T, ClientError> {
         self.decode(&self.send(call).await?.body)
     }
 
@@ -72,17 +72,17 @@ impl AdminClient {
                 self.target().clone(),
                 "it ends in the middle of a line".to_owned(),
             );
-            return Err(Failure::Foreign { target, why }.into());
+            return Err(ClientError::UnexpectedResponse { target, why }.into());
         }
         Ok(true)
     }
 
     /// Reads a response, or a part of it. An error means that the bridge has another version.
-    pub(crate) fn decode<T: DeserializeOwned>(&self, value: &Value) -> Result<T, Failure> {
-        self.http.understood(value)
+    pub(crate) fn decode<T: DeserializeOwned>(&self, value: &Value) -> Result<T, ClientError> {
+        self.http.decode(value)
     }
 
-    async fn send<T>(&self, call: Call<T>) -> Result<ApiResponse, Failure> {
+    async fn send<T>(&self, call: Call<T>) -> Result<ApiResponse, ClientError> {
         let (path, extra_time) = (&call.path, call.extra_time);
         match call.body {
             Body::None => self.http.get(path).await,

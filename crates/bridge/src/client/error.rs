@@ -40,7 +40,7 @@ impl fmt::Display for Target {
 
 /// Why a request has failed.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Failure {
+pub(crate) enum ClientError {
     /// The host name has no address.
     #[error("cannot find the host of {place}: {error}")]
     Host {
@@ -68,12 +68,12 @@ pub(crate) enum Failure {
         error: io::Error,
     },
     /// No data arrived in time.
-    #[error("{target} sent nothing for {patience:?}")]
-    Late {
+    #[error("{target} sent nothing for {time_limit:?}")]
+    Timeout {
         /// The bridge or the data folder that was asked.
         target: Target,
         /// How long the client has waited.
-        patience: Duration,
+        time_limit: Duration,
         /// Whether the request was for a change.
         changing: bool,
     },
@@ -89,7 +89,7 @@ pub(crate) enum Failure {
     },
     /// The answer is not one that the admin API gives.
     #[error("the answer of {} does not come from the admin API of a bridge: {why}", .target.place())]
-    Foreign {
+    UnexpectedResponse {
         /// The bridge or the data folder that was asked.
         target: Target,
         /// What is wrong with the answer.
@@ -101,13 +101,13 @@ pub(crate) enum Failure {
         /// The bridge or the data folder that was asked.
         target: Target,
         /// The answer.
-        problem: Box<Problem>,
+        problem: Box<ProblemResponse>,
         /// Where the token of the request came from. A data folder needs no token.
         token: Option<TokenSource>,
     },
     /// The command needs a data folder that no bridge uses, but a bridge uses it.
     #[error("a bridge is using {} ({holder})", folder.display())]
-    AtWork {
+    Locked {
         /// The data folder.
         folder: PathBuf,
         /// The process that uses it.
@@ -129,7 +129,7 @@ pub(crate) enum Failure {
 /// The fields of RFC 9457 problem details that are used here.
 #[derive(Debug, Default, Deserialize, thiserror::Error)]
 #[error("{status} {title}: {detail}{}{}", in_field(.field.as_ref()), again(*.retry_after))]
-pub(crate) struct Problem {
+pub(crate) struct ProblemResponse {
     /// The HTTP status of the answer.
     #[serde(default)]
     pub(crate) status: u16,
@@ -157,7 +157,7 @@ fn again(seconds: Option<u64>) -> String {
     seconds.map_or_else(String::new, |seconds| format!("; try again in {seconds}s"))
 }
 
-impl Failure {
+impl ClientError {
     /// The HTTP status, if the bridge has refused the request.
     pub(crate) fn status(&self) -> Option<u16> {
         match self {
@@ -198,11 +198,11 @@ impl Failure {
                  name `{}`. If `admin` has no `tls`, use http://",
                 place.server_name()
             )),
-            Self::Late { changing: true, .. } | Self::Lost { changing: true, .. } => Some(
+            Self::Timeout { changing: true, .. } | Self::Lost { changing: true, .. } => Some(
                 "the bridge finishes what it has begun: check the result before you try again"
                     .to_owned(),
             ),
-            Self::Late { .. } => {
+            Self::Timeout { .. } => {
                 Some("is the machine or its disk overloaded? Use --timeout to wait longer".to_owned())
             }
             Self::Lost {
@@ -212,11 +212,11 @@ impl Failure {
                 "did the bridge stop? If its `admin` has `tls`, use https://".to_owned(),
             ),
             Self::Lost { .. } => Some("did the bridge stop? Try again".to_owned()),
-            Self::Foreign { .. } => Some(
+            Self::UnexpectedResponse { .. } => Some(
                 "use the address of `admin`, not of `monitor`, with nothing after the port"
                     .to_owned(),
             ),
-            Self::AtWork { .. } => Some(
+            Self::Locked { .. } => Some(
                 "leave out --offline to ask this bridge: --url, or `admin` in its configuration, \
                  has the address"
                     .to_owned(),

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_dlq_admin::Offline;
+use bridge_dlq_admin::OfflineApi;
 use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError};
 use bridge_net::keys::{Contents, Tls, Trust, client_config};
@@ -20,7 +20,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 use tokio::time::timeout;
 
-use super::error::{Failure, Problem, Target};
+use super::error::{ClientError, ProblemResponse, Target};
 use super::token::AdminToken;
 use crate::exit::FAILED as EXIT_SOME_NOT;
 use crate::listener_url::ListenerUrl;
@@ -35,12 +35,12 @@ const LARGEST_PROBLEM: usize = 64 << 10;
 /// Sends requests of the admin API to one bridge, or to a data folder.
 pub(crate) struct ApiConnection {
     target: Target,
-    way: Way,
-    patience: Duration,
+    way: ApiTarget,
+    time_limit: Duration,
 }
 
 /// How requests are sent.
-enum Way {
+enum ApiTarget {
     /// To a running bridge.
     Network {
         place: ListenerUrl,
@@ -49,7 +49,7 @@ enum Way {
         dialer: TcpDialer,
     },
     /// To the admin API inside this process, which works on a data folder.
-    Here(Arc<Offline>),
+    InProcess(Arc<OfflineApi>),
 }
 
 /// A complete answer.
@@ -73,7 +73,7 @@ impl ApiResponse {
 }
 
 /// An answer that is read piece by piece.
-pub(crate) struct Stream<'a> {
+pub(crate) struct ResponseStream<'a> {
     client: &'a ApiConnection,
     reply: Reply,
 }
@@ -91,26 +91,30 @@ impl ApiConnection {
         place: ListenerUrl,
         token: AdminToken,
         tls: Option<Tls>,
-        patience: Duration,
+        time_limit: Duration,
     ) -> Self {
         Self {
             target: Target::Bridge(place.clone()),
-            way: Way::Network {
+            way: ApiTarget::Network {
                 dialer: TcpDialer::with_addresses(place.known_addresses.clone()),
                 place,
                 token,
                 tls: tls.map(Box::new),
             },
-            patience,
+            time_limit,
         }
     }
 
     /// A client for `offline`, the admin API inside this process, which works on `folder`.
-    pub(crate) fn here(folder: PathBuf, offline: Arc<Offline>, patience: Duration) -> Self {
+    pub(crate) fn in_process(
+        folder: PathBuf,
+        offline: Arc<OfflineApi>,
+        time_limit: Duration,
+    ) -> Self {
         Self {
             target: Target::Folder(folder),
-            way: Way::Here(offline),
-            patience,
+            way: ApiTarget::InProcess(offline),
+            time_limit,
         }
     }
 
@@ -120,14 +124,14 @@ impl ApiConnection {
     }
 
     /// Whether the admin API is inside this process, so that its jobs end with this process.
-    pub(crate) const fn is_here(&self) -> bool {
-        matches!(self.way, Way::Here(_))
+    pub(crate) const fn is_in_process(&self) -> bool {
+        matches!(self.way, ApiTarget::InProcess(_))
     }
 
     /// Sends a GET request.
-    pub(crate) async fn get(&self, path: &str) -> Result<ApiResponse, Failure> {
+    pub(crate) async fn get(&self, path: &str) -> Result<ApiResponse, ClientError> {
         let request = self.request(Method::GET, path, None);
-        self.whole(request, self.patience, false).await
+        self.whole(request, self.time_limit, false).await
     }
 
     /// Sends a POST request with JSON, for a change. The answer may take `longer` than usual.
@@ -136,7 +140,7 @@ impl ApiConnection {
         path: &str,
         body: &Value,
         longer: Duration,
-    ) -> Result<ApiResponse, Failure> {
+    ) -> Result<ApiResponse, ClientError> {
         let body = ("application/json", Bytes::from(body.to_string()));
         self.change(Method::POST, path, Some(body), longer).await
     }
@@ -148,23 +152,23 @@ impl ApiConnection {
         path: &str,
         body: Option<(&'static str, Bytes)>,
         longer: Duration,
-    ) -> Result<ApiResponse, Failure> {
+    ) -> Result<ApiResponse, ClientError> {
         let request = self.request(method, path, body);
-        self.whole(request, self.patience + longer, true).await
+        self.whole(request, self.time_limit + longer, true).await
     }
 
     /// Asks what a reload with the configuration `file` would change.
-    pub(crate) async fn plan(&self, file: Bytes) -> Result<ApiResponse, Failure> {
+    pub(crate) async fn plan(&self, file: Bytes) -> Result<ApiResponse, ClientError> {
         let body = Some(("application/yaml", file));
         let request = self.request(Method::POST, "/api/v1/config/plan", body);
-        self.whole(request, self.patience, false).await
+        self.whole(request, self.time_limit, false).await
     }
 
     /// Sends a GET request, and returns the answer as a stream.
-    pub(crate) async fn stream(&self, path: &str) -> Result<Stream<'_>, Failure> {
+    pub(crate) async fn stream(&self, path: &str) -> Result<ResponseStream<'_>, ClientError> {
         let request = self.request(Method::GET, path, None);
-        let reply = self.exchange(request, self.patience, false).await?;
-        Ok(Stream {
+        let reply = self.exchange(request, self.time_limit, false).await?;
+        Ok(ResponseStream {
             client: self,
             reply,
         })
@@ -185,7 +189,7 @@ impl ApiConnection {
         if let Some(media) = media {
             headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media));
         }
-        if let Way::Network { token, .. } = &self.way {
+        if let ApiTarget::Network { token, .. } = &self.way {
             let bearer = format!("Bearer {}", token.text.expose());
             if let Ok(mut bearer) = HeaderValue::try_from(bearer) {
                 bearer.set_sensitive(true);
@@ -198,10 +202,10 @@ impl ApiConnection {
     async fn whole(
         &self,
         request: Request<Bytes>,
-        patience: Duration,
+        time_limit: Duration,
         changing: bool,
-    ) -> Result<ApiResponse, Failure> {
-        let mut reply = self.exchange(request, patience, changing).await?;
+    ) -> Result<ApiResponse, ClientError> {
+        let mut reply = self.exchange(request, time_limit, changing).await?;
         let bytes = self.collect(&mut reply.body, LARGEST, changing).await?;
         let status = reply.status;
         let body = serde_json::from_slice(&bytes);
@@ -213,14 +217,14 @@ impl ApiConnection {
     async fn exchange(
         &self,
         request: Request<Bytes>,
-        patience: Duration,
+        time_limit: Duration,
         changing: bool,
-    ) -> Result<Reply, Failure> {
+    ) -> Result<Reply, ClientError> {
         let mut connection = self
             .connect()
             .await
             .map_err(|error| self.broken(error, false))?;
-        let response = connection.send(request, patience).await;
+        let response = connection.send(request, time_limit).await;
         let response = response.map_err(|error| self.broken(error, changing))?;
         let status = response.status();
         if !status.is_success() {
@@ -237,22 +241,22 @@ impl ApiConnection {
         &self,
         response: Response<Incoming>,
         changing: bool,
-    ) -> Result<Failure, Failure> {
+    ) -> Result<ClientError, ClientError> {
         let (head, mut body) = response.into_parts();
         if !is_problem(&head.headers) {
             return Ok(self.foreign(format!("{}", head.status)));
         }
         let bytes = self.collect(&mut body, LARGEST_PROBLEM, changing).await?;
-        let problem = serde_json::from_slice::<Problem>(&bytes);
+        let problem = serde_json::from_slice::<ProblemResponse>(&bytes);
         let mut problem = problem.map_err(|_| self.foreign(format!("{}", head.status)))?;
         problem.status = head.status.as_u16();
         let after = head.headers.get(header::RETRY_AFTER);
         problem.retry_after = after.and_then(|value| value.to_str().ok()?.parse().ok());
         let token = match &self.way {
-            Way::Network { token, .. } => Some(token.source.clone()),
-            Way::Here(_) => None,
+            ApiTarget::Network { token, .. } => Some(token.source.clone()),
+            ApiTarget::InProcess(_) => None,
         };
-        Ok(Failure::Refused {
+        Ok(ClientError::Refused {
             target: self.target.clone(),
             problem: Box::new(problem),
             token,
@@ -264,7 +268,7 @@ impl ApiConnection {
         body: &mut Incoming,
         most: usize,
         changing: bool,
-    ) -> Result<Vec<u8>, Failure> {
+    ) -> Result<Vec<u8>, ClientError> {
         let mut bytes = Vec::new();
         while let Some(piece) = self.next(body, changing).await? {
             if bytes.len() + piece.len() > most {
@@ -275,12 +279,16 @@ impl ApiConnection {
         Ok(bytes)
     }
 
-    async fn next(&self, body: &mut Incoming, changing: bool) -> Result<Option<Bytes>, Failure> {
+    async fn next(
+        &self,
+        body: &mut Incoming,
+        changing: bool,
+    ) -> Result<Option<Bytes>, ClientError> {
         loop {
-            let frame = timeout(self.patience, body.frame()).await;
-            let frame = frame.map_err(|_| Failure::Late {
+            let frame = timeout(self.time_limit, body.frame()).await;
+            let frame = frame.map_err(|_| ClientError::Timeout {
                 target: self.target.clone(),
-                patience: self.patience,
+                time_limit: self.time_limit,
                 changing,
             })?;
             let Some(frame) = frame else {
@@ -296,8 +304,10 @@ impl ApiConnection {
 
     async fn connect(&self) -> Result<HttpConnection, HttpError> {
         match &self.way {
-            Way::Here(offline) => HttpConnection::over(offline.connect(), "localhost").await,
-            Way::Network {
+            ApiTarget::InProcess(offline) => {
+                HttpConnection::over(offline.connect(), "localhost").await
+            }
+            ApiTarget::Network {
                 place, tls, dialer, ..
             } => {
                 let target = DialTarget {
@@ -311,16 +321,16 @@ impl ApiConnection {
         }
     }
 
-    fn broken(&self, error: HttpError, changing: bool) -> Failure {
+    fn broken(&self, error: HttpError, changing: bool) -> ClientError {
         let target = self.target.clone();
         let why = match (error, &self.way) {
-            (HttpError::Dial(error), Way::Network { place, .. }) => {
+            (HttpError::Dial(error), ApiTarget::Network { place, .. }) => {
                 return unreachable(place.clone(), error);
             }
             (HttpError::Timeout(idle), _) => {
-                return Failure::Late {
+                return ClientError::Timeout {
                     target,
-                    patience: idle.0,
+                    time_limit: idle.0,
                     changing,
                 };
             }
@@ -333,7 +343,7 @@ impl ApiConnection {
             }
             (error, _) => error.to_string(),
         };
-        Failure::Lost {
+        ClientError::Lost {
             target,
             why,
             changing,
@@ -341,7 +351,7 @@ impl ApiConnection {
     }
 
     /// Reads a part of an answer. An error means that the bridge has another version.
-    pub(crate) fn understood<'a, T, V>(&self, value: V) -> Result<T, Failure>
+    pub(crate) fn decode<'a, T, V>(&self, value: V) -> Result<T, ClientError>
     where
         T: Deserialize<'a>,
         V: Deserializer<'a, Error = serde_json::Error>,
@@ -350,30 +360,30 @@ impl ApiConnection {
         T::deserialize(value).map_err(foreign)
     }
 
-    fn foreign(&self, why: String) -> Failure {
-        Failure::Foreign {
+    fn foreign(&self, why: String) -> ClientError {
+        ClientError::UnexpectedResponse {
             target: self.target.clone(),
             why,
         }
     }
 }
 
-impl Stream<'_> {
+impl ResponseStream<'_> {
     /// The next piece, or `None` at the end. A connection that ends earlier is an error.
-    pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, Failure> {
+    pub(crate) async fn next(&mut self) -> Result<Option<Bytes>, ClientError> {
         self.client.next(&mut self.reply.body, false).await
     }
 }
 
-fn unreachable(place: ListenerUrl, error: DialError) -> Failure {
+fn unreachable(place: ListenerUrl, error: DialError) -> ClientError {
     match error {
-        DialError::Name { error, .. } => Failure::Host { place, error },
-        DialError::Connect { at, error } => Failure::Connect {
+        DialError::Name { error, .. } => ClientError::Host { place, error },
+        DialError::Connect { at, error } => ClientError::Connect {
             place,
             address: at,
             error,
         },
-        DialError::Silent { at } => Failure::Connect {
+        DialError::Silent { at } => ClientError::Connect {
             place,
             address: at,
             error: io::ErrorKind::TimedOut.into(),
@@ -381,11 +391,11 @@ fn unreachable(place: ListenerUrl, error: DialError) -> Failure {
         DialError::NoAddress { .. }
         | DialError::TimedOut {
             doing: RESOLVING, ..
-        } => Failure::Host {
+        } => ClientError::Host {
             place,
             error: io::Error::other(error),
         },
-        error => Failure::Tls {
+        error => ClientError::Tls {
             place,
             error: io::Error::other(error),
         },

@@ -7,13 +7,13 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use bridge_core::{Clock, Name, Store, SystemClock};
-use bridge_dlq_admin::{BridgeInfo, Offline};
+use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
 use bridge_runtime::{OfflineRuntime, Trail};
 use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
 
 use super::admin::{AdminClient, block_on};
-use super::error::Failure;
+use super::error::ClientError;
 use super::http::ApiConnection;
 use super::remote;
 use crate::args::{ConnectionArgs, DataDirArgs, SourceArgs};
@@ -127,14 +127,14 @@ impl LocalServer<'_> {
             trail,
         )?;
         let user = format!("user {}, offline", rustix::process::getuid().as_raw());
-        let api = Arc::new(Offline::new(
+        let api = Arc::new(OfflineApi::new(
             user,
             self.described,
             at_rest.control(),
             self.clock,
         ));
         let client = AdminClient {
-            http: ApiConnection::here(self.folder.to_owned(), api.clone(), self.timeout),
+            http: ApiConnection::in_process(self.folder.to_owned(), api.clone(), self.timeout),
             folder: self.snapshot,
         };
         let result = command(&client).await;
@@ -148,10 +148,10 @@ impl LocalServer<'_> {
 }
 
 /// Refuses a configuration whose messages wait in a database, unless there still is a journal.
-fn require_journal(config: Config) -> Result<Config, Failure> {
+fn require_journal(config: Config) -> Result<Config, ClientError> {
     require_known_store(&config)?;
     match config.shared_queue() {
-        Some(queue) if !JournalSnapshot::exists(&config.data_dir) => Err(Failure::InDatabase {
+        Some(queue) if !JournalSnapshot::exists(&config.data_dir) => Err(ClientError::InDatabase {
             database: queue.database.to_string(),
         }),
         _ => Ok(config),
@@ -159,11 +159,11 @@ fn require_journal(config: Config) -> Result<Config, Failure> {
 }
 
 /// Refuses a store that a program has added. A journal in the folder would be an old one.
-fn require_known_store(config: &Config) -> Result<(), Failure> {
+fn require_known_store(config: &Config) -> Result<(), ClientError> {
     if config.store.name == StoreConfig::default().name || config.shared_queue().is_some() {
         Ok(())
     } else {
-        Err(Failure::OtherStore(config.store.name))
+        Err(ClientError::OtherStore(config.store.name))
     }
 }
 
@@ -172,7 +172,7 @@ fn open_journal(config: &Config) -> anyhow::Result<Journal> {
     match Journal::open_existing(folder, bridge_service::journal_options(config)) {
         // As at a start of the bridge, damage is logged, and the damaged parts go to `quarantine/`.
         Ok((journal, _)) => Ok(journal),
-        Err(OpenError::Locked { holder, .. }) => Err(Failure::AtWork {
+        Err(OpenError::Locked { holder, .. }) => Err(ClientError::Locked {
             folder: folder.clone(),
             holder,
         }

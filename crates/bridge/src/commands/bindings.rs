@@ -10,7 +10,7 @@ use clap::{Args, Subcommand};
 use serde_json::json;
 
 use crate::args::RemoteArgs;
-use crate::client::{Failure, remote};
+use crate::client::{ClientError, remote};
 use crate::exit;
 use crate::output::{self, Column, Text, format};
 
@@ -106,7 +106,7 @@ fn set_paused(args: &BindingArgs, paused: bool) -> anyhow::Result<ExitCode> {
     remote::connect(&args.remote.connection, async |client| {
         let call = api::set_paused(binding, paused);
         match client.print(call, args.remote.json, render).await {
-            Err(error) if error.downcast_ref().and_then(Failure::status) == Some(404) => {
+            Err(error) if error.downcast_ref().and_then(ClientError::status) == Some(404) => {
                 let target = client.target();
                 output::fail(&format!(
                     "{target} has no binding {binding}: see `mqtt-bridge bindings list`"

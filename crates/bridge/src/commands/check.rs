@@ -30,7 +30,7 @@ pub(super) struct CheckArgs {
 
 /// Checks the file, and with `--connect` also the brokers.
 pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
-    let (config, report) = registry().examine(&args.file.path());
+    let (config, report) = registry().validate(&args.file.path());
     let denied = args.deny_warnings && report.has_warnings();
     let code = exit::status(config.is_some() && !denied);
     if args.json {
@@ -45,7 +45,7 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             answer.extend(database.map(|database| ("database".to_owned(), database)));
         }
         output::print_json(&answer)?;
-        let fine = brokers.is_none_or(|brokers| brokers.are_fine());
+        let fine = brokers.is_none_or(|brokers| brokers.is_ok());
         return Ok(if fine { code } else { ExitCode::FAILURE });
     }
     let paint = output::paint_stdout();
@@ -67,7 +67,7 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         ))?;
         if let Some(brokers) = args.connect.run(&config)? {
             output::print(brokers.render(paint))?;
-            if !brokers.are_fine() {
+            if !brokers.is_ok() {
                 return Ok(ExitCode::FAILURE);
             }
         }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bridge_config::{Paint, is_credential_header};
+use bridge_config::{ColorMode, is_credential_header};
 use bridge_core::quantity::{show_duration, show_size};
 use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter};
 use bridge_runtime::{
@@ -119,7 +119,7 @@ impl<'a> Explanation<'a> {
     }
 
     /// The text for people.
-    fn render(&self, paint: Paint) -> String {
+    fn render(&self, paint: ColorMode) -> String {
         let mut out = String::new();
         // Writing into a String cannot fail.
         if self.is_empty() {

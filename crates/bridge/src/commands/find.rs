@@ -14,7 +14,7 @@ use serde_json::json;
 
 use crate::args::SourceArgs;
 use crate::args::filter::{BindingSelector, route_and_binding};
-use crate::client::{AdminClient, Failure, local, remote};
+use crate::client::{AdminClient, ClientError, local, remote};
 use crate::exit::{self, UsageError};
 use crate::output::{self, Column, Table, Text, format};
 use crate::registry::registry;
@@ -91,7 +91,7 @@ pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.query()?;
     let search = async |client: &AdminClient| find(client, args, &query).await;
     local::read_or_connect(&args.source, search).or_else(|error| {
-        let why = if matches!(error.downcast_ref(), Some(Failure::Connect { .. })) {
+        let why = if matches!(error.downcast_ref(), Some(ClientError::Connect { .. })) {
             "the bridge does not answer, so new messages may wait at their source brokers"
         } else if error.is::<remote::AdminNotConfigured>() {
             "the configuration has no `admin`, so the bridge cannot be asked"

@@ -13,7 +13,7 @@ use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::args::RemoteArgs;
-use crate::client::{AdminClient, Failure, remote};
+use crate::client::{AdminClient, ClientError, remote};
 use crate::exit;
 use crate::output::{self, Column, Progress, Table, Text, format};
 
@@ -160,7 +160,7 @@ pub(super) async fn follow_to_end(
 }
 
 /// Cancels a job, waits until it has stopped, and returns its last state.
-async fn cancel(client: &AdminClient, id: &str) -> Result<JobView, Failure> {
+async fn cancel(client: &AdminClient, id: &str) -> Result<JobView, ClientError> {
     let mut job = client.call(api::cancel_job(id)).await?;
     while is_running(&job) {
         tokio::time::sleep(POLL_INTERVAL / 10).await;

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-use bridge_config::Paint;
+use bridge_config::ColorMode;
 use bridge_core::View;
 use bridge_queue::{CorruptEntry, Damage, Inspection, JournalSnapshot, Verification, ViewInfo};
 use clap::Subcommand;
@@ -49,7 +49,7 @@ pub(super) fn run(command: &JournalCommand) -> anyhow::Result<ExitCode> {
     }
 }
 
-fn render(snapshot: &JournalSnapshot, paint: Paint) -> Text {
+fn render(snapshot: &JournalSnapshot, paint: ColorMode) -> Text {
     let inspection = snapshot.inspection();
     let mut out = FolderStatus::of(snapshot).header();
     heading(&mut out, paint, "segments");
@@ -95,7 +95,7 @@ fn render(snapshot: &JournalSnapshot, paint: Paint) -> Text {
     out
 }
 
-fn render_views(out: &mut Text, inspection: &Inspection, paint: Paint) {
+fn render_views(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
     if inspection.bindings.is_empty() {
         out.raw("nothing waits at any binding\n");
         return;
@@ -129,7 +129,7 @@ fn render_views(out: &mut Text, inspection: &Inspection, paint: Paint) {
     out.table(columns, rows);
 }
 
-fn render_damage(out: &mut Text, inspection: &Inspection, paint: Paint) {
+fn render_damage(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
     if inspection.report.damage.is_empty() {
         out.raw("nothing is damaged\n");
         return;
@@ -152,7 +152,7 @@ fn render_damage(out: &mut Text, inspection: &Inspection, paint: Paint) {
     }
 }
 
-fn render_quarantine(out: &mut Text, inspection: &Inspection, paint: Paint) {
+fn render_quarantine(out: &mut Text, inspection: &Inspection, paint: ColorMode) {
     if inspection.quarantine.is_empty() {
         return;
     }
@@ -169,7 +169,7 @@ fn render_quarantine(out: &mut Text, inspection: &Inspection, paint: Paint) {
 fn render_verification(
     snapshot: &JournalSnapshot,
     verification: &Verification,
-    paint: Paint,
+    paint: ColorMode,
 ) -> Text {
     let inspection = &verification.inspection;
     let mut out = FolderStatus::of(snapshot).header();
@@ -322,7 +322,7 @@ fn verification_json(snapshot: &JournalSnapshot, verification: &Verification) ->
     value
 }
 
-fn heading(out: &mut Text, paint: Paint, text: &str) {
+fn heading(out: &mut Text, paint: ColorMode, text: &str) {
     out.raw(format!("{}\n", paint.bold(text)));
 }
 

@@ -10,12 +10,12 @@ use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
 use bridge_queue::{BindingInfo, JournalSnapshot};
-use bridge_service::Difference;
+use bridge_service::ConfigDiff;
 use clap::Args;
 
 use super::reload;
 use crate::args::RemoteArgs;
-use crate::client::{Failure, remote};
+use crate::client::{ClientError, remote};
 use crate::exit;
 use crate::output;
 use crate::registry::registry;
@@ -46,7 +46,7 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
     let mut plan = match response {
         Ok(plan) => plan,
         Err(error) => {
-            if let Some(problems) = error.downcast_ref().and_then(Failure::detail) {
+            if let Some(problems) = error.downcast_ref().and_then(ClientError::detail) {
                 // Check the file again here, to show the errors with their lines. If it is valid
                 // here, the errors come from the environment of the bridge.
                 let new = new()?;
@@ -102,6 +102,6 @@ fn compare(new: &Path, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
     });
     let waiting: BTreeMap<BindingKey, BindingInfo> = waiting.unwrap_or_default();
     let count = |info: &BindingInfo| info.queue.quantity.entries + info.deferred.quantity.entries;
-    let difference = Difference::between(&old, &new);
+    let difference = ConfigDiff::between(&old, &new);
     Ok(difference.planned(&|key| waiting.get(key).map_or(0, count)))
 }

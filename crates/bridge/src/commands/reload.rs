@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use bridge_dlq_admin::client as api;
 
 use crate::args::RemoteArgs;
-use crate::client::{Failure, remote};
+use crate::client::{ClientError, remote};
 use crate::output::{self, Text};
 
 /// Asks the bridge to read its configuration file again, and shows the changes.
@@ -18,7 +18,7 @@ pub(super) fn run(args: &RemoteArgs) -> anyhow::Result<ExitCode> {
             })
             .await
     });
-    result.or_else(|error| match error.downcast_ref::<Failure>() {
+    result.or_else(|error| match error.downcast_ref::<ClientError>() {
         // The bridge has answered: something is wrong with the file.
         Some(failure) if matches!(failure.status(), Some(409 | 422)) => {
             let problems = failure.detail().unwrap_or_default();

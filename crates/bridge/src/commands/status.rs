@@ -11,7 +11,7 @@ use serde_json::json;
 
 use super::bindings;
 use crate::args::RemoteArgs;
-use crate::client::{AdminClient, Failure, remote};
+use crate::client::{AdminClient, ClientError, remote};
 use crate::output::{self, Column, Text, format};
 
 /// How often `--watch` shows the state.
@@ -41,7 +41,7 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
         loop {
             if let Err(error) = print_status(client, args.remote.json, clear).await {
                 // Continue if the bridge did not answer, because it may start again.
-                let failure = error.downcast_ref::<Failure>();
+                let failure = error.downcast_ref::<ClientError>();
                 if failure.is_none_or(|failure| failure.status().is_some()) {
                     return Err(error);
                 }

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _, Write as _};
 use std::process::ExitCode;
 
-use bridge_config::Paint;
+use bridge_config::ColorMode;
 use serde::Serialize;
 
 use super::escape::escape_json;
@@ -48,18 +48,18 @@ pub(crate) fn ignore_closed_pipe(written: io::Result<()>) -> anyhow::Result<bool
     }
 }
 
-pub(crate) fn paint_stdout() -> Paint {
+pub(crate) fn paint_stdout() -> ColorMode {
     paint(io::stdout().is_terminal())
 }
 
-pub(crate) fn paint_stderr() -> Paint {
+pub(crate) fn paint_stderr() -> ColorMode {
     paint(io::stderr().is_terminal())
 }
 
-fn paint(terminal: bool) -> Paint {
+fn paint(terminal: bool) -> ColorMode {
     if terminal && std::env::var_os("NO_COLOR").is_none() {
-        Paint::Coloured
+        ColorMode::Coloured
     } else {
-        Paint::Plain
+        ColorMode::Plain
     }
 }

@@ -53,7 +53,7 @@ impl Context {
 
 /// Names the bridge's span in the user properties `pairs` of a message that goes to `binding`. So the spans of its
 /// consumers become children of the bridge's span. A message whose trace is not recorded keeps its properties.
-pub(crate) fn pass_on(
+pub(crate) fn propagate(
     stored: &StoredMessage,
     binding: &BindingKey,
     pairs: &mut Vec<(String, String)>,
@@ -128,7 +128,7 @@ mod tests {
 
     fn sent(stored: &StoredMessage, binding: &str) -> Vec<(String, String)> {
         let mut pairs = stored.message.properties.user_properties.clone();
-        pass_on(stored, &binding.parse().unwrap(), &mut pairs);
+        propagate(stored, &binding.parse().unwrap(), &mut pairs);
         pairs
     }
 

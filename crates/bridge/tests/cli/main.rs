@@ -290,7 +290,7 @@ fn bash_completes_the_words_after_a_command() {
     let script = bridge(Path::new("/"), &["completions", "bash"]).stdout;
     let script = String::from_utf8(script).unwrap()
         + "COMP_WORDS=(mqtt-bridge dead-letters re) COMP_CWORD=2
-           _mqtt-bridge mqtt-bridge re dead-letters
+           _mqtt__bridge mqtt-bridge re dead-letters
            echo ${COMPREPLY[@]}";
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&file, script).unwrap();

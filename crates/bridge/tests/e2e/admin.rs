@@ -9,7 +9,7 @@ use bridge_testkit::{
 };
 use serde_json::{Value, json};
 
-use crate::setup::{BRIDGE, PATIENCE, publish};
+use crate::setup::{BRIDGE, TIMEOUT, publish};
 
 /// The token of every admin API here.
 pub(crate) const TOKEN: &str = "swordfish-0123456789abcdef";
@@ -76,14 +76,14 @@ impl Admin {
     }
 
     pub(crate) async fn ask(&self, method: &str, path: &str, body: &str) -> Response {
-        let asked = self.try_ask_within(PATIENCE, method, path, body);
+        let asked = self.try_ask_within(TIMEOUT, method, path, body);
         asked.await.unwrap()
     }
 
-    /// Sends a request that may fail, and whose answer may take up to `patience`.
+    /// Sends a request that may fail, and whose answer may take up to `time_limit`.
     pub(crate) async fn try_ask_within(
         &self,
-        patience: Duration,
+        time_limit: Duration,
         method: &str,
         path: &str,
         body: &str,
@@ -94,7 +94,7 @@ impl Admin {
             ("content-type", "application/json"),
         ];
         let path = format!("/api/v1{path}");
-        http::request_within(patience, self.0, method, &path, &headers, body).await
+        http::request_within(time_limit, self.0, method, &path, &headers, body).await
     }
 }
 
@@ -125,16 +125,16 @@ async fn i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_mi
         let down = |item: &&Value| item["destination"]["state"] == "down";
         (items.iter().filter(down).count() == 0).then_some(())
     };
-    wait_for("all destinations are connected", PATIENCE, async || {
+    wait_for("all destinations are connected", TIMEOUT, async || {
         up().await
     })
     .await;
 
     publish(source.port(), (0..SENT).map(|n| numbered("t", n, 64))).await;
     for healthy in [&collectors[0], &collectors[2]] {
-        healthy.until(SENT, PATIENCE).await;
+        healthy.until(SENT, TIMEOUT).await;
     }
-    let found = wait_for("all are dead letters of the second", PATIENCE, async || {
+    let found = wait_for("all are dead letters of the second", TIMEOUT, async || {
         let page = admin
             .get("/dead-letters?binding=two&reason=not_authorized")
             .await;
@@ -163,7 +163,7 @@ async fn i22_after_the_cause_is_mended_a_redrive_reaches_the_one_binding_that_mi
     for result in answer["results"].as_array().unwrap() {
         assert_eq!(result["verdict"], "delivered", "{result}");
     }
-    collectors[1].until(SENT, PATIENCE).await;
+    collectors[1].until(SENT, TIMEOUT).await;
     for (collector, (name, _)) in collectors.iter().zip(&brokers) {
         collector.barrier().await;
         let tally = collector.tally();

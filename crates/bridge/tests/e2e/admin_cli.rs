@@ -13,12 +13,12 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, BufReader};
 
 use self::site::{GRANTING, Site, TOKEN, ask, ids, on_a_terminal, run};
 use crate::judged::{Grant, Judged};
-use crate::setup::{BRIDGE, PATIENCE, subscriber};
+use crate::setup::{BRIDGE, TIMEOUT, subscriber};
 
 async fn topics_of(client: &mut RawClient, count: usize) -> Vec<String> {
     let mut topics = Vec::new();
     for _ in 0..count {
-        topics.push(client.recv(PATIENCE).await.unwrap().topic);
+        topics.push(client.recv(TIMEOUT).await.unwrap().topic);
     }
     topics
 }
@@ -103,7 +103,7 @@ async fn case_37_a_redrive_that_is_refused_again_says_so_and_names_the_new_entry
     let installation = &judged.installation;
     std::fs::write(installation.config_path().with_file_name("token"), TOKEN).unwrap();
     judged.publish(&["bad/1", "bad/2"]).await;
-    wait_for("both are dead letters", PATIENCE, async || {
+    wait_for("both are dead letters", TIMEOUT, async || {
         (judged.dead_lettered("payload_format_invalid").await? == 2).then_some(())
     })
     .await;
@@ -211,7 +211,7 @@ async fn who_stops_watching_a_job_does_not_stop_it() {
     assert!(rest.contains("the job continues in the bridge"), "{rest}");
     assert_eq!(watching.wait().await.unwrap().code(), Some(1));
 
-    let job = wait_for("the job has filled the queue", PATIENCE, async || {
+    let job = wait_for("the job has filled the queue", TIMEOUT, async || {
         let jobs = site.ask("jobs list --json").await.json();
         let job = &jobs["jobs"][0];
         (job["done"] == 5 && job["held_up"] != json!([])).then(|| job.clone())
@@ -277,7 +277,7 @@ async fn a_binding_is_paused_and_a_test_message_waits_until_it_is_resumed() {
     assert!(listed.out.contains("paused"), "{}", listed.out);
     let resumed = site.ask("bindings resume all/out").await;
     assert_eq!(resumed.out, "all/out sends\n");
-    let message = subscriber.recv(PATIENCE).await.unwrap();
+    let message = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(
         (message.topic.as_str(), message.text()),
         ("good/t", "hello")

@@ -11,7 +11,7 @@ use bridge_testkit::{
 use tokio::sync::watch;
 
 use crate::setup::{
-    BRIDGE, PATIENCE, Withholding, ledger, publish, until, until_drained, until_live,
+    BRIDGE, TIMEOUT, Withholding, ledger, publish, until, until_drained, until_live,
 };
 
 const BOUND: u64 = 100;
@@ -47,7 +47,7 @@ async fn after_a_long_outage(policy: &str) -> Vec<u64> {
     // Failed attempts to connect do not change the queue.
     for _ in 0..5 {
         let attempts = line.connections();
-        wait_until("another attempt to connect", PATIENCE, || {
+        wait_until("another attempt to connect", TIMEOUT, || {
             line.connections() > attempts
         })
         .await;
@@ -57,7 +57,7 @@ async fn after_a_long_outage(policy: &str) -> Vec<u64> {
     destination.restart().await;
     let after = until_drained(&bridge, SENT).await;
     assert_eq!(after.delivered, BOUND, "{after}");
-    collector.until(BOUND, PATIENCE).await;
+    collector.until(BOUND, TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));
@@ -90,7 +90,7 @@ async fn case_06_back_pressure_leaves_the_rest_with_the_source_and_loses_nothing
     publish(source.port(), (0..SENT).map(|n| numbered("t", n, 64))).await;
     // The bridge holds as many further messages as the window of the source allows. The others stay
     // at the source.
-    let full = wait_for("the source's window is full", PATIENCE, async || {
+    let full = wait_for("the source's window is full", TIMEOUT, async || {
         let ledger = ledger(&bridge).await;
         assert!(ledger.queued <= BOUND, "{ledger}");
         (ledger.queued == BOUND && ledger.in_progress > 0).then_some(ledger)
@@ -122,7 +122,7 @@ async fn case_42_a_source_that_is_held_back_for_long_keeps_the_connection_and_lo
     let bridge = installation.bridge(BRIDGE).start().await;
     let large = (0..MESSAGES).map(|n| numbered("t", n, 1 << 20));
     publish(source.port(), large).await;
-    wait_for("the queue is full", PATIENCE, async || {
+    wait_for("the queue is full", TIMEOUT, async || {
         let ledger = ledger(&bridge).await;
         (ledger.queued == 10 && ledger.in_progress > 0).then_some(())
     })
@@ -133,9 +133,9 @@ async fn case_42_a_source_that_is_held_back_for_long_keeps_the_connection_and_lo
         log.matches("Received PINGREQ from bridge-plant").count()
     };
     let before = pings();
-    wait_until("pings leave", PATIENCE, || pings() >= before + PINGS).await;
+    wait_until("pings leave", TIMEOUT, || pings() >= before + PINGS).await;
     destination.restart().await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     let after = until_drained(&bridge, MESSAGES).await;
     assert_eq!((after.delivered, after.dropped), (MESSAGES, 0), "{after}");
     assert_eq!(source.log().matches(" as bridge-plant ").count(), 1);
@@ -188,7 +188,7 @@ async fn a_source_that_sends_more_than_it_may_is_held_back_and_all_crosses() {
     until_live(&bridge, "all/out", 1).await;
     begin.send_replace(true);
     let (mut before, mut looks) = (0, 0);
-    wait_until("the source cannot send any more", PATIENCE, || {
+    wait_until("the source cannot send any more", TIMEOUT, || {
         let now = sent.load(Ordering::SeqCst);
         looks = if now == before { looks + 1 } else { 0 };
         before = now;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use bridge_testkit::{Installation, Mosquitto, PortLease, RawPublish, TestConfig};
 use serde_json::Value;
 
-use crate::setup::{BRIDGE, PATIENCE, publish, subscriber};
+use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
 
 async fn check(config: &TestConfig, options: &[&str]) -> (bool, Value) {
     let installation = Installation::new(config);
@@ -78,7 +78,7 @@ async fn case_57_a_circle_that_no_single_file_shows_comes_to_an_end() {
         bridges.push((bridge, installation));
     }
     publish(east.port(), [RawPublish::new("t", "x")]).await;
-    let came = subscriber.collect(4, PATIENCE).await.unwrap();
+    let came = subscriber.collect(4, TIMEOUT).await.unwrap();
     assert!(came.iter().all(|message| message.topic == "t"));
     let more = subscriber.collect_until_quiet(Duration::from_millis(500));
     assert_eq!(

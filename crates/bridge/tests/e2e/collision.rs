@@ -11,7 +11,7 @@ use bridge_testkit::{
 };
 use tokio::time::{Instant, sleep};
 
-use crate::setup::{BRIDGE, PATIENCE, of_session};
+use crate::setup::{BRIDGE, TIMEOUT, of_session};
 
 const SECONDS: &str = "BRIDGE_COLLISION_SECONDS";
 /// Between two messages at the source.
@@ -165,7 +165,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
     .await;
     println!("there again after {:?}", began.elapsed());
     source.feed(Duration::from_secs(1)).await;
-    wait_for("all of its own is delivered", PATIENCE, async || {
+    wait_for("all of its own is delivered", TIMEOUT, async || {
         let metrics = stays.metrics().await;
         (metrics.whole("bridge_queue_depth", &[]) == Some(0)).then_some(())
     })
@@ -174,7 +174,7 @@ async fn collide(manner: Manner, ports: [u16; 2]) {
     stays.sigterm();
     assert!(stays.wait().await.success());
     stops.relaunch();
-    collector.until(source.published, PATIENCE).await;
+    collector.until(source.published, TIMEOUT).await;
 }
 
 #[tokio::test]

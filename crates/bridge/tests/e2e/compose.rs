@@ -12,7 +12,7 @@ use bridge_testkit::{
 use tempfile::TempDir;
 
 use crate::scale_out::on_host;
-use crate::setup::{BRIDGE, PATIENCE, publish, until_live};
+use crate::setup::{BRIDGE, TIMEOUT, publish, until_live};
 
 const MESSAGES: u64 = 3_000;
 
@@ -75,7 +75,7 @@ impl Broker {
             .spawn();
         self.child = Some(child.unwrap());
         let port = self.port.port();
-        wait_for("mosquitto accepts", PATIENCE, async || {
+        wait_for("mosquitto accepts", TIMEOUT, async || {
             RawClient::connect(port, "trial").await.ok()
         })
         .await;
@@ -187,7 +187,7 @@ async fn what_compose_runs_shares_the_work_survives_outages_and_keeps_what_is_re
         (0..MESSAGES).map(|n| numbered("sensors", n, 64)),
     )
     .await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     collector.barrier().await;
     assert_eq!(
         collector.tally().duplicates(),
@@ -200,52 +200,48 @@ async fn what_compose_runs_shares_the_work_survives_outages_and_keeps_what_is_re
         // Wait until the queue is empty: a refused message from the queue would be deferred first.
         let telemetry = ("telemetry", "cloud");
         let drained = BindingLedger::is_drained;
-        BindingLedger::until(&replica.process, telemetry, "drained", PATIENCE, drained).await;
+        BindingLedger::until(&replica.process, telemetry, "drained", TIMEOUT, drained).await;
     }
 
     // The ACL of the cloud broker refuses this message.
     publish(plant.port(), [RawPublish::new("sensors/denied", "x")]).await;
-    wait_for("one of them keeps what is refused", PATIENCE, async || {
+    wait_for("one of them keeps what is refused", TIMEOUT, async || {
         (sum(&replicas, |ledger| ledger.dead_letters).await == 1).then_some(())
     })
     .await;
-    wait_for(
-        "it is among the dead letters of one",
-        PATIENCE,
-        async || {
-            let lists: String = replicas.iter().map(Replica::dead_letters).collect();
-            let told = lists.contains("sensors/denied") && lists.contains("not_authorized");
-            told.then_some(())
-        },
-    )
+    wait_for("it is among the dead letters of one", TIMEOUT, async || {
+        let lists: String = replicas.iter().map(Replica::dead_letters).collect();
+        let told = lists.contains("sensors/denied") && lists.contains("not_authorized");
+        told.then_some(())
+    })
     .await;
 
     // While the cloud broker is away, messages wait on the disks of both replicas.
     cloud.stop();
     let more = MESSAGES..2 * MESSAGES;
     publish(plant.port(), more.map(|n| numbered("sensors", n, 64))).await;
-    wait_for("all of it waits", PATIENCE, async || {
+    wait_for("all of it waits", TIMEOUT, async || {
         (sum(&replicas, |ledger| ledger.queued).await == MESSAGES).then_some(())
     })
     .await;
     cloud.launch().await;
-    collector.until(2 * MESSAGES, PATIENCE).await;
+    collector.until(2 * MESSAGES, TIMEOUT).await;
 
     // One replica has the exclusive session. When it stops, the other one takes over.
     let first = active(&replicas).await;
     let alarms = |from: u64| (from..from + 100).map(|n| numbered("alarms", n, 64));
     publish(plant.port(), alarms(2 * MESSAGES)).await;
-    collector.until(2 * MESSAGES + 100, PATIENCE).await;
+    collector.until(2 * MESSAGES + 100, TIMEOUT).await;
     assert_eq!(replicas[1 - first].ledger("alarms").await.received, 0);
     replicas[first].stop().await;
     publish(plant.port(), alarms(2 * MESSAGES + 100)).await;
-    collector.until(2 * MESSAGES + 200, PATIENCE).await;
+    collector.until(2 * MESSAGES + 200, TIMEOUT).await;
     replicas[1 - first].stop().await;
 }
 
 /// Waits until a replica holds the lease, and returns its number.
 async fn active(replicas: &[Replica]) -> usize {
-    wait_for("one holds the lease", PATIENCE, async || {
+    wait_for("one holds the lease", TIMEOUT, async || {
         let mut holders = Vec::new();
         for (number, replica) in replicas.iter().enumerate() {
             let metrics = replica.process.metrics().await;

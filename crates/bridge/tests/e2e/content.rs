@@ -5,14 +5,14 @@ use bridge_testkit::{
     wait_until,
 };
 
-use crate::setup::{BRIDGE, Line, PATIENCE};
+use crate::setup::{BRIDGE, Line, TIMEOUT};
 
 /// Sends messages through the bridge, and returns what arrives.
 async fn cross(messages: &[RawPublish]) -> Vec<RawPublish> {
     let line = Line::start(|config| config).await;
     let mut subscriber = line.subscriber().await;
     line.publish(messages.iter().cloned()).await;
-    let arrived = subscriber.collect(messages.len(), PATIENCE).await.unwrap();
+    let arrived = subscriber.collect(messages.len(), TIMEOUT).await.unwrap();
     line.drained(messages.len() as u64).await;
     let more = subscriber.collect_until_quiet(std::time::Duration::from_millis(100));
     assert_eq!(more.await.unwrap(), [], "more than was sent");
@@ -160,7 +160,7 @@ async fn case_28_what_belongs_to_the_source_connection_is_never_forwarded() {
         .unwrap();
     let report = publisher.publish_all([aliased, by_alias], 1).await;
     report.expect_all_accepted();
-    for message in subscriber.collect(2, PATIENCE).await.unwrap() {
+    for message in subscriber.collect(2, TIMEOUT).await.unwrap() {
         assert_eq!(message.topic, "aliased/topic");
         assert_eq!(message.properties, []);
     }
@@ -199,7 +199,7 @@ async fn case_28_alias_and_subscription_identifier_stay_behind_and_all_else_cros
         alias_maximum > Some(0),
         "this broker may not use an alias: {alias_maximum:?}"
     );
-    wait_until("both arrive", PATIENCE, || destination.publish_count() == 2).await;
+    wait_until("both arrive", TIMEOUT, || destination.publish_count() == 2).await;
     for (received, text) in destination.publishes().iter().zip(["1", "2"]) {
         let arrived = &received.publish;
         assert_eq!((arrived.topic.as_str(), arrived.text()), ("a/b", text));

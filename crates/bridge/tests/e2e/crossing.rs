@@ -8,7 +8,7 @@ use bridge_testkit::{
     Mosquitto, Proxy, TestConfig, numbered,
 };
 
-use crate::setup::{BRIDGE, PATIENCE, publish, until_drained, until_queued};
+use crate::setup::{BRIDGE, TIMEOUT, publish, until_drained, until_queued};
 
 async fn crossing(messages: u64, delivery: &'static str, what: Disturbance) -> CrossingReport {
     let crossing = Crossing {
@@ -115,10 +115,10 @@ async fn case_61_a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
 
     line.accept().await;
     for cut in 1..=CUTS {
-        collector.until(cut * 2 * WINDOW, PATIENCE).await;
+        collector.until(cut * 2 * WINDOW, TIMEOUT).await;
         line.cut(CutMode::Reset);
         let (before, began) = (collector.distinct(), Instant::now());
-        collector.until(before + 1, PATIENCE).await;
+        collector.until(before + 1, TIMEOUT).await;
         let waited = began.elapsed();
         assert!(waited < Duration::from_secs(3), "{cut}: {waited:?}");
     }

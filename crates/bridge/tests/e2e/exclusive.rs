@@ -13,7 +13,7 @@ use bridge_testkit::{SeededRng, numbered, trickle, wait_for, wait_until};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use crate::setup::{PATIENCE, publish};
+use crate::setup::{TIMEOUT, publish};
 use pair::{Destination, Pair};
 use record::Who;
 use store::{Away, Store};
@@ -54,12 +54,12 @@ async fn killed_under_load(store: Store) {
     let bridge = pair.bridge_mut(active);
     bridge.relaunch();
     bridge.ready().await;
-    pair.collector.until(all, PATIENCE).await;
+    pair.collector.until(all, TIMEOUT).await;
     let tally = pair.collector.tally();
     assert_eq!((tally.missing(all).len(), tally.damaged()), (0, 0));
     wait_for(
         "all that a standby has to have is well",
-        PATIENCE,
+        TIMEOUT,
         async || {
             let answer = pair.bridge(active).get("/readyz?level=full").await.ok()?;
             let said = (answer.status, answer.body.as_str());
@@ -100,7 +100,7 @@ async fn case_53_a_pair_goes_over_to_another_file_and_rolls_and_nothing_is_lost(
     }
     feeder.finish().await;
     pair.drained(active.other()).await;
-    pair.collector.until(MESSAGES, PATIENCE).await;
+    pair.collector.until(MESSAGES, TIMEOUT).await;
     assert_eq!(pair.collector.tally().missing(MESSAGES), Vec::<u64>::new());
     pair.never_two_at_once();
 }
@@ -109,7 +109,7 @@ async fn case_53_a_pair_goes_over_to_another_file_and_rolls_and_nothing_is_lost(
 async fn each_of_a_pair_tells_its_role_and_who_holds_the_lease() {
     let pair = Pair::start(Store::file(), Destination::OfEach).await;
     let active = pair.active().await;
-    let told = wait_for("the standby knows who is active", PATIENCE, async || {
+    let told = wait_for("the standby knows who is active", TIMEOUT, async || {
         let (active, standby) = (pair.told(active).await, pair.told(active.other()).await);
         (standby["lease_token"] == active["lease_token"]).then_some((active, standby))
     });
@@ -163,10 +163,10 @@ async fn halted_past_its_lease(store: Store) {
     feeder.finish().await;
     pair.drained(standby).await;
     pair.both_drained().await;
-    pair.collector.until(all, PATIENCE).await;
+    pair.collector.until(all, TIMEOUT).await;
     assert_eq!(pair.collector.tally().missing(all), Vec::<u64>::new());
-    let tenures = pair.never_two_at_once();
-    assert!(tenures >= 2, "{tenures}");
+    let terms = pair.never_two_at_once();
+    assert!(terms >= 2, "{terms}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -189,9 +189,9 @@ async fn without_its_store(store: Store, how: Away) {
     };
     let [failed, _] = told(&pair);
     pair.store.take_away(how).await;
-    wait_until("the active misses it", PATIENCE, || told(&pair)[0] > failed).await;
+    wait_until("the active misses it", TIMEOUT, || told(&pair)[0] > failed).await;
     pair.store.bring_back(how).await;
-    wait_until("it is there again", PATIENCE, || {
+    wait_until("it is there again", TIMEOUT, || {
         let [failed, recovered] = told(&pair);
         failed == recovered
     })
@@ -366,7 +366,7 @@ async fn rounds_of_faults(store: Store) {
         longest = longest.max(over.elapsed());
         // Wait until messages are delivered again before the next fault.
         let before = pair.collector.distinct();
-        wait_until("it delivers", PATIENCE, || {
+        wait_until("it delivers", TIMEOUT, || {
             pair.collector.distinct() > before + 50
         })
         .await;
@@ -377,11 +377,11 @@ async fn rounds_of_faults(store: Store) {
         pair.bridge_mut(who).ready().await;
     }
     pair.both_drained().await;
-    pair.collector.until(published, PATIENCE).await;
+    pair.collector.until(published, TIMEOUT).await;
     let tally = pair.collector.tally();
-    let tenures = pair.never_two_at_once();
+    let terms = pair.never_two_at_once();
     println!(
-        "{rounds} rounds in {:.0?}: {faults:?}; {tenures} tenures, never two at once; someone was \
+        "{rounds} rounds in {:.0?}: {faults:?}; {terms} tenures, never two at once; someone was \
          active again {longest:.1?} after a fault at the latest; {} messages, {} duplicates",
         began.elapsed(),
         tally.distinct(),

@@ -7,7 +7,7 @@ use bridge_testkit::{
     BindingLedger, Installation, MessageCollector, Mosquitto, Proxy, numbered, wait_until,
 };
 
-use crate::setup::{BRIDGE, PATIENCE, publish};
+use crate::setup::{BRIDGE, TIMEOUT, publish};
 
 /// A destination: the name of its binding and its session, its URL, and more fields of both.
 pub(crate) struct To<'a> {
@@ -91,35 +91,34 @@ async fn case_25_one_destination_dead_one_slow_one_healthy_each_has_its_own_pace
     // Each message takes 40 ms, one after the other, so all of them take 40 s.
     far.delay(Duration::from_millis(20));
     publish(source.port(), (0..SENT).map(|n| numbered("t", n, 64))).await;
-    at_healthy.until(SENT, PATIENCE).await;
+    at_healthy.until(SENT, TIMEOUT).await;
     let reached = at_slow.distinct();
     assert!(reached < SENT, "{reached}: not slow, so nothing is shown");
-    let of_dead =
-        BindingLedger::until(&bridge, ("all", "dead"), "its bound holds", PATIENCE, |l| {
-            l.received == SENT
-        });
+    let of_dead = BindingLedger::until(&bridge, ("all", "dead"), "its bound holds", TIMEOUT, |l| {
+        l.received == SENT
+    });
     let of_dead = of_dead.await;
     assert_eq!((of_dead.queued, of_dead.dropped), (ROOM, SENT - ROOM));
     // Every binding has settled its messages, so the source gets all acknowledgements.
-    wait_until("the source knows", PATIENCE, || {
+    wait_until("the source knows", TIMEOUT, || {
         let told = source.log().matches("Received PUBACK from plant ").count() as u64;
         told == SENT
     })
     .await;
     let all = |ledger: &BindingLedger| ledger.is_drained() && ledger.delivered == SENT;
-    BindingLedger::until(&bridge, ("all", "healthy"), "all is there", PATIENCE, all).await;
+    BindingLedger::until(&bridge, ("all", "healthy"), "all is there", TIMEOUT, all).await;
 
     far.delay(Duration::ZERO);
     dead.restart().await;
-    at_slow.until(SENT, PATIENCE).await;
-    at_dead.until(ROOM, PATIENCE).await;
+    at_slow.until(SENT, TIMEOUT).await;
+    at_dead.until(ROOM, TIMEOUT).await;
     for (binding, collector, delivered) in [
         ("slow", &at_slow, SENT),
         ("dead", &at_dead, ROOM),
         ("healthy", &at_healthy, SENT),
     ] {
         let ledger =
-            BindingLedger::until(&bridge, ("all", binding), "it is drained", PATIENCE, |l| {
+            BindingLedger::until(&bridge, ("all", binding), "it is drained", TIMEOUT, |l| {
                 l.is_drained()
             });
         let ledger = ledger.await;

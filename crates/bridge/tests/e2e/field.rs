@@ -6,7 +6,7 @@ use bridge_testkit::{
 };
 
 use crate::judged::{Judged, refusing};
-use crate::setup::{BRIDGE, PATIENCE, asked, publish, until, until_drained, until_queued};
+use crate::setup::{BRIDGE, TIMEOUT, asked, publish, until, until_drained, until_queued};
 
 /// The number of waiting messages in the real incident that this test repeats.
 const BEHIND: u64 = 8_404;
@@ -39,7 +39,7 @@ async fn i02_behind_what_an_acl_denies_8404_messages_arrive_in_the_same_pass() {
     .await;
     assert_eq!((ledger.delivered, ledger.deferred), (BEHIND, 1), "{ledger}");
     assert_eq!(ledger.dead_letters, 0, "{ledger}");
-    collector.until(BEHIND, PATIENCE).await;
+    collector.until(BEHIND, TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!((tally.duplicates(), tally.out_of_order()), (0, 0));

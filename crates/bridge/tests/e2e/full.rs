@@ -6,7 +6,7 @@ use bridge_testkit::{
 };
 
 use crate::judged::{Judged, refusing};
-use crate::setup::{PATIENCE, asked, publish, until, until_drained, until_live};
+use crate::setup::{TIMEOUT, asked, publish, until, until_drained, until_live};
 
 const KEPT: usize = 2;
 const SENT: u64 = 5;
@@ -24,7 +24,7 @@ async fn overflowing(on_full: &str) -> Judged {
     until_live(&judged.bridge, "all/out", 1).await;
     let messages = (0..SENT).map(|number| RawPublish::new("bad", number.to_string()));
     publish(judged.source.port(), messages).await;
-    wait_for("all are refused", PATIENCE, async || {
+    wait_for("all are refused", TIMEOUT, async || {
         let refused = [("outcome", "refused")];
         let metrics = judged.bridge.metrics().await;
         (metrics.whole("bridge_publish_total", &refused) == Some(SENT)).then_some(())
@@ -77,7 +77,7 @@ async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
 #[tokio::test]
 async fn i13_full_dead_letters_that_hold_keep_all_and_acknowledge_nothing_for_it() {
     let mut judged = overflowing("hold").await;
-    wait_for("two are kept and three are held", PATIENCE, async || {
+    wait_for("two are kept and three are held", TIMEOUT, async || {
         let metrics = judged.bridge.metrics().await;
         let whole = |name: &str| metrics.whole(name, &[]).unwrap();
         let kept = whole("bridge_dead_letters");
@@ -95,7 +95,7 @@ async fn i13_full_dead_letters_that_hold_keep_all_and_acknowledge_nothing_for_it
         log.matches("Received PUBACK from bridge-plant ").count()
     };
     // The bridge acknowledges in the order of arrival, so later messages wait for the held ones.
-    wait_until("the source is told of what is kept", PATIENCE, || {
+    wait_until("the source is told of what is kept", TIMEOUT, || {
         acknowledged() >= KEPT
     })
     .await;
@@ -118,7 +118,7 @@ async fn i13_full_dead_letters_that_hold_keep_all_and_acknowledge_nothing_for_it
 
 /// Waits until `messages` messages are delivered, also while others are held.
 async fn until_delivered(judged: &Judged, messages: u64) {
-    wait_for("what is accepted goes on", PATIENCE, async || {
+    wait_for("what is accepted goes on", TIMEOUT, async || {
         let metrics = judged.bridge.metrics().await;
         let delivered = metrics.whole("bridge_delivered_total", &[]);
         (delivered == Some(messages)).then_some(())

@@ -4,7 +4,7 @@ use std::process::Output;
 
 use bridge_testkit::{Installation, Mosquitto, TestConfig, wait_for};
 
-use crate::setup::{BRIDGE, PATIENCE};
+use crate::setup::{BRIDGE, TIMEOUT};
 
 /// Runs `mqtt-bridge health` with these arguments and an empty environment.
 async fn health(args: &[&str]) -> Output {
@@ -66,7 +66,7 @@ async fn a_health_check_says_whether_the_bridge_is_ready_and_why_not() {
     }
 
     source.stop().await;
-    wait_for("the check fails without the source", PATIENCE, async || {
+    wait_for("the check fails without the source", TIMEOUT, async || {
         let unready = health(&["--config", file]).await;
         let expected = "not ready (HTTP 503): session plant: source not connected since ";
         (said(&unready).starts_with(expected) && unready.status.code() == Some(1)).then_some(())

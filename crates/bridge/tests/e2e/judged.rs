@@ -8,7 +8,7 @@ use bridge_testkit::{
     ReceivedPublish, ScrapedMetrics, ScriptedBroker, TestConfig, wait_for,
 };
 
-use crate::setup::{BRIDGE, PATIENCE, of_session, publish, until_queued};
+use crate::setup::{BRIDGE, TIMEOUT, of_session, publish, until_queued};
 
 /// A bridge from a Mosquitto to a scripted destination, with a line between that can be cut.
 pub(crate) struct Judged {
@@ -44,7 +44,7 @@ impl Judged {
     pub(crate) async fn lose_the_line(&mut self) {
         self.line.refuse().await;
         self.line.cut(CutMode::Reset);
-        wait_for("the line is down", PATIENCE, async || {
+        wait_for("the line is down", TIMEOUT, async || {
             let connected = of_session(&self.bridge, "bridge_session_connected", "cloud");
             (connected.await == 0).then_some(())
         })

@@ -4,7 +4,7 @@ use bridge_testkit::{
     BridgeProcess, Installation, Mosquitto, PortLease, TestConfig, numbered, wait_for,
 };
 
-use crate::setup::{BRIDGE, PATIENCE, publish, subscriber};
+use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
 
 /// The bridge starts, delivers and stops after the shell command `redirect` has broken both of its
 /// outputs. `$PIPE` is a named pipe.
@@ -25,8 +25,8 @@ async fn works_after(redirect: &str, loses_lines: bool) {
 
     let mut receiver = subscriber(destination.port()).await;
     publish(source.port(), (0..100).map(|n| numbered("t", n, 16))).await;
-    receiver.collect(100, PATIENCE).await.unwrap();
-    wait_for("only lost lines are counted", PATIENCE, async || {
+    receiver.collect(100, TIMEOUT).await.unwrap();
+    wait_for("only lost lines are counted", TIMEOUT, async || {
         let lost = bridge
             .metrics()
             .await

@@ -2,7 +2,7 @@
 
 use bridge_testkit::{Mosquitto, RawPublish};
 
-use crate::setup::{Line, PATIENCE, publish};
+use crate::setup::{Line, TIMEOUT, publish};
 
 #[tokio::test]
 async fn case_04_retained_queued_and_live_messages_are_mapped_alike() {
@@ -29,7 +29,7 @@ async fn case_04_retained_queued_and_live_messages_are_mapped_alike() {
     line.drained(3).await;
 
     let mut late = line.subscriber().await;
-    let retained = late.collect(3, PATIENCE).await.unwrap();
+    let retained = late.collect(3, TIMEOUT).await.unwrap();
     let mut topics: Vec<_> = retained.into_iter().map(|message| message.topic).collect();
     topics.sort();
     let expected = ["live", "queued", "retained"].map(|kind| format!("plants/7/status/{kind}"));
@@ -43,7 +43,7 @@ async fn case_69_what_a_route_leaves_out_is_acknowledged_and_goes_nowhere() {
     let topics = ["a/1", "a/not/1", "a/not", "a/x/not", "a/x/2"];
     line.publish(topics.map(|topic| RawPublish::new(topic, topic)))
         .await;
-    let arrived = subscriber.collect(2, PATIENCE).await.unwrap();
+    let arrived = subscriber.collect(2, TIMEOUT).await.unwrap();
     let arrived: Vec<_> = arrived
         .iter()
         .map(|message| message.topic.as_str())
@@ -63,7 +63,7 @@ async fn case_05_every_message_of_a_topic_is_mapped_not_only_the_first() {
     let mut subscriber = line.subscriber().await;
     let sent = (0..30).map(|n| RawPublish::new(format!("sensors/{}/t/°C", n % 3), n.to_string()));
     line.publish(sent).await;
-    let arrived = subscriber.collect(30, PATIENCE).await.unwrap();
+    let arrived = subscriber.collect(30, TIMEOUT).await.unwrap();
     for (n, message) in arrived.iter().enumerate() {
         let expected = format!("plants/{}/plant/all/t/°C", n % 3);
         assert_eq!(
@@ -88,7 +88,7 @@ async fn a_prefix_is_taken_off() {
         RawPublish::new("plants/7/t", "2"),
     ])
     .await;
-    let arrived = subscriber.collect(2, PATIENCE).await.unwrap();
+    let arrived = subscriber.collect(2, TIMEOUT).await.unwrap();
     let topics: Vec<_> = arrived.iter().map(|m| m.topic.as_str()).collect();
     assert_eq!(topics, ["plants/7/t", "t"]);
 }

@@ -9,14 +9,14 @@ use bridge_testkit::{
     PublishReply, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 
-use crate::setup::{BRIDGE, Line, PATIENCE, publish, until_live};
+use crate::setup::{BRIDGE, Line, TIMEOUT, publish, until_live};
 
 const LEVELS: [&str; 4] = ["live", "connected", "subscribed", "full"];
 
 /// Waits until `/readyz` is ready at `level` and all lower levels, and not at the higher ones.
 async fn until_ready_up_to(bridge: &BridgeProcess, level: &str) {
     let expected: Vec<_> = LEVELS.iter().map(|other| ready_at(other, level)).collect();
-    wait_for(&format!("ready up to {level}"), PATIENCE, async || {
+    wait_for(&format!("ready up to {level}"), TIMEOUT, async || {
         let mut statuses = Vec::new();
         for level in LEVELS {
             let path = format!("/readyz?level={level}");
@@ -134,7 +134,7 @@ async fn exposed_by_a_bridge() -> BTreeSet<String> {
     let bridge = installation.bridge(BRIDGE).start().await;
     let accepted = RawPublish::new("accepted", "x").with(RawProperty::MessageExpiry(60));
     publish(source.port(), [accepted, RawPublish::new("refused", "x")]).await;
-    wait_for("one is refused and one is dropped", PATIENCE, async || {
+    wait_for("one is refused and one is dropped", TIMEOUT, async || {
         let metrics = bridge.metrics().await;
         let dead = metrics.whole("bridge_queue_dead_lettered_total", &[("binding", "fine")])?;
         let dropped = metrics.whole("bridge_dropped_total", &[("binding", "away")])?;
@@ -236,7 +236,7 @@ async fn one_thread_carries_messages_unless_told_otherwise_and_another_one_answe
     let (_one, one) = start(None).await;
     let (_three, three) = start(Some("threads: 3")).await;
     // The threads that open files at the start end after a short time.
-    wait_until("one thread, and three", PATIENCE, || {
+    wait_until("one thread, and three", TIMEOUT, || {
         (threads(&one, "messages"), threads(&three, "messages")) == (1, 3)
     })
     .await;

@@ -2,7 +2,7 @@
 
 use bridge_testkit::{Mosquitto, RawPublish};
 
-use crate::setup::{Line, PATIENCE, RETAIN_AS_PUBLISHED, asked, of_session, until, until_live};
+use crate::setup::{Line, RETAIN_AS_PUBLISHED, TIMEOUT, asked, of_session, until, until_live};
 
 const DENYING: &str = "topic read #\ntopic write open/#\n";
 const GRANTING: &str = "topic read #\ntopic write #\n";
@@ -44,7 +44,7 @@ async fn i10_what_an_acl_denies_is_recovered_first_on_the_same_connection_once_i
     })
     .await;
     for n in 0..10 {
-        let message = subscriber.recv(PATIENCE).await.unwrap();
+        let message = subscriber.recv(TIMEOUT).await.unwrap();
         assert_eq!(message.text(), (2 * n + 1).to_string());
     }
     assert!(
@@ -65,7 +65,7 @@ async fn i10_what_an_acl_denies_is_recovered_first_on_the_same_connection_once_i
     line.publish(publish(20..30)).await;
     let recovered = (0..10).map(|n| 2 * n);
     for n in recovered.chain(20..30) {
-        let message = subscriber.recv(PATIENCE).await.unwrap();
+        let message = subscriber.recv(TIMEOUT).await.unwrap();
         assert_eq!(message.text(), n.to_string());
     }
     line.drained(30).await;
@@ -89,7 +89,7 @@ async fn i01_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor
     let ledger = line.drained(3).await;
     assert_eq!((ledger.delivered, ledger.dead_letters), (2, 1), "{ledger}");
     for topic in ["open/1", "open/2"] {
-        assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, topic);
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, topic);
     }
     let letters = asked(&line.installation, "dead-letters list DATA").await;
     let letter = &letters["dead_letters"][0];
@@ -99,7 +99,7 @@ async fn i01_live_an_acl_costs_the_denied_message_and_neither_the_connection_nor
 
     line.destination.reload(GRANTING).await;
     line.publish([RawPublish::new("denied/1", "after")]).await;
-    let message = subscriber.recv(PATIENCE).await.unwrap();
+    let message = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(
         (message.topic.as_str(), message.text()),
         ("denied/1", "after")
@@ -131,7 +131,7 @@ async fn i08_after_a_recovery_the_broker_retains_the_newest_value_of_each_topic(
         .await
         .unwrap();
     let mut values = Vec::new();
-    for message in late.collect(2, PATIENCE).await.unwrap() {
+    for message in late.collect(2, TIMEOUT).await.unwrap() {
         assert!(message.retain);
         values.push((message.topic.clone(), message.text().to_owned()));
     }

@@ -9,7 +9,7 @@ use bridge_testkit::{
 };
 
 use crate::setup::{
-    BRIDGE, Line, PATIENCE, of_session, publish, subscriber, until_drained, until_queued,
+    BRIDGE, Line, TIMEOUT, of_session, publish, subscriber, until_drained, until_queued,
 };
 
 /// The number of messages that each test sends.
@@ -171,7 +171,7 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     let bridge = installation.bridge(BRIDGE).start().await;
     let mut at_second = subscriber(second.port()).await;
     publish(source.port(), [RawPublish::new("a", "1")]).await;
-    let came = at_second.recv(PATIENCE).await.unwrap();
+    let came = at_second.recv(TIMEOUT).await.unwrap();
     assert_eq!(came.payload.as_ref(), b"1");
     let failures = of_session(&bridge, "bridge_session_connect_failures_total", "cloud").await;
     assert_eq!(failures, 1, "the first was tried once, and then the second");
@@ -197,7 +197,7 @@ async fn case_12_the_next_broker_of_a_list_is_used_at_once_and_the_first_when_it
     first.stop().await;
     publish(source.port(), [RawPublish::new("a", "last")]).await;
     loop {
-        let came = at_second.recv(PATIENCE).await.unwrap();
+        let came = at_second.recv(TIMEOUT).await.unwrap();
         if came.payload.as_ref() == b"last" {
             break;
         }
@@ -219,7 +219,7 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
         of_session(&bridge, "bridge_session_connects_total", "cloud").await,
         0
     );
-    wait_until("why is told", PATIENCE, || {
+    wait_until("why is told", TIMEOUT, || {
         let said = bridge.output();
         said.contains("comes from an unknown authority")
     })
@@ -233,7 +233,7 @@ async fn an_unknown_authority_is_told_and_nothing_is_sent_in_the_clear() {
     let mut subscriber = subscriber(destination.port()).await;
     bridge.relaunch();
     bridge.ready().await;
-    let came = subscriber.recv(PATIENCE).await.unwrap();
+    let came = subscriber.recv(TIMEOUT).await.unwrap();
     assert_eq!(came.payload.as_ref(), b"1");
 }
 
@@ -262,11 +262,11 @@ async fn a_password_is_renewed_under_load_and_nothing_is_lost() {
     let feeder = Feeder::start(source.port(), "load/a", load);
     let connects = || of_session(&bridge, "bridge_session_connects_total", "cloud");
     for (renewed, at) in [("second", 2_000), ("third", 5_000)] {
-        collector.until(at, PATIENCE).await;
+        collector.until(at, TIMEOUT).await;
         let before = connects().await;
         std::fs::write(&file, renewed).unwrap();
         destination.set_users(&[("bridge", renewed)]).await;
-        wait_for("the new password is used", PATIENCE, async || {
+        wait_for("the new password is used", TIMEOUT, async || {
             (connects().await > before).then_some(())
         })
         .await;
@@ -288,7 +288,7 @@ async fn case_08_a_status_topic_says_whether_the_session_is_there() {
     let mut watcher = line.subscriber().await;
     let mut bridge = line.bridge;
     let next = async |watcher: &mut RawClient, said: &str| loop {
-        let message = watcher.recv(PATIENCE).await.unwrap();
+        let message = watcher.recv(TIMEOUT).await.unwrap();
         assert_eq!(message.topic, topic);
         if message.payload.as_ref() == said.as_bytes() {
             return;
@@ -304,7 +304,7 @@ async fn case_08_a_status_topic_says_whether_the_session_is_there() {
     next(&mut watcher, "offline").await;
     // The status is retained, so later subscribers get it as well.
     let mut late = subscriber(line.destination.port()).await;
-    let retained = late.recv(PATIENCE).await.unwrap();
+    let retained = late.recv(TIMEOUT).await.unwrap();
     assert!(retained.retain, "{retained:?}");
     assert_eq!(retained.payload.as_ref(), b"offline");
 }
@@ -339,15 +339,15 @@ async fn case_24_a_certificate_is_renewed_one_file_after_the_other_and_nothing_i
     let bridge = installation.bridge(BRIDGE).start().await;
     let collector = MessageCollector::start(destination.port(), "load/#").await;
     let feeder = Feeder::start(source.port(), "load/a", load);
-    collector.until(500, PATIENCE).await;
+    collector.until(500, TIMEOUT).await;
     // Replace the two files one after the other, as programs that renew certificates do.
     std::fs::copy(&new.certificate, &files.certificate).unwrap();
     let not_yet = || bridge.output().contains("session_keys_not_renewed");
-    wait_until("the half pair is seen", PATIENCE, not_yet).await;
+    wait_until("the half pair is seen", TIMEOUT, not_yet).await;
     std::fs::copy(&new.key, &files.key).unwrap();
     let renewed = || bridge.output().contains("session_keys_renewed");
-    wait_until("the keys are renewed", PATIENCE, renewed).await;
-    wait_for("the new certificate is in use", PATIENCE, async || {
+    wait_until("the keys are renewed", TIMEOUT, renewed).await;
+    wait_for("the new certificate is in use", TIMEOUT, async || {
         let name = "bridge_tls_certificate_expiry_timestamp_seconds";
         let labels = [("session", "cloud"), ("role", "writer")];
         let expiry = bridge.metrics().await.whole(name, &labels);
@@ -355,6 +355,6 @@ async fn case_24_a_certificate_is_renewed_one_file_after_the_other_and_nothing_i
     })
     .await;
     feeder.finish().await;
-    collector.until(load.messages, PATIENCE).await;
+    collector.until(load.messages, TIMEOUT).await;
     until_drained(&bridge, load.messages).await;
 }

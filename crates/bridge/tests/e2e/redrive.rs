@@ -17,7 +17,7 @@ use bridge_testkit::{
 use self::sent::Sent;
 use crate::admin::{Admin, put_token};
 use crate::restart::until_acknowledged;
-use crate::setup::{BRIDGE, PATIENCE, asked, publish, until};
+use crate::setup::{BRIDGE, TIMEOUT, asked, publish, until};
 
 /// How many messages to the destination may be unanswered.
 const WINDOW: usize = 8;

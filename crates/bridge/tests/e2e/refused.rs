@@ -6,7 +6,7 @@ use bridge_testkit::{
     BridgeProcess, ClientOptions, Installation, Mosquitto, RawPublish, ScriptedBroker, TestConfig,
 };
 
-use crate::setup::{BRIDGE, PATIENCE};
+use crate::setup::{BRIDGE, TIMEOUT};
 
 /// Runs the bridge with a configuration that it refuses, and returns its error output.
 async fn refused(installation: &Installation) -> String {
@@ -80,7 +80,7 @@ async fn case_33_a_password_of_any_characters_works_and_is_never_shown() {
         publisher.publish(RawPublish::new("t", "x")).await.unwrap(),
         0
     );
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().text(), "x");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "x");
 
     // Check the whole log, because an error message could contain a password.
     bridge.sigterm();
@@ -112,7 +112,7 @@ async fn case_33_a_wrong_password_is_not_shown_either() {
         .args(["--log", "trace"])
         .start()
         .await;
-    bridge_testkit::wait_for("the broker turns us away", PATIENCE, async || {
+    bridge_testkit::wait_for("the broker turns us away", TIMEOUT, async || {
         let failures = bridge.metrics().await;
         let failures = failures.whole(
             "bridge_session_connect_failures_total",

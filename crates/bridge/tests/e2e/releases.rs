@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
-use crate::setup::{BRIDGE, PATIENCE, asked, publish, said, subscriber, until, until_queued};
+use crate::setup::{BRIDGE, TIMEOUT, asked, publish, said, subscriber, until, until_queued};
 
 /// Each folder in it has the name of a release.
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/releases");
@@ -52,7 +52,7 @@ async fn the_data_of_earlier_releases_is_read_and_delivered() {
         said(&installation, &redrive).await;
 
         let bridge = installation.bridge(BRIDGE).start().await;
-        let arrived = arrivals.collect(4, PATIENCE).await.unwrap();
+        let arrived = arrivals.collect(4, TIMEOUT).await.unwrap();
         let mut topics: Vec<_> = arrived.iter().map(|message| &*message.topic).collect();
         // Other topics may overtake a deferred message.
         topics.retain(|topic| *topic != "deferred");

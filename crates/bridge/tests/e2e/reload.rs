@@ -11,7 +11,7 @@ use bridge_testkit::{
     numbered, wait_for, wait_until,
 };
 
-use crate::setup::{BRIDGE, PATIENCE, publish, subscriber, until_live};
+use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber, until_live};
 
 /// The metric that is 1 while the configuration file is in use.
 const RUNS: &str = "bridge_config_last_reload_successful";
@@ -68,7 +68,7 @@ impl Site {
         let before = self.outcomes(runs);
         self.write(yaml);
         self.bridge.sighup();
-        wait_until("the reload", PATIENCE, || self.outcomes(runs) > before).await;
+        wait_until("the reload", TIMEOUT, || self.outcomes(runs) > before).await;
         let metrics = self.bridge.metrics().await;
         assert_eq!(metrics.whole(RUNS, &[]), Some(u64::from(runs)));
     }
@@ -107,7 +107,7 @@ async fn case_53_a_route_is_added_changed_and_removed_and_no_session_connects_an
     .await;
     let arrives = async |subscriber: &mut bridge_testkit::RawClient, sent: &str, came: &str| {
         // Repeat the message, because the bridge may not be subscribed yet.
-        let message = wait_for(came, PATIENCE, async || {
+        let message = wait_for(came, TIMEOUT, async || {
             publish(site.source.port(), [RawPublish::new(sent, "x")]).await;
             subscriber.recv(Duration::from_millis(500)).await.ok()
         })
@@ -128,7 +128,7 @@ async fn case_53_a_route_is_added_changed_and_removed_and_no_session_connects_an
         ["two/x", "one/x"].map(|topic| RawPublish::new(topic, "x")),
     )
     .await;
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "one/x");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "one/x");
     assert_eq!(connects(&site.source, "plant"), 1);
     assert_eq!(connects(&site.destination, "cloud"), 1);
 }
@@ -142,7 +142,7 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
     // The bridge notices the change by itself.
     site.write(&good.replace("topics", "topcs"));
     let told = "configuration not applied: ";
-    let answer = wait_for("it is told", PATIENCE, async || {
+    let answer = wait_for("it is told", TIMEOUT, async || {
         let answer = site.bridge.get("/readyz").await.unwrap();
         assert_eq!(answer.status, 200, "the bridge goes on");
         answer.body.contains(told).then_some(answer.body)
@@ -151,7 +151,7 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
     assert!(answer.contains("unknown field `topcs`"), "{answer}");
     assert_eq!(site.bridge.metrics().await.whole(RUNS, &[]), Some(0));
     publish(site.source.port(), [RawPublish::new("t", "x")]).await;
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "t");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "t");
     site.reload(&good.replace("data_dir: data", "data_dir: other"), false)
         .await;
     let answer = site.bridge.get("/readyz").await.unwrap().body;
@@ -183,7 +183,7 @@ async fn case_53_another_topic_filter_of_a_session_loses_no_message_of_its_other
         reloads += 1;
     }
     assert!(reloads > 2, "{reloads}");
-    collector.until(load.messages, PATIENCE).await;
+    collector.until(load.messages, TIMEOUT).await;
     assert_eq!(connects(&site.source, "plant"), 1);
 }
 
@@ -202,7 +202,7 @@ async fn what_waits_at_a_removed_binding_is_kept_sent_or_given_up_as_the_file_sa
         until_live(&site.bridge, "one/out", 1).await;
         site.destination.stop().await;
         let queued = async |count: u64| {
-            wait_for("the queue", PATIENCE, async || {
+            wait_for("the queue", TIMEOUT, async || {
                 let metrics = site.bridge.metrics().await;
                 let depth = metrics.whole("bridge_queue_depth", &[("route", "one")]);
                 (depth == Some(count)).then_some(())
@@ -216,20 +216,20 @@ async fn what_waits_at_a_removed_binding_is_kept_sent_or_given_up_as_the_file_sa
         publish(site.source.port(), (50..60).map(|n| numbered("t", n, 64))).await;
         site.destination.restart().await;
         match then {
-            "drain" => collector.until(50, PATIENCE).await,
+            "drain" => collector.until(50, TIMEOUT).await,
             "keep" => {
                 let kept = crate::setup::asked(&site.installation, "queue status DATA").await;
                 assert_eq!(kept["bindings"][0]["queue"]["entries"], 50, "{kept}");
                 site.reload(&with, true).await;
-                collector.until(50, PATIENCE).await;
+                collector.until(50, TIMEOUT).await;
             }
             _ => {
-                wait_for("the dead letters", PATIENCE, async || {
+                wait_for("the dead letters", TIMEOUT, async || {
                     let kept = crate::setup::asked(&site.installation, "queue status DATA").await;
                     (kept["bindings"][0]["dead_letters"]["entries"] == 50).then_some(())
                 })
                 .await;
-                wait_for("the count of the dead letters", PATIENCE, async || {
+                wait_for("the count of the dead letters", TIMEOUT, async || {
                     let metrics = site.bridge.metrics().await;
                     let labels = [("route", "one"), ("reason", "binding_removed")];
                     let counted = metrics.whole("bridge_queue_dead_lettered_total", &labels);

@@ -7,13 +7,13 @@ use bridge_testkit::{
     PublishReply, RawPublish, ScriptedBroker, TestConfig, numbered, wait_until,
 };
 
-use crate::setup::{BRIDGE, Line, PATIENCE, ledger, publish, until_drained, until_live};
+use crate::setup::{BRIDGE, Line, TIMEOUT, ledger, publish, until_drained, until_live};
 
 /// Waits until the source has received the acknowledgements of this many messages. After a kill, it
 /// would send the other messages again.
 pub(crate) async fn until_acknowledged(source: &Mosquitto, client_id: &str, messages: usize) {
     let heard = format!("Received PUBACK from {client_id} ");
-    wait_until("the source knows", PATIENCE, || {
+    wait_until("the source knows", TIMEOUT, || {
         source.log().matches(&heard).count() >= messages
     })
     .await;
@@ -22,7 +22,7 @@ pub(crate) async fn until_acknowledged(source: &Mosquitto, client_id: &str, mess
 /// Live messages are stored too if their answers are late. After an earlier kill, they would be sent
 /// again.
 async fn until_queue_is_empty_on_disk(installation: &Installation, binding: &str) {
-    wait_until("the journal knows what was delivered", PATIENCE, || {
+    wait_until("the journal knows what was delivered", TIMEOUT, || {
         let mut snapshot = JournalSnapshot::of(&installation.data_dir()).unwrap();
         let mut queued = 0;
         snapshot.visit(&binding.parse().unwrap(), View::Queue, |_, _| queued += 1);
@@ -36,7 +36,7 @@ async fn what_waits_survives(killed: bool) {
     let mut line = Line::start(|config| config).await;
     let collector = MessageCollector::start(line.destination.port(), "t/#").await;
     line.publish((0..10).map(|n| numbered("t", n, 256))).await;
-    collector.until(10, PATIENCE).await;
+    collector.until(10, TIMEOUT).await;
     line.drained(10).await;
     line.destination.stop().await;
     line.publish((10..300).map(|n| numbered("t", n, 256))).await;
@@ -58,7 +58,7 @@ async fn what_waits_survives(killed: bool) {
         .await;
     line.queued(390).await;
     line.destination.restart().await;
-    collector.until(400, PATIENCE).await;
+    collector.until(400, TIMEOUT).await;
     let after = line.drained(100).await;
     assert_eq!(after.delivered, 390, "{after}");
     collector.barrier().await;
@@ -116,7 +116,7 @@ async fn i24_the_ledger_balances_across_restarts_with_every_kind_of_end() {
         let carried = ledger(&bridge).await;
         assert!(carried.balances(), "{carried}");
     }
-    wait_until("all are sent once", PATIENCE, || {
+    wait_until("all are sent once", TIMEOUT, || {
         destination.publish_count() >= 15
     })
     .await;
@@ -158,11 +158,11 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
     let mut bridge = installation.bridge(BRIDGE).start().await;
     let until =
         async |bridge: &BridgeProcess, binding, condition: &dyn Fn(&BindingLedger) -> bool| {
-            BindingLedger::until(bridge, ("all", binding), "its ledger", PATIENCE, condition).await
+            BindingLedger::until(bridge, ("all", binding), "its ledger", TIMEOUT, condition).await
         };
     until_live(&bridge, "all/up", 1).await;
     publish(source.port(), (0..500).map(|n| numbered("t", n, 256))).await;
-    collectors[0].until(500, PATIENCE).await;
+    collectors[0].until(500, TIMEOUT).await;
     until(&bridge, "up", &|ledger| {
         ledger.delivered == 500 && ledger.is_drained()
     })
@@ -177,7 +177,7 @@ async fn i09_each_binding_of_a_fan_out_delivers_all_of_its_own_across_a_kill() {
     publish(source.port(), (500..600).map(|n| numbered("t", n, 256))).await;
     away.restart().await;
     for (collector, binding) in collectors.iter().zip(["up", "away"]) {
-        collector.until(600, PATIENCE).await;
+        collector.until(600, TIMEOUT).await;
         until(&bridge, binding, &|ledger| {
             ledger.is_drained() && ledger.received >= 100
         })
@@ -214,7 +214,7 @@ async fn a_second_bridge_on_the_same_data_is_refused_and_harms_nothing() {
     );
     let mut subscriber = line.subscriber().await;
     line.publish([RawPublish::new("t", "x")]).await;
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "t");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "t");
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
-use crate::setup::{BRIDGE, Line, PATIENCE, publish, subscriber, until};
+use crate::setup::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};
 
 /// The topic of a message that marks the end of the retained ones.
 const BEHIND: &str = "behind";
@@ -14,7 +14,7 @@ async fn retained_at_the_destination(line: &Line) -> Vec<(String, String)> {
     publish(line.destination.port(), [RawPublish::new(BEHIND, "")]).await;
     let mut values = Vec::new();
     loop {
-        let message = late.recv(PATIENCE).await.unwrap();
+        let message = late.recv(TIMEOUT).await.unwrap();
         if message.topic == BEHIND {
             break;
         }
@@ -112,7 +112,7 @@ async fn case_16_a_late_subscriber_gets_what_was_retained() {
         RawPublish::new("event/pump", "started"),
     ])
     .await;
-    let seen = early.collect(2, PATIENCE).await.unwrap();
+    let seen = early.collect(2, TIMEOUT).await.unwrap();
     let flags: Vec<_> = seen.iter().map(|m| (m.topic.as_str(), m.retain)).collect();
     assert_eq!(flags, [("status/pump", true), ("event/pump", false)]);
     assert_eq!(
@@ -166,7 +166,7 @@ async fn case_66_a_binding_that_is_new_gets_the_values_that_its_source_has_retai
     );
     let line = "the destination has both";
     let mut late = subscriber(destination.port()).await;
-    let values = late.collect(4, PATIENCE).await.expect(line);
+    let values = late.collect(4, TIMEOUT).await.expect(line);
     let mut topics: Vec<_> = values.into_iter().map(|value| value.topic).collect();
     topics.sort();
     assert_eq!(topics, ["a", "b", "moved/a", "moved/b"]);

@@ -14,7 +14,7 @@ use bridge_testkit::{
 use tempfile::TempDir;
 use tokio::time::Instant;
 
-use crate::setup::{BRIDGE, PATIENCE, until_live};
+use crate::setup::{BRIDGE, TIMEOUT, until_live};
 
 const REPLICAS: usize = 3;
 const MESSAGES: u64 = 30_000;
@@ -83,7 +83,7 @@ impl Replicas {
         for bridge in &mut bridges {
             bridge.ready().await;
             // The log line may appear a moment later.
-            wait_until("it tells its identity", PATIENCE, || {
+            wait_until("it tells its identity", TIMEOUT, || {
                 bridge.stderr().contains("session_identity")
             })
             .await;
@@ -175,7 +175,7 @@ async fn share_the_work(
     let messages = (0..MESSAGES).map(|number| numbered("in", number, 64));
     let report = client.publish_all(messages, 100).await;
     report.expect_all_accepted();
-    collector.until(MESSAGES, 4 * PATIENCE).await;
+    collector.until(MESSAGES, 4 * TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!(tally.distinct(), MESSAGES);
@@ -185,7 +185,7 @@ async fn share_the_work(
     for bridge in &replicas.bridges {
         let all_settled = |ledger: &BindingLedger| ledger.is_drained();
         let ledger =
-            BindingLedger::until(bridge, ("all", "out"), "drained", PATIENCE, all_settled).await;
+            BindingLedger::until(bridge, ("all", "out"), "drained", TIMEOUT, all_settled).await;
         assert!(
             ledger.received > MESSAGES / 10,
             "hardly took part: {ledger}"
@@ -241,13 +241,13 @@ async fn i07_a_replica_that_is_killed_and_comes_back_under_its_name_loses_nothin
         let report = client.publish_all(messages, 1_000).await;
         report.expect_all_accepted();
     });
-    collector.until(MESSAGES / 4, PATIENCE).await;
+    collector.until(MESSAGES / 4, TIMEOUT).await;
     let one = &mut replicas.bridges[0];
     one.kill().await;
     one.relaunch();
     one.ready().await;
     feeding.await.unwrap();
-    collector.until(MESSAGES, 4 * PATIENCE).await;
+    collector.until(MESSAGES, 4 * TIMEOUT).await;
 }
 
 /// As in a deployment that shrinks or is updated: the broker keeps no messages for a replica that
@@ -278,13 +278,13 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
             let report = client.publish_all(messages, 1_000).await;
             report.expect_all_accepted();
             fed += AT_ONCE;
-            collector.until(fed.saturating_sub(AHEAD), PATIENCE).await;
+            collector.until(fed.saturating_sub(AHEAD), TIMEOUT).await;
         }
         fed
     };
     let one = &mut replicas.bridges[0];
     let stopping = async {
-        collector.until(MESSAGES / 4, PATIENCE).await;
+        collector.until(MESSAGES / 4, TIMEOUT).await;
         let asked = Instant::now();
         one.sigterm();
         let status = one.wait().await;
@@ -301,7 +301,7 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
         log
     };
     let (fed, log) = tokio::join!(feeding, stopping);
-    collector.until(fed, 4 * PATIENCE).await;
+    collector.until(fed, 4 * TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!((tally.distinct(), tally.duplicates()), (fed, 0));
@@ -333,16 +333,16 @@ async fn case_53_replicas_go_over_to_another_file_and_roll_and_nothing_is_lost()
                 .await
                 .expect_all_accepted();
             fed += AT_ONCE;
-            collector.until(fed.saturating_sub(AHEAD), PATIENCE).await;
+            collector.until(fed.saturating_sub(AHEAD), TIMEOUT).await;
         }
         fed
     };
     let rolling = async {
-        collector.until(AT_ONCE, PATIENCE).await;
+        collector.until(AT_ONCE, TIMEOUT).await;
         let changed = file.replace("out/{topic}", "out/2/{topic}");
         mount(replicas.folder.path(), 2, &changed);
         for bridge in &replicas.bridges {
-            wait_until("it has noticed", PATIENCE, || {
+            wait_until("it has noticed", TIMEOUT, || {
                 bridge.stderr().contains("config_reloaded")
             })
             .await;
@@ -356,7 +356,7 @@ async fn case_53_replicas_go_over_to_another_file_and_roll_and_nothing_is_lost()
         rolled.set(true);
     };
     let (fed, ()) = tokio::join!(feeding, rolling);
-    collector.until(fed, 4 * PATIENCE).await;
+    collector.until(fed, 4 * TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
     assert_eq!((tally.distinct(), tally.duplicates()), (fed, 0));

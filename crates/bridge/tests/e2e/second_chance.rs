@@ -6,7 +6,7 @@ use bridge_testkit::{RawPublish, TestConfig, wait_for, wait_until};
 use serde_json::Value;
 
 use crate::judged::{Grant, Judged, refusing};
-use crate::setup::{PATIENCE, asked, ledger, of_session, publish, until, until_drained};
+use crate::setup::{TIMEOUT, asked, ledger, of_session, publish, until, until_drained};
 
 fn deferring(config: TestConfig, window: &str) -> TestConfig {
     config.binding(format!(
@@ -30,7 +30,7 @@ fn offers_of(judged: &Judged, topic: &str) -> usize {
 /// Waits until a message to `denied` is sent once more.
 async fn offered_once_more(judged: &Judged) {
     let so_far = offers_of(judged, "denied");
-    wait_until("it is offered again", PATIENCE, || {
+    wait_until("it is offered again", TIMEOUT, || {
         offers_of(judged, "denied") > so_far
     })
     .await;
@@ -103,7 +103,7 @@ async fn i10_a_bridge_that_cannot_reach_its_broker_for_longer_than_the_window_di
         .publish_to_the_queue(&["denied", "a", "denied", "denied"])
         .await;
     judged.line.accept().await;
-    let began = wait_for("they are deferred", PATIENCE, async || {
+    let began = wait_for("they are deferred", TIMEOUT, async || {
         let ledger = ledger(&judged.bridge).await;
         (ledger.deferred == 3).then(Instant::now)
     })
@@ -114,7 +114,7 @@ async fn i10_a_bridge_that_cannot_reach_its_broker_for_longer_than_the_window_di
     // On a slow machine, the window may have ended for some messages before the connection was cut.
     // The others have to stay deferred.
     let name = "bridge_session_connect_failures_total";
-    wait_for("the window passes in vain", PATIENCE, async || {
+    wait_for("the window passes in vain", TIMEOUT, async || {
         let failures = of_session(&judged.bridge, name, "cloud").await;
         let over = began.elapsed() > WINDOW + Duration::from_secs(1);
         (over && failures > 3).then_some(())
@@ -156,7 +156,7 @@ async fn i09_kills_in_the_middle_of_deferral_leave_every_message_in_one_place() 
         // Wait for the acknowledgements too: after a kill, the source sends the other messages
         // again.
         let heard = MESSAGES * (round + 1);
-        wait_until("the source knows", PATIENCE, || {
+        wait_until("the source knows", TIMEOUT, || {
             let log = judged.source.log();
             log.matches("Received PUBACK from bridge-plant ").count() as u64 >= heard
         })
@@ -164,7 +164,7 @@ async fn i09_kills_in_the_middle_of_deferral_leave_every_message_in_one_place() 
         let deferred = judged.destination.publish_count();
         judged.line.accept().await;
         // Kill the bridge when some messages are deferred, but not all.
-        wait_until("it is under way", PATIENCE, || {
+        wait_until("it is under way", TIMEOUT, || {
             judged.destination.publish_count() > deferred + 40
         })
         .await;

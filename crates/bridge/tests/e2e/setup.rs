@@ -11,7 +11,7 @@ use bridge_testkit::{
 /// The binary under test.
 pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 /// How long a test waits for something that has to happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The subscription option "retain as published": the broker does not clear the retain flag.
 pub(crate) const RETAIN_AS_PUBLISHED: u8 = 0x08;
 
@@ -111,7 +111,7 @@ pub(crate) async fn until_drained(bridge: &BridgeProcess, received: u64) -> Bind
 /// messages go through the queue, and a refusal has a different effect there.
 pub(crate) async fn until_live(bridge: &BridgeProcess, binding: &str, times: usize) {
     let what = format!("{binding} is live, {times} times in all");
-    wait_until(&what, PATIENCE, || {
+    wait_until(&what, TIMEOUT, || {
         let log = bridge.stderr();
         let said = log.lines().filter(|line| line.contains("binding_live"));
         said.filter(|line| line.contains(binding)).count() >= times
@@ -125,7 +125,7 @@ pub(crate) async fn until(
     what: &str,
     condition: impl Fn(&BindingLedger) -> bool,
 ) -> BindingLedger {
-    BindingLedger::until(bridge, ("all", "out"), what, PATIENCE, condition).await
+    BindingLedger::until(bridge, ("all", "out"), what, TIMEOUT, condition).await
 }
 
 /// The ledger of the only binding.

@@ -10,7 +10,7 @@ use bridge_testkit::{
 use tokio::time::Instant;
 
 use crate::setup::{
-    BRIDGE, Line, PATIENCE, Withholding, ledger, publish, until, until_drained, until_live,
+    BRIDGE, Line, TIMEOUT, Withholding, ledger, publish, until, until_drained, until_live,
 };
 
 /// The numbers of the connections on which the bridge has sent DISCONNECT.
@@ -41,7 +41,7 @@ async fn ends_in_good_order(signal: impl Fn(&BridgeProcess)) {
         asked.elapsed()
     );
     for broker in [&source, &destination] {
-        wait_until("both say goodbye", PATIENCE, || farewells(broker) == [0]).await;
+        wait_until("both say goodbye", TIMEOUT, || farewells(broker) == [0]).await;
         assert_eq!(broker.connections(), 1);
     }
 }
@@ -61,7 +61,7 @@ async fn case_53_sighup_stops_nothing_and_has_the_configuration_read_again() {
     let line = Line::start(|config| config).await;
     for number in 1..=2 {
         line.bridge.sighup();
-        wait_until("it is told", PATIENCE, || {
+        wait_until("it is told", TIMEOUT, || {
             line.bridge.output().matches("config_reloaded").count() == number
         })
         .await;
@@ -101,7 +101,7 @@ async fn a_service_that_never_got_a_connection_ends_as_well() {
 }
 
 /// The number of unsettled messages when the bridge is asked to stop.
-const UNDER_WAY: u64 = 436;
+const IN_FLIGHT: u64 = 436;
 
 struct Busy {
     source: Mosquitto,
@@ -127,11 +127,11 @@ impl Busy {
         let installation = Installation::new(&config);
         let bridge = installation.bridge(BRIDGE).start().await;
         until_live(&bridge, "all/out", 1).await;
-        publish(source.port(), (0..UNDER_WAY).map(message)).await;
-        wait_for("all are under way", PATIENCE, async || {
+        publish(source.port(), (0..IN_FLIGHT).map(message)).await;
+        wait_for("all are under way", TIMEOUT, async || {
             let ledger = ledger(&bridge).await;
             let sent = destination.broker.publish_count();
-            (ledger.in_progress == UNDER_WAY && sent == 256).then_some(())
+            (ledger.in_progress == IN_FLIGHT && sent == 256).then_some(())
         })
         .await;
         Self {
@@ -158,20 +158,20 @@ fn message(number: u64) -> RawPublish {
 async fn case_35_what_is_under_way_settles_before_the_end_and_the_rest_stays_at_the_source() {
     let mut busy = Busy::start("20s").await;
     busy.bridge.sigterm();
-    wait_for("readiness falls", PATIENCE, async || {
+    wait_for("readiness falls", TIMEOUT, async || {
         let answer = busy.bridge.get("/readyz?level=live").await.unwrap();
         (answer.status == 503).then_some(())
     })
     .await;
     // The bridge accepts no new messages, so these stay at the source.
-    publish(busy.source.port(), (UNDER_WAY..UNDER_WAY + 10).map(message)).await;
-    assert_eq!(ledger(&busy.bridge).await.received, UNDER_WAY);
+    publish(busy.source.port(), (IN_FLIGHT..IN_FLIGHT + 10).map(message)).await;
+    assert_eq!(ledger(&busy.bridge).await.received, IN_FLIGHT);
     busy.destination.release().await;
     let status = busy.bridge.wait().await;
     assert_eq!(status.code(), Some(0), "{}", busy.bridge.output());
     let numbers = |to: u64| (0..to).map(|n| n.to_string()).collect::<Vec<_>>();
-    assert_eq!(busy.arrived(), numbers(UNDER_WAY), "once and in order");
-    wait_until("it says goodbye", PATIENCE, || {
+    assert_eq!(busy.arrived(), numbers(IN_FLIGHT), "once and in order");
+    wait_until("it says goodbye", TIMEOUT, || {
         farewells(&busy.destination.broker) == [0]
     })
     .await;
@@ -182,7 +182,7 @@ async fn case_35_what_is_under_way_settles_before_the_end_and_the_rest_stays_at_
     assert_eq!((after.carried_over, after.received), (0, 10), "{after}");
     assert_eq!(
         busy.arrived(),
-        numbers(UNDER_WAY + 10),
+        numbers(IN_FLIGHT + 10),
         "nothing was lost or doubled"
     );
 }
@@ -202,12 +202,12 @@ async fn case_35_what_does_not_settle_in_time_stays_at_the_source() {
     busy.destination.release().await;
     busy.bridge.relaunch();
     busy.bridge.ready().await;
-    wait_until("all arrive", PATIENCE, || {
-        busy.arrived().iter().collect::<HashSet<_>>().len() as u64 == UNDER_WAY
+    wait_until("all arrive", TIMEOUT, || {
+        busy.arrived().iter().collect::<HashSet<_>>().len() as u64 == IN_FLIGHT
     })
     .await;
     until(&busy.bridge, "all is settled", |ledger| {
-        ledger.is_drained() && ledger.received + ledger.carried_over == UNDER_WAY
+        ledger.is_drained() && ledger.received + ledger.carried_over == IN_FLIGHT
     })
     .await;
 }
@@ -216,14 +216,14 @@ async fn case_35_what_does_not_settle_in_time_stays_at_the_source() {
 async fn a_second_signal_stops_at_once() {
     let mut busy = Busy::start("20s").await;
     busy.bridge.sigterm();
-    wait_for("it is stopping", PATIENCE, async || {
+    wait_for("it is stopping", TIMEOUT, async || {
         let answer = busy.bridge.get("/readyz?level=live").await.unwrap();
         (answer.status == 503).then_some(())
     })
     .await;
     let asked = Instant::now();
     // Repeat the signal, because a second one within half a second is ignored.
-    let status = wait_for("it has ended", PATIENCE, async || {
+    let status = wait_for("it has ended", TIMEOUT, async || {
         let ended = busy.bridge.try_wait();
         if ended.is_none() {
             busy.bridge.sigint();

@@ -6,7 +6,7 @@ use bridge_testkit::{
 };
 use tokio::sync::watch;
 
-use crate::setup::{BRIDGE, Line, PATIENCE, of_session, publish};
+use crate::setup::{BRIDGE, Line, TIMEOUT, of_session, publish};
 
 /// A bridge between two scripted brokers.
 struct Scripted {
@@ -32,7 +32,7 @@ impl Scripted {
 
     /// Waits until `count` messages have arrived, and returns them.
     async fn arrived(&self, count: usize) -> Vec<RawPublish> {
-        wait_until("the messages arrive", PATIENCE, || {
+        wait_until("the messages arrive", TIMEOUT, || {
             self.destination.publish_count() >= count
         })
         .await;
@@ -47,7 +47,7 @@ impl Scripted {
             let packets = self.source.packets();
             packets.iter().any(|(_, packet)| *packet == ack)
         };
-        wait_until("all are acknowledged", PATIENCE, || {
+        wait_until("all are acknowledged", TIMEOUT, || {
             ids.iter().all(|id| acknowledged(*id))
         })
         .await;
@@ -65,7 +65,7 @@ async fn case_18_a_large_retained_message_crosses_and_the_limit_is_declared() {
     let line = Line::between(source, Mosquitto::start().await, |config| config).await;
     line.drained(1).await;
     let mut late = line.subscriber().await;
-    assert_eq!(late.recv(PATIENCE).await.unwrap().payload.len(), 64 << 10);
+    assert_eq!(late.recv(TIMEOUT).await.unwrap().payload.len(), 64 << 10);
 
     let scripted = ScriptedBroker::accepting().await;
     let config = TestConfig::between(scripted.url(), line.destination.url())
@@ -91,7 +91,7 @@ async fn case_51_a_message_over_the_limit_is_reported_with_its_topic_and_size() 
     let mut subscriber = line.subscriber().await;
     let large = RawPublish::new("big/one", vec![7; 5_000_000]);
     line.publish([large, RawPublish::new("small", "1")]).await;
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "small");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "small");
     let counted = of_session(&line.bridge, "bridge_session_too_large_total", "plant").await;
     assert_eq!(counted, 1);
     let log = line.bridge.output();
@@ -117,7 +117,7 @@ async fn case_18_a_message_over_the_limit_is_no_endless_redelivery() {
     let mut subscriber = line.subscriber().await;
     line.publish([RawPublish::new("small", "1"), RawPublish::new("small", "2")])
         .await;
-    let arrived = subscriber.collect(2, PATIENCE).await.unwrap();
+    let arrived = subscriber.collect(2, TIMEOUT).await.unwrap();
     assert!(arrived.iter().all(|message| message.topic == "small"));
     let connects = of_session(&line.bridge, "bridge_session_connects_total", "plant");
     assert_eq!(connects.await, 1);
@@ -147,7 +147,7 @@ async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() 
         .bridge(BRIDGE)
         .ready_path("/readyz?level=connected");
     let mut bridge = process.start().await;
-    wait_until("SUBSCRIBE comes", PATIENCE, || {
+    wait_until("SUBSCRIBE comes", TIMEOUT, || {
         let packets = source.packets();
         packets
             .iter()
@@ -160,7 +160,7 @@ async fn case_19_ready_is_said_after_the_broker_has_granted_the_subscriptions() 
         assert!(answer.body.contains("plant"), "{path}: {}", answer.body);
     }
     granting.send_replace(true);
-    wait_for("ready", PATIENCE, async || {
+    wait_for("ready", TIMEOUT, async || {
         (bridge.get("/readyz").await.unwrap().status == 200).then_some(())
     })
     .await;
@@ -175,13 +175,13 @@ async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_
     let mut line = Line::between(source, Mosquitto::start().await, |config| config).await;
     let mut subscriber = line.subscriber().await;
     line.publish([RawPublish::new("before", "1")]).await;
-    assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "before");
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "before");
     assert_eq!(of_session(&line.bridge, LOST, "plant").await, 0);
     for restarts in 1..=2 {
         line.source.restart().await;
         wait_for(
             "the session is lost and subscribed again",
-            PATIENCE,
+            TIMEOUT,
             async || {
                 let lost = of_session(&line.bridge, LOST, "plant").await;
                 let ready = line.bridge.get("/readyz").await.unwrap().status == 200;
@@ -191,7 +191,7 @@ async fn case_19_a_source_that_has_forgotten_us_is_subscribed_again_and_that_is_
         .await;
         line.publish([RawPublish::new("after", restarts.to_string())])
             .await;
-        let arrived = subscriber.recv(PATIENCE).await.unwrap();
+        let arrived = subscriber.recv(TIMEOUT).await.unwrap();
         assert_eq!(
             (arrived.topic.as_str(), arrived.text()),
             ("after", restarts.to_string().as_str())
@@ -217,14 +217,14 @@ async fn case_30_everything_is_not_what_a_broker_says_of_itself() {
             .await
             .unwrap();
         observer.subscribe(&[("$SYS/#", 0)]).await.unwrap();
-        let retained = observer.collect(30, PATIENCE).await.unwrap();
+        let retained = observer.collect(30, TIMEOUT).await.unwrap();
         assert!(
             retained
                 .iter()
                 .all(|message| message.topic.starts_with("$SYS/"))
         );
         line.publish([RawPublish::new("ours/1", "x")]).await;
-        assert_eq!(subscriber.recv(PATIENCE).await.unwrap().topic, "ours/1");
+        assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().topic, "ours/1");
         let ledger = line.drained(1).await;
         assert_eq!(
             (ledger.received, ledger.delivered),

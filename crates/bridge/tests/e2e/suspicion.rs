@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bridge_testkit::{Behaviour, PublishReply, ReceivedPublish, wait_for, wait_until};
 
 use crate::judged::Judged;
-use crate::setup::{PATIENCE, asked, ledger, of_session, until, until_drained};
+use crate::setup::{TIMEOUT, asked, ledger, of_session, until, until_drained};
 
 fn closing_on_bad() -> Behaviour {
     Behaviour::new().reply(|received: &ReceivedPublish| {
@@ -50,7 +50,7 @@ async fn case_13_what_an_older_broker_closes_on_is_found_out_and_the_rest_flows(
     // The refused message is tried again while other messages are delivered. When its window ends,
     // it becomes a dead letter.
     let mut number = 0;
-    wait_for("it is given up", PATIENCE, async || {
+    wait_for("it is given up", TIMEOUT, async || {
         judged.publish(&[&format!("later/{number}")]).await;
         number += 1;
         (ledger(&judged.bridge).await.dead_letters == 1).then_some(())
@@ -110,7 +110,7 @@ async fn case_13_an_outage_with_the_same_head_condemns_nobody() {
     let so_far = judged.destination.connections();
     // If other messages were accepted in between, three closed connections in a row would be blamed
     // on the message. The delays between the attempts double.
-    wait_until("it is tried again and again", PATIENCE, || {
+    wait_until("it is tried again and again", TIMEOUT, || {
         judged.destination.connections() > so_far + 5
     })
     .await;
@@ -118,7 +118,7 @@ async fn case_13_an_outage_with_the_same_head_condemns_nobody() {
     judged.lose_the_line().await;
     let name = "bridge_session_connect_failures_total";
     let before = of_session(&judged.bridge, name, "cloud").await;
-    wait_for("it is tried in vain", PATIENCE, async || {
+    wait_for("it is tried in vain", TIMEOUT, async || {
         let failures = of_session(&judged.bridge, name, "cloud").await;
         (failures > before + 3).then_some(())
     })

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::fan_out::{self, To};
 use crate::judged::Judged;
-use crate::setup::{BRIDGE, PATIENCE, asked, publish, said, until};
+use crate::setup::{BRIDGE, TIMEOUT, asked, publish, said, until};
 
 /// Refuses two topics, with a reason string.
 fn explaining() -> Behaviour {
@@ -190,7 +190,7 @@ async fn i26_the_log_names_a_refused_topic_once_per_binding_and_reason() {
             &bridge,
             ("all", binding),
             "all are refused",
-            PATIENCE,
+            TIMEOUT,
             |ledger| ledger.dead_letters == all,
         );
         assert_eq!(ledger.await.received, all);

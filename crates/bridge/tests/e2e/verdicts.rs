@@ -9,7 +9,7 @@ use bridge_testkit::{
 
 use crate::judged::{Judged, refusing};
 use crate::setup::{
-    PATIENCE, asked, of_session, publish, until, until_drained, until_live, until_queued,
+    TIMEOUT, asked, of_session, publish, until, until_drained, until_live, until_queued,
 };
 
 #[tokio::test]
@@ -119,7 +119,7 @@ async fn i12_a_refusal_for_now_blocks_says_so_and_loses_nothing() {
     });
     let judged = Judged::start(quota, |config| config).await;
     judged.publish(&["a", "b", "c"]).await;
-    wait_for("the queue is blocked", PATIENCE, async || {
+    wait_for("the queue is blocked", TIMEOUT, async || {
         let metrics = judged.bridge.metrics().await;
         let blocked = metrics.whole("bridge_queue_blocked", &[])?;
         let depth = metrics.whole("bridge_queue_depth", &[])?;
@@ -206,7 +206,7 @@ async fn case_27_an_expiry_counts_down_in_the_queue_and_what_is_expired_is_count
     let messages = [4, 60].map(|s| RawPublish::new("t", "x").with(RawProperty::MessageExpiry(s)));
     publish(judged.source.port(), messages).await;
     until_queued(&judged.bridge, 2).await;
-    wait_for("both have waited for five seconds", PATIENCE, async || {
+    wait_for("both have waited for five seconds", TIMEOUT, async || {
         let metrics = judged.bridge.metrics().await;
         let age = metrics.whole("bridge_queue_oldest_age_seconds", &[])?;
         (age >= 5).then_some(())
@@ -218,7 +218,7 @@ async fn case_27_an_expiry_counts_down_in_the_queue_and_what_is_expired_is_count
     let metrics = judged.bridge.metrics().await;
     let expired = metrics.whole("bridge_dropped_total", &[("policy", "expired")]);
     assert_eq!(expired, Some(1));
-    wait_until("it arrives", PATIENCE, || {
+    wait_until("it arrives", TIMEOUT, || {
         judged.destination.publish_count() == 1
     })
     .await;
@@ -260,7 +260,7 @@ async fn direct_hold_leaves_with_the_source_what_the_destination_does_not_take_i
     assert!(judged.bridge.wait().await.success());
     judged.bridge.relaunch();
     judged.bridge.ready().await;
-    wait_until("it is delivered", PATIENCE, || {
+    wait_until("it is delivered", TIMEOUT, || {
         judged.destination.publish_count() == 2
     })
     .await;

@@ -7,7 +7,7 @@ use bridge_testkit::{Behaviour, PortLease, PublishReply, ReceivedPublish, wait_f
 
 use crate::admin::{Admin, TOKEN};
 use crate::judged::{Grant, Judged};
-use crate::setup::{PATIENCE, asked, until, until_drained};
+use crate::setup::{TIMEOUT, asked, until, until_drained};
 
 /// The state of the only binding in metrics and `/readyz`.
 #[derive(Debug, PartialEq, Eq)]
@@ -43,8 +43,8 @@ async fn seen(judged: &Judged) -> Seen {
 async fn until_seen(judged: &Judged, what: &str, expected: Seen) {
     let mut latest = None;
     let found = tokio::time::timeout(
-        PATIENCE,
-        wait_for(what, PATIENCE * 2, async || {
+        TIMEOUT,
+        wait_for(what, TIMEOUT * 2, async || {
             let now = seen(judged).await;
             let found = now == expected;
             latest = Some(now);
@@ -87,7 +87,7 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
     judged.line.accept().await;
     until_seen(&judged, "blocked", state(1, 2, 0, 1, &held)).await;
     let admin = Admin(admin.port());
-    wait_for("why is told", PATIENCE, async || {
+    wait_for("why is told", TIMEOUT, async || {
         let binding = &admin.get("/bindings").await["items"][0];
         let why = binding["why"].as_str()?;
         let named = why.contains(": quota_exceeded (0x97)");
@@ -100,7 +100,7 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
     until_drained(&judged.bridge, 2).await;
     until_seen(&judged, "idle again", state(1, 0, 0, 0, &["ready"])).await;
     // The journal may record deliveries a little later.
-    wait_for("nothing waits in the folder", PATIENCE, async || {
+    wait_for("nothing waits in the folder", TIMEOUT, async || {
         let status = asked(&judged.installation, "queue status DATA").await;
         status["bindings"]
             .as_array()
@@ -135,7 +135,7 @@ async fn i12_blocked_is_one_exactly_while_the_latest_attempt_on_the_head_has_fai
     let held = ["binding all/out: blocked, 2 queued"];
     wait_for(
         "it is refused twice and offered again",
-        PATIENCE,
+        TIMEOUT,
         async || {
             let times = asked_for.load(Ordering::SeqCst);
             if times > 0 {

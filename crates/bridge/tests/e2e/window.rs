@@ -12,7 +12,7 @@ use bridge_testkit::{
 
 use crate::judged::Judged;
 use crate::setup::{
-    BRIDGE, PATIENCE, ledger, publish, until, until_drained, until_live, until_queued,
+    BRIDGE, TIMEOUT, ledger, publish, until, until_drained, until_live, until_queued,
 };
 
 #[tokio::test]
@@ -59,7 +59,7 @@ async fn case_17_never_more_is_open_than_allowed_in_the_first_burst_of_a_backlog
     line.accept().await;
     for (connection, allowed) in ALLOWED.into_iter().enumerate() {
         // A ping after the messages shows that the client may not send more.
-        let burst = wait_for("a ping behind the burst", PATIENCE, async || {
+        let burst = wait_for("a ping behind the burst", TIMEOUT, async || {
             let packets = destination.packets();
             let own = packets.iter().filter(|(number, _)| *number == connection);
             let (mut sent, answered) = (0, connection);
@@ -167,7 +167,7 @@ async fn case_26_a_long_backlog_drains_by_the_window_while_live_traffic_joins_it
         longest = longest.max(sent.elapsed());
         next += 1;
     }
-    collector.until(next, PATIENCE).await;
+    collector.until(next, TIMEOUT).await;
     assert!(next > BACKLOG + 5, "no live traffic");
     assert!(
         longest < Duration::from_secs(15),
@@ -183,7 +183,7 @@ async fn case_26_a_long_backlog_drains_by_the_window_while_live_traffic_joins_it
     for number in next..next + 20 {
         let sent = Instant::now();
         assert_eq!(feed.publish(numbered("t", number, 64)).await.unwrap(), 0);
-        wait_until("it arrives", PATIENCE, || collector.distinct() > number).await;
+        wait_until("it arrives", TIMEOUT, || collector.distinct() > number).await;
         let latency = sent.elapsed();
         assert!(latency < Duration::from_secs(15), "{latency:?}");
     }

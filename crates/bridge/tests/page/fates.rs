@@ -9,7 +9,7 @@ use bridge_testkit::{RawProperty, RawPublish, wait_for};
 use serde_json::Value;
 
 use crate::desk::Desk;
-use crate::stage::{PATIENCE, Stage, TOKEN};
+use crate::stage::{Stage, TIMEOUT, TOKEN};
 
 /// The most time that a search may take.
 const QUICK: Duration = Duration::from_secs(1);
@@ -21,7 +21,7 @@ async fn post(stage: &Stage, path: &str) {
 
 /// Waits until the binding to the cloud has this many queued and deferred messages.
 async fn cloud_has(stage: &Stage, queued: u64, deferred: u64) {
-    wait_for("the binding to the cloud", PATIENCE, async || {
+    wait_for("the binding to the cloud", TIMEOUT, async || {
         let answer = stage.ask("GET", "/api/v1/bindings", "").await.ok()?;
         let answer: Value = serde_json::from_str(&answer.body).ok()?;
         let cloud = answer["items"]

@@ -4,7 +4,7 @@ use bridge_testkit::RawPublish;
 use serde_json::json;
 
 use crate::desk::Desk;
-use crate::stage::{PATIENCE, Stage, subscriber, until_topic};
+use crate::stage::{Stage, TIMEOUT, subscriber, until_topic};
 
 #[tokio::test]
 async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it() {
@@ -95,7 +95,7 @@ async fn very_many_become_a_job_that_tells_how_far_it_is() {
     browser.sees("done").await;
     browser.sees("checked 1,200 of 1,200, 1,200 match").await;
     stage.dead_letters(0).await;
-    let came = at_cloud.collect(1_200, PATIENCE).await.unwrap();
+    let came = at_cloud.collect(1_200, TIMEOUT).await.unwrap();
     let texts: Vec<_> = came
         .iter()
         .map(|message| message.text().to_owned())

@@ -14,7 +14,7 @@ pub(crate) const TOKEN: &str = "swordfish-0123456789abcdef";
 /// The read-only token.
 pub(crate) const READ_ONLY: &str = "sunfish-0123456789abcdef";
 /// How long a test waits for something that has to happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The size of a packet that the cloud never accepts.
 pub(crate) const TOO_LARGE: usize = 30_000;
 /// The cloud accepts only the messages of line 1.
@@ -96,7 +96,7 @@ routes:
     /// Waits until the telemetry bindings use the live path. Messages from a queue would be
     /// deferred before they become dead letters.
     async fn telemetry_is_live(&self) {
-        wait_for("the telemetry is live", PATIENCE, async || {
+        wait_for("the telemetry is live", TIMEOUT, async || {
             let answer = self.ask("GET", "/api/v1/bindings", "").await.ok()?;
             let answer: Value = serde_json::from_str(&answer.body).ok()?;
             let items = answer["items"].as_array()?.iter();
@@ -154,7 +154,7 @@ routes:
 
     /// Waits until the bridge has `count` dead letters.
     pub(crate) async fn dead_letters(&self, count: u64) {
-        wait_for("the dead letters", PATIENCE, async || {
+        wait_for("the dead letters", TIMEOUT, async || {
             let metrics = self.bridge.metrics().await;
             let there = metrics.whole("bridge_dead_letters", &[]);
             (there == Some(count)).then_some(())
@@ -176,7 +176,7 @@ pub(crate) async fn subscriber(broker: &Mosquitto) -> RawClient {
 pub(crate) async fn until_topic(client: &mut RawClient, last: &str) -> Vec<(String, String)> {
     let mut came = Vec::new();
     loop {
-        let message = client.recv(PATIENCE).await.unwrap();
+        let message = client.recv(TIMEOUT).await.unwrap();
         if message.topic == last {
             return came;
         }

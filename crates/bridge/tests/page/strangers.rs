@@ -4,7 +4,7 @@ use bridge_testkit::{RawProperty, RawPublish, wait_for};
 use serde_json::json;
 
 use crate::desk::Desk;
-use crate::stage::{PATIENCE, Stage};
+use crate::stage::{Stage, TIMEOUT};
 
 const MARKUP: &str = "<img src=x onerror=document.title='taken'>";
 const SCRIPT: &str = "</pre><script>document.title='taken'</script><svg onload=alert(1)>";
@@ -81,7 +81,7 @@ async fn the_browser_refuses_markup_of_strings_and_code_from_elsewhere() {
     assert_eq!(desk.browser.run(inline, json!([])).await, json!("1"));
     // The browser reports the two violations at different times.
     let mut told = Vec::new();
-    wait_for("both are told", PATIENCE, async || {
+    wait_for("both are told", TIMEOUT, async || {
         told.extend(desk.violations().await);
         (told.len() >= 2).then_some(())
     })

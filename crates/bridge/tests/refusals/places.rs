@@ -26,9 +26,9 @@ impl Places {
         let mut places = HashMap::new();
         for binding in snapshot.bindings() {
             for view in [View::Queue, View::Deferred, View::DeadLetters] {
-                snapshot.visit(&binding, view, |_, seated| {
+                snapshot.visit(&binding, view, |_, entry| {
                     // A message that the bridge moves while this reads is found in a later view.
-                    places.extend(seated.map(|seated| placed(&seated)));
+                    places.extend(entry.map(|entry| placed(&entry)));
                 });
             }
         }
@@ -57,10 +57,10 @@ impl Places {
     }
 }
 
-fn placed(seated: &StoredEntry) -> (usize, Place) {
-    let stored = seated.message.as_ref().expect("the message is readable");
+fn placed(entry: &StoredEntry) -> (usize, Place) {
+    let stored = entry.message.as_ref().expect("the message is readable");
     let payload = str::from_utf8(&stored.message.payload).unwrap();
-    let place = match (&seated.deferred, &seated.dead_letter) {
+    let place = match (&entry.deferred, &entry.dead_letter) {
         (Some(info), _) => Place::Deferred(info.reason),
         (None, Some(info)) => Place::DeadLetter(info.reason),
         (None, None) => Place::Queued,

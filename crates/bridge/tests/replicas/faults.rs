@@ -11,7 +11,7 @@ use bridge_testkit::{
 use tokio::sync::oneshot;
 use tokio::time::{Instant, sleep};
 
-use crate::group::{Group, LEASE, PATIENCE, Reading, asked};
+use crate::group::{Group, LEASE, Reading, TIMEOUT, asked};
 
 async fn a_fault(
     group: &mut Group,
@@ -94,7 +94,7 @@ async fn rounds_of_faults(count: usize, reading: Reading) {
         };
         *faults.entry(fault).or_default() += 1;
         let (before, over) = (collector.distinct(), Instant::now());
-        wait_until("messages arrive again", PATIENCE, || {
+        wait_until("messages arrive again", TIMEOUT, || {
             collector.distinct() > before + 50
         })
         .await;
@@ -102,7 +102,7 @@ async fn rounds_of_faults(count: usize, reading: Reading) {
     }
     stop.send(()).unwrap();
     let all = trickle.await.unwrap();
-    collector.until(all, PATIENCE).await;
+    collector.until(all, TIMEOUT).await;
     let tally = collector.tally();
     println!(
         "{all} messages, {} duplicates, {} out of order, at most {longest:.1?} without a message \
@@ -137,16 +137,16 @@ async fn a_replica_that_was_halted_past_its_lease_sends_nothing_of_its_old_queue
     group.replicas[0].bridge.pause();
     group.until_queued(&[1], MESSAGES).await;
     group.restart_destination(&collector, &[1]).await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     group.replicas[0].bridge.resume();
-    wait_until("it notices", PATIENCE, || {
+    wait_until("it notices", TIMEOUT, || {
         group.replicas[0].bridge.output().contains("queue_lost")
     })
     .await;
     // It goes on with new messages.
     group.replicas[0].bridge.ready().await;
     group.publish_numbers(MESSAGES..MESSAGES + 100).await;
-    collector.until(MESSAGES + 100, PATIENCE).await;
+    collector.until(MESSAGES + 100, TIMEOUT).await;
     collector.barrier().await;
     assert_eq!(collector.tally().duplicates(), 0);
 }
@@ -164,14 +164,14 @@ async fn after_a_long_outage_of_the_database_each_replica_goes_on_with_its_own_q
     sleep(Duration::from_secs(8)).await;
     group.database.restart().await;
     for replica in &group.replicas {
-        wait_until("it notices both", PATIENCE, || {
+        wait_until("it notices both", TIMEOUT, || {
             let log = replica.bridge.output();
             log.contains("database_failed") && log.contains("database_recovered")
         })
         .await;
     }
     group.restart_destination(&collector, &[0, 1]).await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     let logs = group.logs();
     assert!(!logs.contains("queue_adopted") && !logs.contains("queue_lost"));
     assert_eq!(collector.tally().duplicates(), 0);
@@ -189,7 +189,7 @@ async fn a_replica_that_was_halted_past_its_lease_publishes_nothing_that_was_in_
     // The first five are on their way, and the others wait in the memory of the replica.
     group.destination.pause();
     group.publish(messages()).await;
-    wait_for("it has the messages", PATIENCE, async || {
+    wait_for("it has the messages", TIMEOUT, async || {
         let ledger = group.ledger(halted).await;
         (ledger.in_progress == MESSAGES).then_some(())
     })
@@ -202,16 +202,16 @@ async fn a_replica_that_was_halted_past_its_lease_publishes_nothing_that_was_in_
     session.unwrap().disconnect().await.unwrap();
     group.add().await;
     group.publish(messages()).await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     let there = format!("SELECT count(*) FROM bridge_owner WHERE name = '{owner}'");
-    wait_for("its queue is taken over", PATIENCE, async || {
+    wait_for("its queue is taken over", TIMEOUT, async || {
         (group.database.sql(&there).await == "0").then_some(())
     })
     .await;
     collector.barrier().await;
     let before = collector.tally().duplicates();
     group.replicas[halted].bridge.resume();
-    wait_until("it notices", PATIENCE, || {
+    wait_until("it notices", TIMEOUT, || {
         group.replicas[halted]
             .bridge
             .output()
@@ -242,7 +242,7 @@ async fn new_messages_pass_while_the_database_is_away_for_longer_than_the_lease(
         while Instant::now() < end {
             group.publish([numbered("t", published, 64)]).await;
             published += 1;
-            collector.until(published, PATIENCE).await;
+            collector.until(published, TIMEOUT).await;
             sleep(Duration::from_millis(100)).await;
         }
     }
@@ -258,11 +258,11 @@ async fn i14_without_its_database_a_bridge_sends_what_it_can_and_acknowledges_no
     group.database.kill().await;
     // The destination accepts these at once.
     group.publish_numbers(0..500).await;
-    collector.until(500, PATIENCE).await;
+    collector.until(500, TIMEOUT).await;
     // These have nowhere to go: they stay at the source.
     group.destination.stop().await;
     group.publish_numbers(500..1_000).await;
-    wait_for("people can see why", PATIENCE, async || {
+    wait_for("people can see why", TIMEOUT, async || {
         let bridge = group.ask(0, "GET", "bridge", "").await;
         let why = bridge["store_problem"].as_str()?;
         why.contains("cannot be used since").then_some(())
@@ -273,6 +273,6 @@ async fn i14_without_its_database_a_bridge_sends_what_it_can_and_acknowledges_no
     group.database.restart().await;
     group.restart_destination(&collector, &[]).await;
     group.replicas[0].bridge.relaunch();
-    collector.until(1_000, PATIENCE).await;
+    collector.until(1_000, TIMEOUT).await;
     assert_eq!(collector.tally().damaged(), 0);
 }

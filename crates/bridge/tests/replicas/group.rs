@@ -12,7 +12,7 @@ use tokio::time::{Instant, sleep};
 
 pub(crate) const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
 /// How long a test waits for something that has to happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(60);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 /// The lease of every replica.
 pub(crate) const LEASE: Duration = Duration::from_secs(5);
 /// The access rules of both brokers.
@@ -191,7 +191,7 @@ impl Group {
         }
         let before = collector.connections();
         self.destination.restart().await;
-        wait_until("the collector returns", PATIENCE, || {
+        wait_until("the collector returns", TIMEOUT, || {
             collector.connections() > before
         })
         .await;
@@ -219,7 +219,7 @@ impl Group {
 
     /// Waits until the queues of these replicas have at least `count` messages together.
     pub(crate) async fn until_queued(&self, replicas: &[usize], count: u64) {
-        let end = Instant::now() + PATIENCE;
+        let end = Instant::now() + TIMEOUT;
         loop {
             let mut queued = 0;
             for number in replicas {
@@ -236,7 +236,7 @@ impl Group {
     /// Waits until the database has this many messages. The metrics also count those that are still
     /// being written: a replica that is halted then leaves them to the source.
     pub(crate) async fn until_stored(&self, count: u64) {
-        wait_for("they are stored", PATIENCE, async || {
+        wait_for("they are stored", TIMEOUT, async || {
             let stored = "SELECT count(*) FROM bridge_waiting";
             (self.database.sql(stored).await == count.to_string()).then_some(())
         })
@@ -245,7 +245,7 @@ impl Group {
 
     /// Waits until the first replica owns its queue. Returns the name of the owner.
     pub(crate) async fn first_owner(&self) -> String {
-        wait_for("the queue has an owner", PATIENCE, async || {
+        wait_for("the queue has an owner", TIMEOUT, async || {
             let exists = "SELECT to_regclass('bridge_owner') IS NOT NULL";
             if self.database.sql(exists).await != "t" {
                 return None;
@@ -286,7 +286,7 @@ impl Group {
 
     /// The replica that reads from the exclusive session.
     pub(crate) async fn active(&self) -> usize {
-        wait_for("one is active", PATIENCE, async || {
+        wait_for("one is active", TIMEOUT, async || {
             for (number, replica) in self.replicas.iter().enumerate() {
                 let asked = replica.bridge.get("/readyz");
                 if let Ok(Ok(answer)) = tokio::time::timeout(Duration::from_secs(2), asked).await

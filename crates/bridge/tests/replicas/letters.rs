@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use bridge_testkit::{RawClient, RawPublish, wait_for};
 
-use crate::group::{ALLOWED, Group, PATIENCE, Reading};
+use crate::group::{ALLOWED, Group, Reading, TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
@@ -18,7 +18,7 @@ async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
     let secret = (0..MESSAGES).map(|number| RawPublish::new("t/secret", number.to_string()));
     group.publish(secret).await;
     for number in [0, 1] {
-        wait_for("it sees them all", PATIENCE, async || {
+        wait_for("it sees them all", TIMEOUT, async || {
             let list = group.ask(number, "GET", "dead-letters?limit=100", "").await;
             (list["items"].as_array()?.len() as u64 == MESSAGES).then_some(())
         })
@@ -32,7 +32,7 @@ async fn i21_every_replica_sees_all_dead_letters_and_a_redrive_happens_once() {
     );
     println!("{one} {other}");
     let came = subscriber
-        .collect(usize::try_from(MESSAGES).unwrap(), PATIENCE)
+        .collect(usize::try_from(MESSAGES).unwrap(), TIMEOUT)
         .await;
     assert_eq!(came.unwrap().len() as u64, MESSAGES);
     let more = subscriber.collect_until_quiet(Duration::from_secs(2)).await;
@@ -60,12 +60,12 @@ async fn i08_an_older_retained_message_of_a_lost_replica_does_not_replace_a_newe
     let mut subscriber = RawClient::connect(port, "subscriber").await.unwrap();
     subscriber.subscribe(&[("t/#", 1)]).await.unwrap();
     group.publish(several("new")).await;
-    while subscriber.recv(PATIENCE).await.unwrap().payload[..] != b"new"[..] {}
+    while subscriber.recv(TIMEOUT).await.unwrap().payload[..] != b"new"[..] {}
     group.replicas[0].bridge.kill().await;
     // They arrive all the same, but not as retained messages.
-    while subscriber.recv(PATIENCE).await.unwrap().payload[..] != b"old"[..] {}
+    while subscriber.recv(TIMEOUT).await.unwrap().payload[..] != b"old"[..] {}
     let mut late = RawClient::connect(port, "late").await.unwrap();
     late.subscribe(&[("t/state", 1)]).await.unwrap();
-    let value = late.recv(PATIENCE).await.unwrap();
+    let value = late.recv(TIMEOUT).await.unwrap();
     assert_eq!(&value.payload[..], b"new");
 }

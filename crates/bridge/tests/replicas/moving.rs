@@ -15,7 +15,7 @@ use bridge_testkit::{
 };
 use tokio::time::sleep;
 
-use crate::group::{BRIDGE, Group, PATIENCE, Reading};
+use crate::group::{BRIDGE, Group, Reading, TIMEOUT};
 
 /// A bridge with a journal, between the brokers of a group.
 struct Single {
@@ -56,7 +56,7 @@ impl Single {
         let mut bridge = self.installation.bridge(BRIDGE).start().await;
         group.destination.stop().await;
         group.publish_numbers(0..count).await;
-        wait_for("the messages are queued", PATIENCE, async || {
+        wait_for("the messages are queued", TIMEOUT, async || {
             let ledger = BindingLedger::of(&bridge.metrics().await, "all", "out");
             (ledger.queued == count).then_some(())
         })
@@ -83,7 +83,7 @@ impl Single {
     async fn warns_of_its_journal(&self, count: u64) {
         self.installation.reconfigure(&self.shared);
         let mut bridge = self.installation.bridge(BRIDGE).start().await;
-        wait_until("the log says what is left", PATIENCE, || {
+        wait_until("the log says what is left", TIMEOUT, || {
             let left = format!("event=\"journal_left\" messages={count}");
             bridge.stderr().contains(&left)
         })
@@ -97,7 +97,7 @@ impl Single {
         group.restart_destination(collector, &[]).await;
         self.installation.reconfigure(&self.alone);
         let _bridge = self.installation.bridge(BRIDGE).start().await;
-        collector.until(count, PATIENCE).await;
+        collector.until(count, TIMEOUT).await;
     }
 }
 
@@ -133,7 +133,7 @@ async fn i08_a_pair_goes_on_with_the_journal_of_a_single_bridge_in_order() {
     group.restart_destination(&collector, &[]).await;
     group.add().await;
     group.add().await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     assert_once_and_in_order(&collector);
 }
 
@@ -147,7 +147,7 @@ async fn a_replica_that_runs_takes_over_what_was_moved_and_prevents_the_way_back
     group.restart_destination(&collector, &[]).await;
     group.add().await;
     single.move_to("postgres").await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     assert_once_and_in_order(&collector);
     let mut refused = single.begin_move("journal");
     let status = refused.wait().await;

@@ -5,7 +5,7 @@ use std::fs;
 use bridge_testkit::{Installation, Mosquitto, Postgres, trickle, wait_for, wait_until};
 use tokio::sync::oneshot;
 
-use crate::group::{BRIDGE, Group, PATIENCE, Reading};
+use crate::group::{BRIDGE, Group, Reading, TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_first_replica_with_an_empty_database_is_active_without_waiting_for_a_lease() {
@@ -44,7 +44,7 @@ async fn goes_on_in_order(returns: bool) {
         group.until_queued(&[1 - active], 2 * MESSAGES).await;
         group.restart_destination(&collector, &[1 - active]).await;
     }
-    collector.until(2 * MESSAGES, PATIENCE).await;
+    collector.until(2 * MESSAGES, TIMEOUT).await;
     let tally = collector.tally();
     // The source sends again what it did not know to be stored: under a flood, Mosquitto sends more
     // than the Receive Maximum.
@@ -73,7 +73,7 @@ async fn what_waits_arrives_after_the_session_has_become_exclusive_or_is_not_any
         group.add().await;
         group.until_queued(&[1], MESSAGES).await;
         group.restart_destination(&collector, &[1]).await;
-        collector.until(MESSAGES, PATIENCE).await;
+        collector.until(MESSAGES, TIMEOUT).await;
         assert_eq!(collector.tally().duplicates(), 0);
     }
 }
@@ -105,7 +105,7 @@ routes:
         )
     });
     let bridge = installation.bridge(BRIDGE).start().await;
-    wait_until("the exclusive session is connected", PATIENCE, || {
+    wait_until("the exclusive session is connected", TIMEOUT, || {
         bridge.stderr().contains("session_admitted")
     })
     .await;
@@ -131,7 +131,7 @@ routes:
         assert_ne!(yaml, moved);
         fs::write(path, moved).unwrap();
         bridge.sighup();
-        wait_until("the reload", PATIENCE, || {
+        wait_until("the reload", TIMEOUT, || {
             bridge.stderr().matches("config_reloaded").count() > round
         })
         .await;
@@ -140,7 +140,7 @@ routes:
     }
     stop.send(()).unwrap();
     trickle.await.unwrap();
-    wait_for("all have been sent", PATIENCE, async || {
+    wait_for("all have been sent", TIMEOUT, async || {
         (waiting(&database).await == 0).then_some(())
     })
     .await;
@@ -153,7 +153,7 @@ async fn waiting(database: &Postgres) -> u64 {
 
 async fn until_more_wait(database: &Postgres) {
     let before = waiting(database).await;
-    wait_for("more messages wait", PATIENCE, async || {
+    wait_for("more messages wait", TIMEOUT, async || {
         (waiting(database).await > before + 200).then_some(())
     })
     .await;

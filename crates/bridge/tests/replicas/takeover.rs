@@ -2,7 +2,7 @@
 
 use tokio::time::Instant;
 
-use crate::group::{Group, PATIENCE, Reading, asked};
+use crate::group::{Group, Reading, TIMEOUT, asked};
 
 /// `BRIDGE_REPLICA_MESSAGES` sets the number of messages.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -16,7 +16,7 @@ async fn the_queue_of_a_replica_that_is_gone_arrives_through_the_others() {
     group.replicas[0].bridge.kill().await;
     group.restart_destination(&collector, &[1, 2]).await;
     let killed = Instant::now();
-    collector.until(messages, PATIENCE).await;
+    collector.until(messages, TIMEOUT).await;
     println!("{messages} messages arrived after {:?}", killed.elapsed());
     let tally = collector.tally();
     assert_eq!((tally.duplicates(), tally.damaged()), (0, 0));
@@ -40,6 +40,6 @@ async fn a_replica_that_stops_leaves_its_queue_to_the_others() {
     );
     group.until_queued(&[1], MESSAGES).await;
     group.restart_destination(&collector, &[1]).await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     assert_eq!(collector.tally().duplicates(), 0);
 }

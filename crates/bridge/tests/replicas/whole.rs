@@ -6,7 +6,7 @@ use bridge_testkit::{RawClient, RawPublish, wait_for};
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::group::{ALLOWED, Group, PATIENCE, Reading};
+use crate::group::{ALLOWED, Group, Reading, TIMEOUT};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
@@ -15,7 +15,7 @@ async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
     let collector = group.collector().await;
     group.ask(0, "POST", "bindings/all/out/pause", "").await;
     let is_paused = async |group: &Group, number: usize, paused: bool| {
-        wait_for("it follows", PATIENCE, async || {
+        wait_for("it follows", TIMEOUT, async || {
             let list = group.ask(number, "GET", "bindings", "").await;
             (list["items"][0]["paused"] == paused).then_some(())
         })
@@ -29,7 +29,7 @@ async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
     assert_eq!(collector.tally().distinct(), 0);
     for number in [0, 1, late] {
         let own = group.ledger(number).await.queued;
-        wait_for("it shows the others", PATIENCE, async || {
+        wait_for("it shows the others", TIMEOUT, async || {
             let list = group.ask(number, "GET", "replicas", "").await;
             let others = list["items"].as_array()?;
             let queued = |replica: &Value| replica["bindings"][0]["queue"]["entries"].as_u64();
@@ -40,7 +40,7 @@ async fn every_replica_shows_the_bindings_of_all_and_pauses_them() {
     }
     group.ask(late, "POST", "bindings/all/out/resume", "").await;
     is_paused(&group, 0, false).await;
-    collector.until(MESSAGES, PATIENCE).await;
+    collector.until(MESSAGES, TIMEOUT).await;
     assert_eq!(collector.tally().duplicates(), 0);
 }
 
@@ -57,7 +57,7 @@ async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
     group
         .publish((0..MESSAGES).map(|number| RawPublish::new("t/secret", number.to_string())))
         .await;
-    let letters = wait_for("the standby sees them all", PATIENCE, async || {
+    let letters = wait_for("the standby sees them all", TIMEOUT, async || {
         let list = group.ask(standby, "GET", "dead-letters", "").await;
         let letters = list["items"].as_array()?;
         (letters.len() == MESSAGES).then(|| letters.clone())
@@ -85,7 +85,7 @@ async fn i21_what_is_redriven_on_standby_is_sent_once_by_the_active_replica() {
             "{moved}"
         );
     }
-    let came = subscriber.collect(MESSAGES - 1, PATIENCE).await;
+    let came = subscriber.collect(MESSAGES - 1, TIMEOUT).await;
     assert_eq!(came.unwrap().len(), MESSAGES - 1);
     let more = subscriber.collect_until_quiet(Duration::from_secs(6)).await;
     assert_eq!(more.unwrap().len(), 0, "each once");

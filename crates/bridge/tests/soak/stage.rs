@@ -14,7 +14,7 @@ use crate::books::{Books, Outcome, waiting};
 use crate::feeding::Feeding;
 
 const BRIDGE: &str = env!("CARGO_BIN_EXE_mqtt-bridge");
-const PATIENCE: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const TOPICS: u64 = 8;
 /// `out` may only lose expired messages. `copy` has all policies that drop messages.
 const BINDINGS: [&str; 2] = ["out", "copy"];
@@ -223,7 +223,7 @@ impl Stage {
     async fn balanced(&self, what: &str, condition: impl Fn(&BindingLedger) -> bool + Copy) {
         for binding in BINDINGS {
             let of = ("all", binding);
-            BindingLedger::until(&self.bridge, of, what, PATIENCE, condition).await;
+            BindingLedger::until(&self.bridge, of, what, TIMEOUT, condition).await;
         }
     }
 
@@ -288,7 +288,7 @@ impl Stage {
         self.destination.reload(&acl(|_| true)).await;
         let fed = self.feeding.finish().await;
         // The source sends in order: when its last message has arrived, it has no more.
-        wait_for("the last message crosses", PATIENCE, async || {
+        wait_for("the last message crosses", TIMEOUT, async || {
             let tally = self.collector.tally();
             (!tally.missing(fed).ends_with(&[fed - 1])).then_some(())
         })

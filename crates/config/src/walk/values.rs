@@ -7,10 +7,10 @@ use serde_json::{Value as Json, json};
 
 use crate::cursor::Cursor;
 use crate::env::substitute;
-use crate::nearest::{did_you_mean, listed};
 use crate::scalar::{Plain, describe};
 use crate::schema::{keyword, texts};
 use crate::secrets::is_reference;
+use crate::suggest::{did_you_mean, listed};
 use crate::types::{FilePath, SecretFile};
 use crate::yaml::Value;
 

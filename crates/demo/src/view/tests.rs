@@ -1,5 +1,5 @@
 use super::*;
-use crate::arrivals::Tally;
+use crate::arrivals::Counts;
 use crate::ledger::Ledger;
 use crate::story::Pace;
 use crate::traffic::Count;
@@ -45,7 +45,7 @@ fn played(tenths: u64) -> (Snapshot, Story, Trend) {
     (now, story, trend)
 }
 
-fn text(lines: &[Line], width: usize, colours: bool) -> String {
+fn text(lines: &[TextLine], width: usize, colours: bool) -> String {
     let lines = lines.iter().map(|line| line.render(width, colours));
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -55,16 +55,16 @@ fn panel_at(tenths: u64, width: usize) -> String {
     text(&panel(&now, &story, &trend, width), width, false)
 }
 
-fn sums() -> Reckoning {
-    Reckoning {
+fn sums() -> Reconciliation {
+    Reconciliation {
         published: Count {
             readings: 4_780,
             audits: 5,
         },
-        arrived: Tally {
+        arrived: Counts {
             distinct: 4_780,
             duplicates: 3,
-            ..Tally::default()
+            ..Counts::default()
         },
         missing: 0,
         ledger: Ledger {

@@ -1,7 +1,6 @@
 //! Pauses bindings, and sends test messages.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
@@ -15,7 +14,7 @@ use crate::app::AppState;
 use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{self, Json, Path, Query, batch_status, count, name};
+use crate::request::{self, Json, Path, Query, batch_status, name};
 use crate::types::{InjectRequest, InjectResponse, InjectResult, PauseResponse, PropertiesInput};
 
 /// Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the

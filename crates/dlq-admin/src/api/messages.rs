@@ -20,7 +20,7 @@ use crate::app::AppState;
 use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{Json, Path, Query, batch_status, count, instant, name};
+use crate::request::{self, Json, Path, Query, batch_status, count, instant, name};
 use crate::types::{
     GiveUpResponse, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, TryResponse,
 };

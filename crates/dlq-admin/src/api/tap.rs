@@ -18,7 +18,7 @@ use super::dead_letters::filter::topics;
 use crate::app::AppState;
 use crate::audit::{AuditGuard, AuditRecord};
 use crate::auth::Principal;
-use crate::listener::Stops;
+use crate::listener::ShutdownToken;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Query, count, name};
 use crate::types::TapEvent;
@@ -36,7 +36,7 @@ const MAX_DURATION: Duration = Duration::from_secs(5 * 60);
 struct Tap {
     passed: TapReceiver,
     payload: bool,
-    stops: Option<Stops>,
+    stops: Option<ShutdownToken>,
     ends: Instant,
     act: AuditGuard,
     shown: u64,
@@ -102,7 +102,7 @@ pub(crate) async fn tap(
     let tap = Tap {
         passed: app.control.tap(filter, rate)?,
         payload,
-        stops: request.extensions().get::<Stops>().cloned(),
+        stops: request.extensions().get::<ShutdownToken>().cloned(),
         ends: Instant::now() + MAX_DURATION,
         act: act.begin(),
         shown: 0,
@@ -120,7 +120,7 @@ impl Tap {
     async fn line(&mut self) -> Option<Bytes> {
         let stopped = async {
             match &self.stops {
-                Some(Stops(stops)) => stops.cancelled().await,
+                Some(ShutdownToken(stops)) => stops.cancelled().await,
                 None => std::future::pending().await,
             }
         };

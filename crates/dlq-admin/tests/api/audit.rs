@@ -6,11 +6,11 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 use crate::dead_letters::with_dead_letters;
-use crate::fixture::{Fixture, PATIENCE, TOKEN, audited};
+use crate::fixture::{Fixture, TIMEOUT, TOKEN, audited};
 
 /// The lines of the call with `what`, after its end is logged.
 async fn lines_of(what: &str) -> Vec<String> {
-    wait_for("its end is in the audit log", PATIENCE, async || {
+    wait_for("its end is in the audit log", TIMEOUT, async || {
         let first = audited(what).into_iter().next()?;
         let call = first.split_whitespace().find(|w| w.starts_with("call="));
         let lines = audited(&format!("{} ", call.unwrap()));

@@ -32,7 +32,7 @@ use tracing_subscriber::fmt::MakeWriter;
 /// The admin token. It must not be in any log.
 pub(crate) const TOKEN: &str = "swordfish-0123456789abcdef";
 /// How long a test waits for something that must happen.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(20);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(20);
 /// The names of the bindings, and of their sessions.
 pub(crate) const BINDINGS: [&str; 3] = ["one", "two", "three"];
 
@@ -289,7 +289,7 @@ impl Fixture {
     /// Stops the runtime behind the API, while the bridge does not yet say that it is stopping.
     pub(crate) async fn stop_what_is_behind(&mut self) {
         let runtime = self.runtime.take().unwrap();
-        runtime.shutdown(PATIENCE).await.unwrap();
+        runtime.shutdown(TIMEOUT).await.unwrap();
     }
 
     /// Switches a defect on or off, which affects every call.
@@ -353,7 +353,7 @@ impl Fixture {
         what: &str,
         condition: impl Fn(&Value) -> bool,
     ) -> Value {
-        wait_for(what, PATIENCE, async || {
+        wait_for(what, TIMEOUT, async || {
             let all = self.get("/api/v1/bindings").await;
             let mut items = all["items"].as_array().unwrap().iter();
             let found = items.find(|item| item["binding"] == binding).unwrap();
@@ -367,7 +367,7 @@ impl Fixture {
         self.stop.cancel();
         self.serving.await.unwrap();
         if let Some(runtime) = self.runtime {
-            runtime.shutdown(PATIENCE).await.unwrap();
+            runtime.shutdown(TIMEOUT).await.unwrap();
         }
     }
 }

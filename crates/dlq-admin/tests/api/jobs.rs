@@ -4,10 +4,10 @@ use bridge_testkit::wait_for;
 use serde_json::Value;
 
 use crate::dead_letters::{listed, with_dead_letters};
-use crate::fixture::{Fixture, PATIENCE, audited, json, problem};
+use crate::fixture::{Fixture, TIMEOUT, audited, json, problem};
 
 async fn until_it_ends(fixture: &Fixture, path: &str) -> Value {
-    wait_for("the job ends", PATIENCE, async || {
+    wait_for("the job ends", TIMEOUT, async || {
         let job = fixture.get(path).await;
         (job["state"] != "running").then_some(job)
     })
@@ -43,7 +43,7 @@ async fn a_job_moves_all_that_its_filter_takes_and_tells_how_far_it_is() {
     assert_eq!(job["held_up"], serde_json::json!([]));
     assert_eq!(listed(&fixture, "?limit=1000").await.len(), 200);
     let id = job["id"].as_str().unwrap();
-    wait_for("its end is in the audit log", PATIENCE, async || {
+    wait_for("its end is in the audit log", TIMEOUT, async || {
         let lines = audited(id);
         lines
             .iter()

@@ -7,7 +7,7 @@ use bridge_dlq_admin::TokenOrigin;
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::wait_for;
 
-use crate::fixture::{Fixture, PATIENCE, Setup, TOKEN, audited, json, logged, problem};
+use crate::fixture::{Fixture, Setup, TIMEOUT, TOKEN, audited, json, logged, problem};
 
 const ASK: &str = "/api/v1/bridge";
 
@@ -72,7 +72,7 @@ async fn ten_thousand_wrong_tokens_are_slowed_and_the_server_lives() {
     let most = 11 + began.elapsed().as_secs() / 2;
     assert!((10..=most).contains(&looked_at.into()), "{looked_at}");
     // The right token has to wait like the others, but not longer.
-    wait_for("the right token is looked at", PATIENCE, async || {
+    wait_for("the right token is looked at", TIMEOUT, async || {
         let response = fixture.ask("GET", ASK).await;
         match response.status {
             200 => Some(()),
@@ -175,7 +175,7 @@ async fn a_token_file_that_is_renewed_changes_what_opens() {
     // Ask only rarely, because wrong tokens slow the client down.
     wait_for(
         "the first one opens nothing any more",
-        PATIENCE,
+        TIMEOUT,
         async || {
             let first = with_bearer(fixture.port, "the-first-token-of-all").await;
             (first.status == 401).then_some(())

@@ -4,7 +4,7 @@ use bridge_testkit::wait_until;
 use serde_json::json;
 
 use crate::dead_letters::{ids, listed, with_dead_letters};
-use crate::fixture::{PATIENCE, audited, json, problem};
+use crate::fixture::{TIMEOUT, audited, json, problem};
 
 const REDRIVE: &str = "/api/v1/dead-letters/redrive";
 
@@ -124,7 +124,7 @@ async fn a_filter_redrives_the_oldest_and_everything_needs_a_confirmation() {
         (response.status, json(&response)["moved"].clone()),
         (200, 1.into())
     );
-    wait_until("the oldest arrives", PATIENCE, || {
+    wait_until("the oldest arrives", TIMEOUT, || {
         fixture.sinks["two"].accepted() == ["1"]
     })
     .await;
@@ -137,7 +137,7 @@ async fn a_filter_redrives_the_oldest_and_everything_needs_a_confirmation() {
         (everything.status, json(&everything)["moved"].clone()),
         (200, 2.into())
     );
-    wait_until("the others arrive in their order", PATIENCE, || {
+    wait_until("the others arrive in their order", TIMEOUT, || {
         fixture.sinks["two"].accepted() == ["1", "2", "3"]
     })
     .await;

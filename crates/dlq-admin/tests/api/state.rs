@@ -4,7 +4,7 @@ use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_testkit::{CertificateAuthority, wait_for};
 use serde_json::json;
 
-use crate::fixture::{Fixture, PATIENCE, Setup, TOKEN};
+use crate::fixture::{Fixture, Setup, TIMEOUT, TOKEN};
 
 #[tokio::test]
 async fn a_bridge_is_shown_with_its_sessions_routes_and_bindings() {
@@ -130,7 +130,7 @@ async fn the_api_speaks_tls_with_a_certificate_that_may_be_renewed() {
     let second_der = second.der();
     first.replace_key_with(&second);
     first.replace_certificate_with(&second);
-    wait_for("the new certificate is shown", PATIENCE, async || {
+    wait_for("the new certificate is shown", TIMEOUT, async || {
         let (shown, _) = over_tls(&authority, fixture.port).await;
         (shown == second_der).then_some(())
     })

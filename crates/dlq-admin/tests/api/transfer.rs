@@ -5,7 +5,7 @@ use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 
 use crate::dead_letters::{ids, listed, with_dead_letters};
-use crate::fixture::{Fixture, PATIENCE, TOKEN, json, problem};
+use crate::fixture::{Fixture, TIMEOUT, TOKEN, json, problem};
 
 const IMPORT: &str = "/api/v1/dead-letters/import";
 const LINES: [(&str, &str); 1] = [("content-type", "application/x-ndjson")];
@@ -148,7 +148,7 @@ async fn a_second_import_is_told_to_wait_before_its_lines_are_read() {
     );
     first.write_all(head.as_bytes()).await.unwrap();
     let import = async || fixture.send("POST", IMPORT, &LINES, "").await;
-    let refused = wait_for("the second is refused", PATIENCE, async || {
+    let refused = wait_for("the second is refused", TIMEOUT, async || {
         let response = import().await;
         (response.status != 200).then_some(response)
     });
@@ -156,7 +156,7 @@ async fn a_second_import_is_told_to_wait_before_its_lines_are_read() {
     problem(&refused, 429, "too-many-jobs");
     assert!(refused.header("retry-after").is_some());
     drop(first);
-    wait_for("the first is over", PATIENCE, async || {
+    wait_for("the first is over", TIMEOUT, async || {
         (import().await.status == 200).then_some(())
     })
     .await;

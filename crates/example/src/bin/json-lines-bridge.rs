@@ -84,7 +84,9 @@ impl Connection {
             Some(words) if words.starts_with("NO") => {
                 Ok(Answer::Refused(Refusal::Rejected, words.into()))
             }
-            _ => Err(LinkFault::away("the server has closed the connection")),
+            _ => Err(LinkFault::unavailable(
+                "the server has closed the connection",
+            )),
         }
     }
 }
@@ -94,7 +96,7 @@ impl Sender for Connection {
         Box::pin(async move {
             for slot in batch {
                 let answer = self.exchange(&slot.outgoing.message);
-                slot.answer = Some(self.settings.in_time(answer).await??);
+                slot.answer = Some(self.settings.with_timeout(answer).await??);
             }
             Ok(())
         })

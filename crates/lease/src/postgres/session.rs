@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
-use bridge_postgres::{Connection, Connector, Failure, Prepare, cause};
+use bridge_postgres::{ConnectError, Connection, Connector, Prepare, cause};
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -39,7 +39,7 @@ struct LeaseSessionSetup<'a> {
 }
 
 impl Prepare for LeaseSessionSetup<'_> {
-    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), Failure>> {
+    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
             let prepared = async {
                 client.batch_execute(&self.settings).await?;
@@ -104,15 +104,15 @@ pub(super) fn failure(store: &str, error: &tokio_postgres::Error) -> LeaseStoreE
     failure_at(store.to_owned(), explained(error))
 }
 
-fn failure_at(store: String, failure: Failure) -> LeaseStoreError {
+fn failure_at(store: String, failure: ConnectError) -> LeaseStoreError {
     match failure {
-        Failure::Unreachable { why } => LeaseStoreError::Unreachable { store, why },
-        Failure::Unusable { why, remedy } => LeaseStoreError::Unusable { store, why, remedy },
-        Failure::TimedOut { after } => LeaseStoreError::TimedOut { store, after },
+        ConnectError::Unreachable { why } => LeaseStoreError::Unreachable { store, why },
+        ConnectError::Unusable { why, remedy } => LeaseStoreError::Unusable { store, why, remedy },
+        ConnectError::TimedOut { after } => LeaseStoreError::TimedOut { store, after },
     }
 }
 
-fn explained(error: &tokio_postgres::Error) -> Failure {
+fn explained(error: &tokio_postgres::Error) -> ConnectError {
     let remedy = match error.code() {
         Some(code) if *code == SqlState::INSUFFICIENT_PRIVILEGE => format!(
             "grant SELECT, INSERT and UPDATE on the table bridge_lease to the bridge's user; \
@@ -124,8 +124,8 @@ fn explained(error: &tokio_postgres::Error) -> Failure {
         {
             "another program uses a table bridge_lease: give the bridge its own schema".to_owned()
         }
-        _ => return Failure::of(error),
+        _ => return ConnectError::of(error),
     };
     let why = cause(error);
-    Failure::Unusable { why, remedy }
+    ConnectError::Unusable { why, remedy }
 }

@@ -10,9 +10,9 @@ use super::DialError;
 
 /// The steps of the latest connection attempt, with their durations.
 #[derive(Debug, Clone, Default)]
-pub struct Steps(Arc<Mutex<Vec<(&'static str, Duration)>>>);
+pub struct DialTimings(Arc<Mutex<Vec<(&'static str, Duration)>>>);
 
-impl Steps {
+impl DialTimings {
     /// All steps, in order.
     pub fn taken(&self) -> Vec<(&'static str, Duration)> {
         self.0
@@ -39,12 +39,12 @@ impl Steps {
 pub struct Deadline {
     at: Instant,
     within: Duration,
-    steps: Steps,
+    steps: DialTimings,
 }
 
 impl Deadline {
     /// Begins an attempt that may take the time `within`, and records its steps in `steps`.
-    pub fn after(within: Duration, steps: &Steps) -> Self {
+    pub fn after(within: Duration, steps: &DialTimings) -> Self {
         steps.begin();
         Self {
             at: Instant::now() + within,

@@ -53,11 +53,11 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::dial::Steps;
+    use crate::dial::DialTimings;
     use tokio::net::TcpListener;
 
     fn deadline() -> Deadline {
-        Deadline::after(Duration::from_secs(10), &Steps::default())
+        Deadline::after(Duration::from_secs(10), &DialTimings::default())
     }
 
     fn address(host: &str, port: u16) -> Address {

@@ -100,7 +100,7 @@ impl HttpConnection {
                 added.map_err(hyper::http::Error::from)?;
             }
         }
-        let response = self.activity.in_time(timeout, async {
+        let response = self.activity.with_timeout(timeout, async {
             self.requests.ready().await?;
             self.requests.send_request(request.map(Full::new)).await
         });

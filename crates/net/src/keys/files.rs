@@ -13,9 +13,9 @@ const LARGEST: u64 = 1 << 20;
 
 /// The contents of some files at one moment.
 #[derive(Clone, PartialEq)]
-pub struct Contents(Vec<(PathBuf, Result<Vec<u8>, KeyError>)>);
+pub struct FileContents(Vec<(PathBuf, Result<Vec<u8>, KeyError>)>);
 
-impl Contents {
+impl FileContents {
     /// Reads the files. The error of an unreadable file is kept too.
     pub fn read<'a>(paths: impl Iterator<Item = &'a PathBuf>) -> Self {
         Self(paths.map(|path| (path.clone(), read(path))).collect())
@@ -35,7 +35,7 @@ impl Contents {
     }
 }
 
-impl fmt::Debug for Contents {
+impl fmt::Debug for FileContents {
     /// Shows only the paths: the contents are secret.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list()

@@ -4,9 +4,9 @@ use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use super::Contents;
+use super::FileContents;
 
-pub(super) type Build<T, E> = dyn Fn(&Contents) -> Result<T, E> + Send + Sync;
+pub(super) type Build<T, E> = dyn Fn(&FileContents) -> Result<T, E> + Send + Sync;
 
 /// A value that is read again when its files change.
 ///
@@ -41,10 +41,10 @@ pub(super) enum Urgency {
 }
 
 struct ReloadState<T, E> {
-    contents: Contents,
+    contents: FileContents,
     value: Arc<T>,
     /// New contents that were seen only once.
-    unconfirmed: Option<Contents>,
+    unconfirmed: Option<FileContents>,
     /// The last error that was reported.
     reported: Option<E>,
 }
@@ -56,9 +56,9 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
     /// Those of `build`.
     pub fn open(
         paths: Vec<PathBuf>,
-        build: impl Fn(&Contents) -> Result<T, E> + Send + Sync + 'static,
+        build: impl Fn(&FileContents) -> Result<T, E> + Send + Sync + 'static,
     ) -> Result<Self, E> {
-        let contents = Contents::read(paths.iter());
+        let contents = FileContents::read(paths.iter());
         let state = Mutex::new(ReloadState {
             value: Arc::new(build(&contents)?),
             contents,
@@ -88,7 +88,7 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
     }
 
     pub(super) fn check(&self, urgency: Urgency) -> Reload<E> {
-        let contents = Contents::read(self.paths.iter());
+        let contents = FileContents::read(self.paths.iter());
         let changed = urgency == Urgency::AlsoIfUnchanged || self.state().contents != contents;
         let built = changed.then(|| (self.build)(&contents));
         let mut state = self.state();

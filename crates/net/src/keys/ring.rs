@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use super::reload::{Build, Urgency};
-use super::{Contents, KeyError, Reload, Reloading};
+use super::{FileContents, KeyError, Reload, Reloading};
 
 /// The keys for the connections to one server. Clones share the keys.
 ///
@@ -33,7 +33,7 @@ impl<T: Send + Sync + 'static> KeyRing<T> {
     pub fn new(
         paths: Vec<PathBuf>,
         has_tls: bool,
-        build: impl Fn(&Contents) -> Result<T, KeyError> + Send + Sync + 'static,
+        build: impl Fn(&FileContents) -> Result<T, KeyError> + Send + Sync + 'static,
     ) -> Self {
         Self(Arc::new(RingState {
             blocks: has_tls || !paths.is_empty(),

@@ -16,8 +16,8 @@ use tokio_rustls::rustls::{
 };
 
 use super::expiry;
-use super::files::Contents;
-use super::unverified::Unverified;
+use super::files::FileContents;
+use super::unverified::NoVerifier;
 use super::{ClientCertificate, TlsVersion, Trust};
 use super::{KeyError, Reloading, Tls};
 
@@ -44,7 +44,7 @@ impl ServerCertificate {
 /// If a file is unreadable or invalid, or if the system trusts no authority.
 pub fn client_config(
     tls: &Tls,
-    contents: &Contents,
+    contents: &FileContents,
 ) -> Result<(ClientConfig, Option<Timestamp>), KeyError> {
     let provider = Arc::new(ring::default_provider());
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
@@ -55,7 +55,7 @@ pub fn client_config(
         Trust::File(path) => builder.with_root_certificates(roots(path, contents)?),
         Trust::InsecureSkipVerify => builder
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Unverified::new(provider))),
+            .with_custom_certificate_verifier(Arc::new(NoVerifier::new(provider))),
     };
     let (mut config, expiry) = match &tls.client {
         Some(client) => identified(builder, client, contents)?,
@@ -69,7 +69,7 @@ pub fn client_config(
     Ok((config, expiry))
 }
 
-fn server_config(tls: &Tls, contents: &Contents) -> Result<ServerConfig, KeyError> {
+fn server_config(tls: &Tls, contents: &FileContents) -> Result<ServerConfig, KeyError> {
     let own = tls
         .client
         .as_ref()
@@ -107,7 +107,7 @@ fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
 fn identified(
     builder: ConfigBuilder<ClientConfig, WantsClientCert>,
     client: &ClientCertificate,
-    contents: &Contents,
+    contents: &FileContents,
 ) -> Result<(ClientConfig, Option<Timestamp>), KeyError> {
     let (chain, key) = key_pair(client, contents)?;
     let expiry = chain.first().and_then(|first| expiry::of(first));
@@ -117,7 +117,7 @@ fn identified(
 
 fn key_pair(
     files: &ClientCertificate,
-    contents: &Contents,
+    contents: &FileContents,
 ) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), KeyError> {
     let chain = certificates(&files.certificate, contents)?;
     let path = files.key.clone();
@@ -130,7 +130,7 @@ fn key_pair(
 
 fn pair_error(files: &ClientCertificate, error: rustls::Error) -> KeyError {
     match error {
-        rustls::Error::InconsistentKeys(_) => KeyError::HalfPair {
+        rustls::Error::InconsistentKeys(_) => KeyError::KeyMismatch {
             certificate: files.certificate.clone(),
             key: files.key.clone(),
         },
@@ -143,7 +143,7 @@ fn pair_error(files: &ClientCertificate, error: rustls::Error) -> KeyError {
 
 fn certificates(
     path: &Path,
-    contents: &Contents,
+    contents: &FileContents,
 ) -> Result<Vec<CertificateDer<'static>>, KeyError> {
     let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(contents.of(path)?).collect();
     match found {
@@ -155,7 +155,7 @@ fn certificates(
 }
 
 /// The trusted certificates of a file. An invalid one is an error, so that a mistake is noticed.
-fn roots(path: &Path, contents: &Contents) -> Result<RootCertStore, KeyError> {
+fn roots(path: &Path, contents: &FileContents) -> Result<RootCertStore, KeyError> {
     let mut store = RootCertStore::empty();
     for certificate in certificates(path, contents)? {
         store

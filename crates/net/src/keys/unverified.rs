@@ -14,15 +14,15 @@ use tokio_rustls::rustls::{DigitallySignedStruct, Error, SignatureScheme};
 /// Accepts any certificate. The signatures of the handshake are still checked, so the server must
 /// have the private key of its certificate.
 #[derive(Debug)]
-pub(super) struct Unverified(Arc<CryptoProvider>);
+pub(super) struct NoVerifier(Arc<CryptoProvider>);
 
-impl Unverified {
+impl NoVerifier {
     pub(super) const fn new(provider: Arc<CryptoProvider>) -> Self {
         Self(provider)
     }
 }
 
-impl ServerCertVerifier for Unverified {
+impl ServerCertVerifier for NoVerifier {
     fn verify_server_cert(
         &self,
         _end_entity: &CertificateDer<'_>,

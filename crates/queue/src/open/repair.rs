@@ -49,9 +49,9 @@ pub(crate) fn repair(
     // not durable.
     disk.sync_folder(&folder)
         .map_err(|source| io_error("sync", &folder, source))?;
-    if let Some(unsure) = &scan.uncommitted {
-        let path = layout.segment(unsure.first_seq);
-        rewrite_tail(disk, &path, unsure)
+    if let Some(tail) = &scan.uncommitted {
+        let path = layout.segment(tail.first_seq);
+        rewrite_tail(disk, &path, tail)
             .map_err(|source| io_error("rewrite the last batch of", &path, source))?;
     }
     record_losses(disk, layout, scan, &report);
@@ -94,13 +94,13 @@ fn record_losses(
 /// Rewrites data that an earlier process may have left only in the memory of the operating system.
 /// A sync alone is not enough: after a failed sync, the operating system believes that data is
 /// written which is not on the disk.
-fn rewrite_tail(disk: &dyn FileSystem, path: &Path, unsure: &UncommittedTail) -> io::Result<()> {
+fn rewrite_tail(disk: &dyn FileSystem, path: &Path, tail: &UncommittedTail) -> io::Result<()> {
     let file = disk.open(path, OpenMode::Write)?;
     let piece = DamagedRange {
         file: file.clone(),
-        range: unsure.range.clone(),
+        range: tail.range.clone(),
     };
-    match piece.visit(|at, bytes| file.write_at(bytes, unsure.range.start + at)) {
+    match piece.visit(|at, bytes| file.write_at(bytes, tail.range.start + at)) {
         // Some file systems need new space for this. A full disk must not keep the bridge from
         // starting.
         Err(error) if !is_full(&error) => Err(error),

@@ -99,8 +99,8 @@ impl JournalWriter {
 
     /// Drafts messages while the disk is busy, and sends them when the disk is free. If compaction
     /// needs the disk, nothing is drafted.
-    pub(super) fn draft_while_busy(&mut self, tidies: bool) -> NextWake {
-        while !tidies && self.may_draft_next() && self.draft_chunk() {}
+    pub(super) fn draft_while_busy(&mut self, compacts: bool) -> NextWake {
+        while !compacts && self.may_draft_next() && self.draft_chunk() {}
         let ready = self.pipeline.lock().take_ready();
         match ready {
             Some(batch) => {

@@ -20,7 +20,7 @@ use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState};
 use self::trail::TrailState;
 use super::{Control, ControlError, ControlShared, EntryId};
-use crate::obstacle::Obstacle;
+use crate::block_reason::BlockReason;
 
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.
@@ -245,15 +245,15 @@ impl ControlShared {
     }
 
     /// What prevents a binding from sending its messages, if anything does.
-    pub(super) fn obstacle(&self, binding: &BindingKey) -> Option<Obstacle> {
+    pub(super) fn obstacle(&self, binding: &BindingKey) -> Option<BlockReason> {
         if !self.delivering {
             return None;
         }
         let served = self.topology.current();
         let Some(binding) = served.sending(binding) else {
-            return Some(Obstacle::Removed);
+            return Some(BlockReason::Removed);
         };
-        Obstacle::of(&served, binding, &binding.usage(), &binding.status())
+        BlockReason::of(&served, binding, &binding.usage(), &binding.status())
     }
 
     async fn find_waiting(
@@ -379,7 +379,7 @@ impl ControlShared {
         filter: &MessageFilter,
         reached: &StorePosition,
         stored_entry: StoredEntry,
-        obstacle: Option<&Obstacle>,
+        obstacle: Option<&BlockReason>,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let key = &reached.id.binding;
         let stored = stored_entry.message.clone()?;
@@ -399,7 +399,7 @@ impl ControlShared {
         entry: EntryId,
         sent_to: Option<&Topic>,
         ahead: Option<u64>,
-        obstacle: Option<Obstacle>,
+        obstacle: Option<BlockReason>,
     ) -> MessageLocation {
         match (stored_entry.deferred, stored_entry.dead_letter) {
             (_, Some(info)) => MessageLocation::DeadLetter { id: entry, info },

@@ -17,7 +17,7 @@ use bridge_runtime::{
 };
 use bridge_transport::{Address, Brokers, Endpoint, Password, Secret, SessionConfig, SessionKind};
 
-use bridge_config::{Host, Nonce, Paint, Report, Source};
+use bridge_config::{ColorMode, Host, Nonce, Report, SourceFile};
 use serde_json::Value;
 
 use super::*;
@@ -45,19 +45,19 @@ impl Host for Imagined {
     }
 }
 
-fn examine(text: &str) -> (Option<Config>, Report) {
-    examine_bytes(text.as_bytes().to_vec())
+fn validate(text: &str) -> (Option<Config>, Report) {
+    validate_bytes(text.as_bytes().to_vec())
 }
 
-fn examine_bytes(bytes: Vec<u8>) -> (Option<Config>, Report) {
+fn validate_bytes(bytes: Vec<u8>) -> (Option<Config>, Report) {
     let path = Path::new("bridge.yaml");
-    let source = Source::decode(path.display().to_string(), bytes);
-    Registry::default().examine_source(source, path, &Imagined)
+    let source = SourceFile::decode(path.display().to_string(), bytes);
+    Registry::default().validate_source(source, path, &Imagined)
 }
 
 fn good(text: &str) -> Config {
-    let (config, report) = examine(text);
-    config.unwrap_or_else(|| panic!("{}", report.render(Paint::Plain)))
+    let (config, report) = validate(text);
+    config.unwrap_or_else(|| panic!("{}", report.render(ColorMode::Plain)))
 }
 
 fn mqtt<'a>(config: &'a Config, session: &str) -> &'a SessionConfig {
@@ -287,7 +287,7 @@ fn secrets_are_in_no_debug_output() {
     let text = sample("reference.yaml");
     let config = good(&text);
     assert!(!format!("{config:?}").contains("s3cret"));
-    let (_, report) = examine("password: s3cret\n");
+    let (_, report) = validate("password: s3cret\n");
     assert!(!format!("{report:?}").contains("s3cret"), "{report:?}");
 }
 
@@ -442,8 +442,8 @@ routes:
         ("", ""),
         (r#", except: ["west/a"]"#, r#", except: ["east/+"]"#),
     ] {
-        let (config, report) = examine(&both(east, west));
-        assert!(config.is_none(), "{}", report.render(Paint::Plain));
+        let (config, report) = validate(&both(east, west));
+        assert!(config.is_none(), "{}", report.render(ColorMode::Plain));
     }
 }
 
@@ -455,8 +455,8 @@ fn a_file_that_cannot_be_read_shows_no_secret() {
         "a:\n  password: |\n  hunter2\nb: 1\n",
         "password: xSecret_hunter2: y\n",
     ] {
-        let (config, report) = examine(text);
-        let said = report.render(Paint::Plain);
+        let (config, report) = validate(text);
+        let said = report.render(ColorMode::Plain);
         assert!(config.is_none() && !said.contains("hunter2"), "{said}");
     }
 }
@@ -472,8 +472,8 @@ sessions:
 routes:
   r: { from: { session: a, x-topics: [x] }, bindings: { one: { session: b, topic: t } } }
 "#;
-    let (config, report) = examine(text);
-    let said = report.render(Paint::Plain);
+    let (config, report) = validate(text);
+    let said = report.render(ColorMode::Plain);
     assert!(
         config.is_none() && said.contains("`topics` is missing"),
         "{said}"
@@ -489,8 +489,8 @@ data_dir: data
 sessions:
   a: { <<: *one, url: "mqtt://localhost:1", client_id: a, username: u, password: other }
 "#;
-    let (config, report) = examine(text);
-    let said = report.render(Paint::Plain);
+    let (config, report) = validate(text);
+    let said = report.render(ColorMode::Plain);
     assert!(
         config.is_none() && said.contains("`keep_alive` appears twice"),
         "{said}"

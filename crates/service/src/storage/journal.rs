@@ -12,7 +12,7 @@ use prometheus::{Histogram, HistogramOpts};
 use tokio::task::spawn_blocking;
 
 use super::disk::DiskSpace;
-use super::{Storage, StoreContext, StoreProvider};
+use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::Config;
 use crate::config::store::{JOURNAL, JournalSettings, StoreSettings};
 use crate::error::ServiceError;
@@ -46,7 +46,7 @@ impl StoreProvider for JournalProvider {
     fn open<'a>(
         &'a self,
         context: &'a StoreContext<'a>,
-    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+    ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
         let (folder, options) = (
             context.config.data_dir.clone(),
             journal_options(context.config),
@@ -69,7 +69,7 @@ impl StoreProvider for JournalProvider {
     }
 }
 
-impl Storage for JournalStorage {
+impl OpenStore for JournalStorage {
     fn store(&self) -> Arc<dyn Store> {
         self.journal.clone()
     }

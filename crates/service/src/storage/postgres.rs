@@ -16,7 +16,7 @@ use tracing::warn;
 
 use super::disk::DiskSpace;
 use super::shared::{Replica, SharedDatabase};
-use super::{Storage, StoreContext, StoreProvider};
+use super::{OpenStore, StoreContext, StoreProvider};
 use crate::config::lease_owner;
 use crate::config::store::{SharedQueue, StoreSettings};
 use crate::error::ServiceError;
@@ -58,7 +58,7 @@ impl StoreProvider for PostgresProvider {
     fn open<'a>(
         &'a self,
         context: &'a StoreContext<'a>,
-    ) -> BoxFuture<'a, Result<Arc<dyn Storage>, ServiceError>> {
+    ) -> BoxFuture<'a, Result<Arc<dyn OpenStore>, ServiceError>> {
         Box::pin(async move {
             let queue = context.config.shared_queue();
             let queue = queue.ok_or(ServiceError::StoreSettings(self.name()))?;

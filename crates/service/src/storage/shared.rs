@@ -27,7 +27,7 @@ use self::adoption::Adopter;
 use self::fencing::FencingGuard;
 use self::queues::ReplicaQueues;
 use super::disk::DiskSpace;
-use super::{Storage, StorageChange, StoreContext};
+use super::{OpenStore, StoreChange, StoreContext};
 use crate::config::Config;
 use crate::config::store::SharedQueue;
 use crate::error::ServiceError;
@@ -158,7 +158,7 @@ impl Replica {
     }
 }
 
-impl Storage for Replica {
+impl OpenStore for Replica {
     fn store(&self) -> Arc<dyn Store> {
         self.queues.clone()
     }
@@ -203,7 +203,7 @@ impl Storage for Replica {
         Some(self.fencing.clone())
     }
 
-    fn changed(&self) -> BoxFuture<'_, StorageChange> {
+    fn changed(&self) -> BoxFuture<'_, StoreChange> {
         Box::pin(async {
             let mut all = self.ownership.lock().await;
             let changed = all.iter_mut().map(|ownership| {
@@ -216,15 +216,15 @@ impl Storage for Replica {
                 })
             });
             match futures_util::future::select_all(changed).await.0 {
-                Ownership::Lost => StorageChange::Lost,
-                Ownership::Waiting | Ownership::Owned => StorageChange::MoreMessages,
+                Ownership::Lost => StoreChange::Lost,
+                Ownership::Waiting | Ownership::Owned => StoreChange::MoreMessages,
             }
         })
     }
 
     /// The sessions that put new messages behind the waiting ones may connect only after the
     /// bindings know of these.
-    fn announce(&self, read_again: &dyn Fn()) {
+    fn notify_new_messages(&self, read_again: &dyn Fn()) {
         let open: Vec<_> = self
             .queues
             .stores()

@@ -15,12 +15,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt, split};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::session::Session;
-use super::{Arrival, Broker, DEFAULT_WINDOW, Refusal, expiry_of, number_of};
+use super::session::BrokerSession;
+use super::{Arrival, BrokerRefusal, DEFAULT_WINDOW, SimBroker, expiry_of, number_of};
 use crate::network::End;
 
 /// How long a client may take to send its CONNECT.
-const PATIENCE: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
 /// The broker takes no more messages from the session while this many bytes have not been written.
 const MUCH: usize = 16 * 1024;
 
@@ -33,8 +33,8 @@ const CLOSED: &str = "the client closed it";
 
 /// A connected client.
 #[derive(Debug)]
-struct Client {
-    broker: Arc<Broker>,
+struct SimClient {
+    broker: Arc<SimBroker>,
     id: String,
     protocol: ProtocolLevel,
     number: u64,
@@ -55,10 +55,10 @@ enum Ending {
 }
 
 /// Serves a connection until it ends.
-pub(super) async fn serve(broker: Arc<Broker>, end: End) {
+pub(super) async fn serve(broker: Arc<SimBroker>, end: End) {
     let (mut reader, mut writer) = split(end);
     let mut read = BytesMut::new();
-    let connect = timeout(PATIENCE, async {
+    let connect = timeout(TIMEOUT, async {
         loop {
             if let Ok(Some(frame)) = RawFrame::take(&mut read) {
                 return RawPacket::decode(frame).ok();
@@ -76,7 +76,7 @@ pub(super) async fn serve(broker: Arc<Broker>, end: End) {
         0 => Duration::MAX,
         seconds => Duration::from_secs(seconds.into()) * 3 / 2,
     };
-    let (mut client, wake) = Client::greet(broker, &connect);
+    let (mut client, wake) = SimClient::greet(broker, &connect);
     let mut heard = Instant::now();
     let outcome = loop {
         if let Err(violation) = client.take(&mut read) {
@@ -115,9 +115,9 @@ async fn at(due: Option<Instant>) {
     }
 }
 
-impl Client {
+impl SimClient {
     /// Answers a CONNECT.
-    fn greet(broker: Arc<Broker>, connect: &RawConnect) -> (Self, Arc<Notify>) {
+    fn greet(broker: Arc<SimBroker>, connect: &RawConnect) -> (Self, Arc<Notify>) {
         let wake = Arc::new(Notify::new());
         let mut state = broker.state();
         state.connections += 1;
@@ -137,7 +137,7 @@ impl Client {
             Some(session)
         });
         let session_present = kept.is_some();
-        let mut session = kept.unwrap_or_else(|| Session::new(connect.protocol));
+        let mut session = kept.unwrap_or_else(|| BrokerSession::new(connect.protocol));
         let numbers = |pick: fn(&RawProperty) -> Option<u32>| connect.property(pick);
         session.expiry = match connect.protocol {
             ProtocolLevel::V5 => match numbers(|property| match property {
@@ -325,13 +325,13 @@ impl Client {
             refusal,
         });
         let code = match refusal {
-            None | Some(Refusal::Silently) => 0,
-            Some(Refusal::Code(code) | Refusal::CodeThenClose(code)) => code,
-            Some(Refusal::Close) => {
+            None | Some(BrokerRefusal::Silently) => 0,
+            Some(BrokerRefusal::Code(code) | BrokerRefusal::CodeThenClose(code)) => code,
+            Some(BrokerRefusal::Close) => {
                 self.ending = Some(Ending::Closed);
                 return;
             }
-            Some(Refusal::NoAnswer) => return,
+            Some(BrokerRefusal::NoAnswer) => return,
         };
         let taken = refusal.is_none();
         let (kind, at_once) = match publish.qos {
@@ -350,7 +350,7 @@ impl Client {
         if taken && at_once {
             state.retain(publish);
         }
-        if let Some(Refusal::CodeThenClose(_)) = refusal {
+        if let Some(BrokerRefusal::CodeThenClose(_)) = refusal {
             self.ending = Some(Ending::Closed);
             while let Some((_, answer)) = self.answers.pop_front() {
                 self.put(&answer);

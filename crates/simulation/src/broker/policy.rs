@@ -83,7 +83,7 @@ pub struct Rule {
     /// The messages.
     pub which: Which,
     /// The way to refuse them.
-    pub refusal: Refusal,
+    pub refusal: BrokerRefusal,
 }
 
 /// Selects messages.
@@ -100,7 +100,7 @@ pub enum Which {
 /// How a broker refuses a message. `docs/src/interoperability.md` lists which broker uses which
 /// way.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Refusal {
+pub enum BrokerRefusal {
     /// With a reason code. The connection stays open.
     Code(u8),
     /// With a reason code, after which the broker closes the connection.
@@ -113,7 +113,7 @@ pub enum Refusal {
     NoAnswer,
 }
 
-impl Refusal {
+impl BrokerRefusal {
     /// Whether a client can notice that the message was refused.
     pub const fn is_seen(self) -> bool {
         !matches!(self, Self::Silently)
@@ -127,9 +127,9 @@ impl Policy {
         &mut self,
         publish: &RawPublish,
         protocol: ProtocolLevel,
-    ) -> Option<Refusal> {
+    ) -> Option<BrokerRefusal> {
         if self.quota.as_mut().is_some_and(Quota::exceeds) {
-            return Some(Refusal::Code(QUOTA_EXCEEDED));
+            return Some(BrokerRefusal::Code(QUOTA_EXCEEDED));
         }
         let rule = self.rules.iter().find(|rule| match &rule.which {
             Which::All => true,
@@ -137,8 +137,8 @@ impl Policy {
             Which::Number(number) => number_of(&publish.payload) == Some(*number),
         });
         rule.map(|rule| match (protocol, rule.refusal) {
-            (ProtocolLevel::V311, Refusal::Code(_)) => Refusal::Silently,
-            (ProtocolLevel::V311, Refusal::CodeThenClose(_)) => Refusal::Close,
+            (ProtocolLevel::V311, BrokerRefusal::Code(_)) => BrokerRefusal::Silently,
+            (ProtocolLevel::V311, BrokerRefusal::CodeThenClose(_)) => BrokerRefusal::Close,
             (_, refusal) => refusal,
         })
     }

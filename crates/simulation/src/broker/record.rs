@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::Refusal;
+use super::BrokerRefusal;
 
 /// The past events of a broker.
 #[derive(Debug, Default)]
@@ -56,16 +56,16 @@ pub struct Arrival {
     /// The number of the message. A message that clears a retained value has none.
     pub number: Option<u64>,
     /// How it was refused, if it was.
-    pub refusal: Option<Refusal>,
+    pub refusal: Option<BrokerRefusal>,
 }
 
 impl Arrival {
     /// The reason code of the answer, if the broker answers.
     pub const fn code(&self) -> Option<u8> {
         match self.refusal {
-            None | Some(Refusal::Silently) => Some(0),
-            Some(Refusal::Code(code) | Refusal::CodeThenClose(code)) => Some(code),
-            Some(Refusal::Close | Refusal::NoAnswer) => None,
+            None | Some(BrokerRefusal::Silently) => Some(0),
+            Some(BrokerRefusal::Code(code) | BrokerRefusal::CodeThenClose(code)) => Some(code),
+            Some(BrokerRefusal::Close | BrokerRefusal::NoAnswer) => None,
         }
     }
 }

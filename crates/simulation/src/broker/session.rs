@@ -13,13 +13,13 @@ use super::{Record, matches, number_of};
 
 /// The state that a broker keeps for a client.
 #[derive(Debug)]
-pub(super) struct Session {
+pub(super) struct BrokerSession {
     pub(super) protocol: ProtocolLevel,
     pub(super) filters: BTreeMap<String, u8>,
     /// Messages that were not sent yet, with the time since which they wait.
     waiting: VecDeque<(Instant, RawPublish)>,
     /// Messages that were sent but not completely acknowledged, in the order of sending.
-    open: VecDeque<Open>,
+    open: VecDeque<OpenExchange>,
     last_id: u16,
     /// QoS 2 messages from the client for which it has not sent a PUBREL yet.
     pub(super) unreleased: BTreeMap<u16, Option<RawPublish>>,
@@ -33,13 +33,13 @@ pub(super) struct Session {
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenExchange {
     publish: RawPublish,
-    stage: Stage,
+    stage: ExchangeStage,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Stage {
+enum ExchangeStage {
     /// Has to be sent on this connection.
     Unsent,
     /// Was sent, and waits for an answer.
@@ -50,7 +50,7 @@ enum Stage {
     Released,
 }
 
-impl Session {
+impl BrokerSession {
     pub(super) fn new(protocol: ProtocolLevel) -> Self {
         Self {
             protocol,
@@ -82,7 +82,8 @@ impl Session {
 
     /// Ends the session. Its unacknowledged messages are lost.
     pub(super) fn end(self, record: &mut Record) {
-        let unanswered = |open: &Open| matches!(open.stage, Stage::Unsent | Stage::Sent);
+        let unanswered =
+            |open: &OpenExchange| matches!(open.stage, ExchangeStage::Unsent | ExchangeStage::Sent);
         let open = self.open.into_iter().filter(unanswered);
         let waiting = self.waiting.into_iter().map(|(_, publish)| publish);
         for publish in open.map(|open| open.publish).chain(waiting) {
@@ -155,8 +156,8 @@ impl Session {
     pub(super) fn resume(&mut self) {
         for open in &mut self.open {
             open.stage = match open.stage {
-                Stage::Unsent | Stage::Sent => Stage::Unsent,
-                Stage::Received | Stage::Released => Stage::Received,
+                ExchangeStage::Unsent | ExchangeStage::Sent => ExchangeStage::Unsent,
+                ExchangeStage::Received | ExchangeStage::Released => ExchangeStage::Received,
             };
             open.publish.dup = true;
         }
@@ -166,19 +167,19 @@ impl Session {
     pub(super) fn next(&mut self, record: &mut Record) -> Option<RawPacket> {
         for open in &mut self.open {
             match open.stage {
-                Stage::Unsent => {
-                    open.stage = Stage::Sent;
+                ExchangeStage::Unsent => {
+                    open.stage = ExchangeStage::Sent;
                     return Some(RawPacket::Publish(open.publish.clone()));
                 }
-                Stage::Received => {
-                    open.stage = Stage::Released;
+                ExchangeStage::Received => {
+                    open.stage = ExchangeStage::Released;
                     return Some(RawPacket::Ack(RawAck::new(
                         RawAckKind::PubRel,
                         open.publish.id,
                         0,
                     )));
                 }
-                Stage::Sent | Stage::Released => {}
+                ExchangeStage::Sent | ExchangeStage::Released => {}
             }
         }
         while self.open.len() < usize::from(self.receive_maximum) {
@@ -191,9 +192,9 @@ impl Session {
             }
             if publish.qos > 0 {
                 publish.id = self.free_id();
-                self.open.push_back(Open {
+                self.open.push_back(OpenExchange {
                     publish: publish.clone(),
-                    stage: Stage::Sent,
+                    stage: ExchangeStage::Sent,
                 });
             }
             return Some(RawPacket::Publish(publish));
@@ -204,7 +205,7 @@ impl Session {
     fn free_id(&mut self) -> u16 {
         loop {
             self.last_id = self.last_id.checked_add(1).unwrap_or(1);
-            let taken = |open: &Open| open.publish.id == self.last_id;
+            let taken = |open: &OpenExchange| open.publish.id == self.last_id;
             if !self.open.iter().any(taken) {
                 return self.last_id;
             }
@@ -220,12 +221,12 @@ impl Session {
         let open = self.open.get_mut(at)?;
         let number = number_of(&open.publish.payload);
         match (ack.kind, open.publish.qos, open.stage) {
-            (RawAckKind::PubAck, 1, Stage::Sent) => {
+            (RawAckKind::PubAck, 1, ExchangeStage::Sent) => {
                 self.open.remove(at);
                 number
             }
-            (RawAckKind::PubRec, 2, Stage::Sent) => {
-                open.stage = Stage::Received;
+            (RawAckKind::PubRec, 2, ExchangeStage::Sent) => {
+                open.stage = ExchangeStage::Received;
                 number
             }
             (RawAckKind::PubComp, 2, _) => {

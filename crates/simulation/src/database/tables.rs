@@ -302,10 +302,10 @@ impl Tables {
         let found = entries.iter().filter_map(|(number, kept)| {
             if *kept {
                 let kept = self.kept.get(&(binding.clone(), *number))?;
-                return Some(seated(*number, &kept.message, &kept.place));
+                return Some(stored_entry(*number, &kept.message, &kept.place));
             }
             let (_, message) = self.blocks.get(&block_of(*number))?.messages.get(number)?;
-            Some(seated(*number, message, &Placement::Queue))
+            Some(stored_entry(*number, message, &Placement::Queue))
         });
         found.collect()
     }
@@ -342,7 +342,7 @@ impl Tables {
         };
         let (mut result, mut bytes) = (Vec::new(), 0);
         for (number, kept) in page {
-            let next = seated(number, &kept.message, &kept.place);
+            let next = stored_entry(number, &kept.message, &kept.place);
             bytes += next.size();
             if !result.is_empty() && (result.len() >= limit.entries || bytes > limit.bytes) {
                 break;
@@ -397,7 +397,7 @@ impl Tables {
     }
 }
 
-fn seated(number: u64, message: &Arc<StoredMessage>, place: &Placement) -> StoredEntry {
+fn stored_entry(number: u64, message: &Arc<StoredMessage>, place: &Placement) -> StoredEntry {
     let (deferred, dead_letter) = match place.clone() {
         Placement::Queue => (None, None),
         Placement::Deferred(info) => (Some(info), None),

@@ -8,7 +8,7 @@ use bridge_runtime::{DeliveryMode, OnFull};
 use bridge_testkit::ProtocolLevel;
 
 use super::{AT_ONCE, FOUND_OUT, Judge, SOON};
-use crate::broker::{NOT_AUTHORIZED, Refusal, Which, number_of};
+use crate::broker::{BrokerRefusal, NOT_AUTHORIZED, Which, number_of};
 use crate::plan::{DESTINATIONS, SOURCE, Trouble};
 
 impl Judge<'_> {
@@ -17,8 +17,10 @@ impl Judge<'_> {
     pub(super) fn connections_stand(&self) -> bool {
         self.plan.faults.iter().all(|fault| match &fault.trouble {
             Trouble::Denied(_, rule) | Trouble::DeniedForGood(_, rule) => {
-                matches!(rule.refusal, Refusal::Code(_) | Refusal::Silently)
-                    && self.protocol() == ProtocolLevel::V5
+                matches!(
+                    rule.refusal,
+                    BrokerRefusal::Code(_) | BrokerRefusal::Silently
+                ) && self.protocol() == ProtocolLevel::V5
             }
             Trouble::Slow(_, delay) => *delay < Duration::from_secs(5),
             Trouble::Jump(_)
@@ -73,7 +75,7 @@ impl Judge<'_> {
             Trouble::Denied(_, rule) | Trouble::DeniedForGood(_, rule) => {
                 matches!(
                     (&rule.which, rule.refusal),
-                    (Which::Topic(_), Refusal::Code(_))
+                    (Which::Topic(_), BrokerRefusal::Code(_))
                 )
             }
             _ => false,
@@ -176,7 +178,7 @@ impl Judge<'_> {
         }
         // With `direct_hold`, the source waits for the next probe of a message without an answer.
         let waits_for_a_probe = plan.holds()
-            && plan.has(|trouble| matches!(trouble, Trouble::Denied(_, rule) if rule.refusal == Refusal::NoAnswer));
+            && plan.has(|trouble| matches!(trouble, Trouble::Denied(_, rule) if rule.refusal == BrokerRefusal::NoAnswer));
         let soon = if waits_for_a_probe || self.another_holds_the_source() {
             FOUND_OUT
         } else {
@@ -204,7 +206,7 @@ impl Judge<'_> {
             let mut faults = plan.faults.iter();
             let closes = faults.any(|fault| match &fault.trouble {
                 Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
-                    *host == other.host && rule.refusal == Refusal::Close
+                    *host == other.host && rule.refusal == BrokerRefusal::Close
                 }
                 _ => false,
             });

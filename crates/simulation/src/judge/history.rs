@@ -10,7 +10,7 @@ use crate::plan::{Binding, Plan};
 
 /// One message of the plan on its way through one binding.
 #[derive(Debug)]
-pub(super) struct History<'a> {
+pub(super) struct MessageHistory<'a> {
     pub(super) publish: &'a RawPublish,
     pub(super) published: Instant,
     /// When the source sent the message, if it did so exactly once. Otherwise the bridge may have
@@ -22,7 +22,7 @@ pub(super) struct History<'a> {
     pub(super) offers: Vec<Arrival>,
 }
 
-impl<'a> History<'a> {
+impl<'a> MessageHistory<'a> {
     /// The histories of the messages that a binding takes, by their numbers.
     pub(super) fn all(
         plan: &'a Plan,

@@ -7,9 +7,9 @@ use bridge_core::Reason;
 use bridge_runtime::{DeliveryMode, OnExpired};
 use bridge_testkit::ProtocolLevel;
 
-use super::{AT_ONCE, History, Judge};
+use super::{AT_ONCE, Judge, MessageHistory};
 use crate::bridge::{Bridge, RETRY_INTERVAL, WINDOW};
-use crate::broker::{Arrival, NOT_AUTHORIZED, QUOTA_EXCEEDED, Refusal};
+use crate::broker::{Arrival, BrokerRefusal, NOT_AUTHORIZED, QUOTA_EXCEEDED};
 use crate::plan::{SOURCE, Trouble};
 
 /// How much the times at the bridge and at a broker may differ: a slow broker answers this late.
@@ -70,14 +70,14 @@ impl Judge<'_> {
     // === from the dead letter to its cause ===
 
     /// I01, I02, I03, I05, I08: the reason of a dead letter is true.
-    fn has_a_cause(&self, history: &History<'_>, reason: Reason) -> Check {
+    fn has_a_cause(&self, history: &MessageHistory<'_>, reason: Reason) -> Check {
         let refused =
             |offer: &Arrival| offer.code() == reason.code().map(bridge_core::ReasonCode::get);
         match reason {
-            Reason::Broker(code) if code.get() == QUOTA_EXCEEDED => {
+            Reason::SimBroker(code) if code.get() == QUOTA_EXCEEDED => {
                 Err(("I03", "is a dead letter, but was only refused for now"))
             }
-            Reason::Broker(_) => {
+            Reason::SimBroker(_) => {
                 // These messages share the verdict of their topic.
                 let shares = || self.seems_to_close(history) || self.deferred_may_overflow();
                 ensure(
@@ -108,10 +108,10 @@ impl Judge<'_> {
 
     /// I10: after a suspected refusal, or 0x87 on the replay path, only a refusal after the window
     /// makes a dead letter.
-    fn had_its_second_chance(&self, history: &History<'_>, reason: Reason) -> Check {
+    fn had_its_second_chance(&self, history: &MessageHistory<'_>, reason: Reason) -> Check {
         let entitled = match reason {
             Reason::SuspectedRefusal => !history.is_large(),
-            Reason::Broker(code) if code.get() == NOT_AUTHORIZED => {
+            Reason::SimBroker(code) if code.get() == NOT_AUTHORIZED => {
                 let last = history.offers.last();
                 last.is_none_or(|offer| self.is_replayed(history, offer))
             }
@@ -142,7 +142,7 @@ impl Judge<'_> {
 
     /// I03, I09, I20, I21: an accepted message is not sent again. A message that is refused for good
     /// is a dead letter, also if the store failed at first. Each redrive sends it exactly once.
-    fn ends_at_a_verdict(&self, history: &History<'_>, dead: Option<Reason>) -> Check {
+    fn ends_at_a_verdict(&self, history: &MessageHistory<'_>, dead: Option<Reason>) -> Check {
         let Some((last, earlier)) = history.offers.split_last() else {
             return Ok(());
         };
@@ -189,7 +189,7 @@ impl Judge<'_> {
 
     /// I04, I08, I10: after 0x87, only a message from the queue is retried: neither too often, nor
     /// too seldom, nor after its window. Later messages from the queue wait behind it.
-    fn is_deferred_by_the_rules(&self, history: &History<'_>) -> Check {
+    fn is_deferred_by_the_rules(&self, history: &MessageHistory<'_>) -> Check {
         let Some((last, earlier)) = history.offers.split_last() else {
             return Ok(());
         };
@@ -209,7 +209,7 @@ impl Judge<'_> {
             "I10",
             "was sent again after a refusal after its window",
         )?;
-        let overtakes = |later: &History<'_>| {
+        let overtakes = |later: &MessageHistory<'_>| {
             later.publish.topic == history.publish.topic
                 && later.published > first.answered + AT_ONCE
                 && later.sent_once.is_some()
@@ -258,7 +258,7 @@ impl Judge<'_> {
     }
 
     /// I05: a message above the announced limit is never sent.
-    fn fits_the_wire(&self, history: &History<'_>) -> Check {
+    fn fits_the_wire(&self, history: &MessageHistory<'_>) -> Check {
         ensure(
             history.offers.is_empty() || !self.is_too_large(history),
             "I05",
@@ -267,7 +267,7 @@ impl Judge<'_> {
     }
 
     /// I07: with `direct_hold`, a single binding acknowledges a message only after its answer.
-    fn is_held_until_answered(&self, history: &History<'_>, dead: Option<Reason>) -> Check {
+    fn is_held_until_answered(&self, history: &MessageHistory<'_>, dead: Option<Reason>) -> Check {
         let redrives = self.plan.has(|trouble| *trouble == Trouble::Redrive);
         // At a stop, the bridge queues the messages that an ephemeral session would lose.
         let may_queue = self.plan.bindings.len() > 1 || self.plan.ephemeral || redrives;
@@ -283,7 +283,7 @@ impl Judge<'_> {
     }
 
     /// I08: a message is sent with the rest of its expiry interval, and not after its end.
-    fn expiry_counts_down(&self, history: &History<'_>) -> Check {
+    fn expiry_counts_down(&self, history: &MessageHistory<'_>) -> Check {
         let Some((ends, offer)) = history.expires().zip(history.offers.first()) else {
             return Ok(());
         };
@@ -315,7 +315,7 @@ impl Judge<'_> {
     }
 
     /// Whether an offer was certainly on the replay path: the message was stored before.
-    fn is_replayed(&self, history: &History<'_>, offer: &Arrival) -> bool {
+    fn is_replayed(&self, history: &MessageHistory<'_>, offer: &Arrival) -> bool {
         let made_after = if self.may_delay_offers() {
             offer.connected
         } else {
@@ -326,7 +326,7 @@ impl Judge<'_> {
     }
 
     /// Whether an offer was certainly live: an idle binding made it as soon as the message came.
-    fn is_live(&self, history: &History<'_>, offer: &Arrival) -> bool {
+    fn is_live(&self, history: &MessageHistory<'_>, offer: &Arrival) -> bool {
         let way = self.plan.link(SOURCE).latency + self.plan.link(self.binding.host).latency;
         let recent = |other: &&Arrival| other.at <= offer.at && offer.at < other.answered + IDLE;
         self.plan.mode != DeliveryMode::Outbox
@@ -336,12 +336,12 @@ impl Judge<'_> {
     }
 
     /// The offers of all messages with the topic of this one.
-    fn of_topic(&self, history: &History<'_>) -> impl Iterator<Item = &Arrival> {
+    fn of_topic(&self, history: &MessageHistory<'_>) -> impl Iterator<Item = &Arrival> {
         let topic = format!("{}/{}", self.binding.name, history.publish.topic);
         self.arrivals.iter().filter(move |one| one.topic == topic)
     }
 
-    fn is_too_large(&self, history: &History<'_>) -> bool {
+    fn is_too_large(&self, history: &MessageHistory<'_>) -> bool {
         let size = history.publish.payload.len() as u64;
         let limit = self.plan.max_packet_size;
         self.protocol() == ProtocolLevel::V5 && limit.is_some_and(|limit| size > limit.into())
@@ -352,14 +352,17 @@ impl Judge<'_> {
         self.plan.has(|trouble| match trouble {
             Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
                 *host == self.binding.host
-                    && !matches!(rule.refusal, Refusal::Code(_) | Refusal::Silently)
+                    && !matches!(
+                        rule.refusal,
+                        BrokerRefusal::Code(_) | BrokerRefusal::Silently
+                    )
             }
             _ => false,
         })
     }
 
     /// Like [`Self::may_close`]. An outage just after a refusal of the topic looks the same.
-    fn seems_to_close(&self, history: &History<'_>) -> bool {
+    fn seems_to_close(&self, history: &MessageHistory<'_>) -> bool {
         let broker = &self.around.brokers[self.binding.host];
         let ended_soon = |offer: &Arrival| {
             let ended = broker.with_record(|record| record.ended.get(&offer.connection).copied());

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::{Judge, few, key};
 use crate::bridge::{Bridge, WINDOW};
-use crate::broker::{Refusal, Which, number_of};
+use crate::broker::{BrokerRefusal, Which, number_of};
 use crate::plan::{ROUTES, SOURCE, Trouble};
 
 impl Judge<'_> {
@@ -155,7 +155,7 @@ impl Judge<'_> {
             self.plan.faults.iter().any(|fault| match &fault.trouble {
                 Trouble::Denied(..) if !closing => false,
                 Trouble::Denied(host, rule) | Trouble::DeniedForGood(host, rule) => {
-                    let closes = matches!(rule.refusal, Refusal::Close | Refusal::CodeThenClose(_));
+                    let closes = matches!(rule.refusal, BrokerRefusal::Close | BrokerRefusal::CodeThenClose(_));
                     *host == self.binding.host
                         && (closes || !closing)
                         && matches!(&rule.which, Which::Topic(topic) if Some(topic.as_str()) == level)

@@ -22,12 +22,12 @@ const SEGMENT: usize = 1460;
 
 /// The network's reference to a connection.
 #[derive(Debug)]
-pub(super) struct Line(Weak<Mutex<State>>);
+pub(super) struct Line(Weak<Mutex<LineState>>);
 
 /// One end of a connection. Dropping it closes the connection after the data that was written.
 #[derive(Debug)]
 pub struct End {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<LineState>>,
     /// The direction of the data that is written here.
     way: Direction,
     /// The timer until the next data arrives.
@@ -37,16 +37,16 @@ pub struct End {
 }
 
 #[derive(Debug)]
-struct State {
+struct LineState {
     link: Link,
-    to_broker: Stream,
-    to_bridge: Stream,
+    to_broker: Pipe,
+    to_bridge: Pipe,
     /// The connection was cut. A reader gets an error after the remaining data.
     cut: bool,
 }
 
 #[derive(Debug, Default)]
-struct Stream {
+struct Pipe {
     bytes: VecDeque<(Instant, Bytes)>,
     length: usize,
     /// When the last byte that was written has left the sender.
@@ -62,10 +62,10 @@ impl Line {
     /// Creates a connection. Returns the end of the bridge, the end of the broker, and the
     /// network's reference.
     pub(super) fn new(link: Link) -> (End, End, Self) {
-        let state = Arc::new(Mutex::new(State {
+        let state = Arc::new(Mutex::new(LineState {
             link,
-            to_broker: Stream::default(),
-            to_bridge: Stream::default(),
+            to_broker: Pipe::default(),
+            to_bridge: Pipe::default(),
             cut: false,
         }));
         let end = |way| End {
@@ -109,12 +109,12 @@ impl Line {
     }
 }
 
-fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
+fn lock(state: &Mutex<LineState>) -> MutexGuard<'_, LineState> {
     state.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl State {
-    fn stream(&mut self, way: Direction) -> &mut Stream {
+impl LineState {
+    fn stream(&mut self, way: Direction) -> &mut Pipe {
         match way {
             Direction::ToBroker => &mut self.to_broker,
             Direction::ToBridge => &mut self.to_bridge,
@@ -122,7 +122,7 @@ impl State {
     }
 }
 
-impl Stream {
+impl Pipe {
     fn truncate(&mut self, length: usize) {
         let mut left = length;
         self.bytes.retain_mut(|(_, bytes)| {

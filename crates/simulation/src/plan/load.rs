@@ -9,7 +9,7 @@ use bridge_testkit::codec::RawPublish;
 use bridge_testkit::{ProtocolLevel, SeededRng};
 
 use super::{BINDINGS, Binding, DESTINATIONS, Draw, Fault, Plan, ROUTES, SOURCE, Trouble};
-use crate::broker::{DEFAULT_WINDOW, Refusal, Rule, Which};
+use crate::broker::{BrokerRefusal, DEFAULT_WINDOW, Rule, Which};
 use crate::network::{Direction, Link};
 
 /// One of this many seeds gives a world under load.
@@ -118,7 +118,7 @@ impl Bottleneck {
             ways.map(|way| Trouble::Held(host, way)).to_vec()
         };
         let rule = |which, refusal| Rule { which, refusal };
-        let closes = |which| Trouble::DeniedForGood(CONGESTED, rule(which, Refusal::Close));
+        let closes = |which| Trouble::DeniedForGood(CONGESTED, rule(which, BrokerRefusal::Close));
         let special = Which::Number(SPECIAL.into());
         let troubles = match self {
             Self::None | Self::Far | Self::Narrow | Self::LargeMessage => Vec::new(),
@@ -127,7 +127,10 @@ impl Bottleneck {
             Self::HalfOpen => half_open(CONGESTED),
             Self::HalfOpenSource => half_open(SOURCE),
             Self::RateLimit => vec![Trouble::RateLimit(CONGESTED, 100)],
-            Self::Unanswered => vec![Trouble::Denied(CONGESTED, rule(special, Refusal::NoAnswer))],
+            Self::Unanswered => vec![Trouble::Denied(
+                CONGESTED,
+                rule(special, BrokerRefusal::NoAnswer),
+            )],
             Self::ClosesAtSize => vec![closes(special)],
             Self::ClosesAtTopics => vec![closes(Which::Topic("denied".to_owned()))],
         };

@@ -13,7 +13,7 @@ use crate::program::{Server, find_program};
 use crate::wait::wait_for;
 
 /// How long the driver may take to start and to answer. On a busy machine, a browser starts slowly.
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug)]
 pub(super) struct Driver {
@@ -43,7 +43,7 @@ impl Driver {
             server,
             folder,
         };
-        wait_for("chromedriver is ready", PATIENCE, async || {
+        wait_for("chromedriver is ready", TIMEOUT, async || {
             let status = driver.send("GET", "/status", None).await.ok()?;
             (status["ready"] == json!(true)).then_some(())
         })
@@ -87,7 +87,7 @@ impl Driver {
         let body = body.map(|body| body.to_string()).unwrap_or_default();
         let headers = [("content-type", "application/json")];
         let port = self.port.port();
-        let answer = http::request_within(PATIENCE, port, method, path, &headers, &body).await;
+        let answer = http::request_within(TIMEOUT, port, method, path, &headers, &body).await;
         let answer = answer.map_err(|error| error.to_string())?;
         let mut json: Value = serde_json::from_str(&answer.body)
             .map_err(|error| format!("{error} in {:?}", answer.body))?;

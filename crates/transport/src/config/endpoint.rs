@@ -49,7 +49,7 @@ impl fmt::Display for Brokers {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Endpoint {
     /// The address of the socket.
-    pub place: Place,
+    pub place: BrokerAddress,
     /// Encryption, if any.
     pub tls: Option<Tls>,
     /// WebSocket settings, if MQTT runs over a WebSocket (MQTT 5 §6).
@@ -62,7 +62,7 @@ impl Endpoint {
     /// Plain TCP.
     pub const fn tcp(address: Address) -> Self {
         Self {
-            place: Place::Tcp(address),
+            place: BrokerAddress::Tcp(address),
             tls: None,
             websocket: None,
             proxy: None,
@@ -80,8 +80,8 @@ impl fmt::Display for Endpoint {
             (Some(_), Some(_)) => "wss",
         };
         match &self.place {
-            Place::Tcp(address) => write!(f, "{scheme}://{address}")?,
-            Place::Unix(path) => write!(f, "{scheme}+unix://{}", path.display())?,
+            BrokerAddress::Tcp(address) => write!(f, "{scheme}://{address}")?,
+            BrokerAddress::Unix(path) => write!(f, "{scheme}+unix://{}", path.display())?,
         }
         match &self.websocket {
             Some(WebSocket { path, .. }) => match path.split_once('?') {
@@ -95,7 +95,7 @@ impl fmt::Display for Endpoint {
 
 /// The address of a broker's socket.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub enum Place {
+pub enum BrokerAddress {
     /// A TCP address.
     Tcp(Address),
     /// A Unix socket on this machine.

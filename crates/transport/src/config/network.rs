@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bridge_core::BoxFuture;
 use tokio::io::{AsyncRead, AsyncWrite};
 
-use super::Place;
+use super::BrokerAddress;
 
 /// A stream of bytes in both directions.
 pub trait Duplex: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -17,7 +17,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Duplex for T {}
 /// Opens connections instead of the operating system, for programs that embed this crate.
 pub trait Dialer: fmt::Debug + Send + Sync {
     /// Connects to `place`. The connection is closed when the returned stream is dropped.
-    fn dial(&self, place: &Place) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>>;
+    fn dial(&self, place: &BrokerAddress) -> BoxFuture<'_, io::Result<Box<dyn Duplex>>>;
 }
 
 /// The network that opens the connections of a session. Proxies only work with [`Network::System`].

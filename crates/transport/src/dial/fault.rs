@@ -14,16 +14,16 @@ use crate::Endpoint;
 pub(crate) struct EndpointError {
     endpoint: String,
     #[source]
-    fault: Box<Fault>,
+    fault: Box<EndpointFault>,
 }
 
 impl EndpointError {
     /// Whether the certificate of the broker is from an authority that is not trusted.
     pub(crate) fn has_unknown_issuer(&self) -> bool {
-        matches!(*self.fault, Fault::Dial(DialError::UnknownIssuer))
+        matches!(*self.fault, EndpointFault::Dial(DialError::UnknownIssuer))
     }
 
-    pub(super) fn new(endpoint: &Endpoint, fault: Fault) -> Self {
+    pub(super) fn new(endpoint: &Endpoint, fault: EndpointFault) -> Self {
         Self {
             endpoint: endpoint.to_string(),
             fault: Box::new(fault),
@@ -33,7 +33,7 @@ impl EndpointError {
 
 /// Why a connection attempt failed. Where the cause can be guessed, the text says what to do.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum Fault {
+pub(crate) enum EndpointFault {
     // === the socket ===
     #[error("{}", .0.with_remedy())]
     Dial(DialError),
@@ -88,7 +88,7 @@ pub(crate) enum Fault {
     WebSocket(Box<tungstenite::Error>),
 }
 
-impl From<DialError> for Fault {
+impl From<DialError> for EndpointFault {
     fn from(error: DialError) -> Self {
         match error {
             DialError::NotTls | DialError::ClosedInHandshake => Self::NotTls(error),

@@ -13,7 +13,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 use tokio::time::timeout;
 
-use super::Fault;
+use super::EndpointFault;
 use crate::Duplex;
 use crate::session::gate::ConnectionPermit;
 
@@ -62,9 +62,9 @@ impl Socket {
         }
     }
 
-    pub(super) async fn unix(path: &Path, pass: ConnectionPermit) -> Result<Self, Fault> {
+    pub(super) async fn unix(path: &Path, pass: ConnectionPermit) -> Result<Self, EndpointFault> {
         let stream = UnixStream::connect(path).await;
-        let stream = stream.map_err(|source| Fault::Unix {
+        let stream = stream.map_err(|source| EndpointFault::Unix {
             path: path.to_owned(),
             source,
         })?;
@@ -99,7 +99,7 @@ impl Socket {
         }
         Err(io::Error::new(
             io::ErrorKind::PermissionDenied,
-            Fault::Fenced,
+            EndpointFault::Fenced,
         ))
     }
 

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 use tokio_tungstenite::tungstenite::handshake::client::Request;
 
-use super::Fault;
+use super::EndpointFault;
 use super::socket::{Socket, SocketHandle};
 use super::websocket::Framed;
 use crate::Duplex;
@@ -19,11 +19,11 @@ use crate::Duplex;
 /// When it is dropped, it sends the closing messages of TLS and WebSocket, if this is possible
 /// without waiting.
 #[derive(Debug)]
-pub(crate) struct Stream {
+pub(crate) struct BrokerStream {
     layers: Layers,
     /// Nothing has arrived yet.
     silent: bool,
-    /// The count of the socket at the last [`Stream::take_received`].
+    /// The count of the socket at the last [`BrokerStream::take_received`].
     received: u64,
 }
 
@@ -35,7 +35,7 @@ enum Layers {
     None,
 }
 
-impl Stream {
+impl BrokerStream {
     pub(super) const fn plain(socket: Socket) -> Self {
         Self::over(Layers::Bare(Channel::Plain {
             socket,
@@ -60,7 +60,7 @@ impl Stream {
         mut self,
         request: Request,
         max_packet_size: u32,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, EndpointFault> {
         if let Layers::Bare(channel) = std::mem::replace(&mut self.layers, Layers::None) {
             let framed = Framed::open(channel, request, max_packet_size).await?;
             self.layers = Layers::Framed(Box::new(framed));
@@ -97,7 +97,7 @@ impl Stream {
     }
 }
 
-impl Drop for Stream {
+impl Drop for BrokerStream {
     fn drop(&mut self) {
         let mut cx = Context::from_waker(Waker::noop());
         let channel = match &mut self.layers {
@@ -116,7 +116,7 @@ impl Drop for Stream {
     }
 }
 
-impl AsyncRead for Stream {
+impl AsyncRead for BrokerStream {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -130,14 +130,14 @@ impl AsyncRead for Stream {
             this.silent = first.is_empty();
             // A broker never begins like this: its first packet is a CONNACK.
             if begins(first, b"HTTP/") {
-                return Poll::Ready(Err(invalid(Fault::SpeaksHttp)));
+                return Poll::Ready(Err(invalid(EndpointFault::SpeaksHttp)));
             }
         }
         Poll::Ready(Ok(()))
     }
 }
 
-impl AsyncWrite for Stream {
+impl AsyncWrite for BrokerStream {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -200,7 +200,7 @@ fn explained(error: io::Error) -> io::Error {
     }
 }
 
-fn invalid(fault: Fault) -> io::Error {
+fn invalid(fault: EndpointFault) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, fault)
 }
 
@@ -220,7 +220,7 @@ impl AsyncRead for Channel {
                     // These bytes begin a TLS alert (RFC 8446 §5.1). Neither MQTT nor HTTP begins
                     // with them.
                     if begins(first, &[0x15, 0x03]) {
-                        return Poll::Ready(Err(invalid(Fault::SpeaksTls)));
+                        return Poll::Ready(Err(invalid(EndpointFault::SpeaksTls)));
                     }
                 }
                 Poll::Ready(Ok(()))

@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
 use super::*;
-use crate::keys::Origin;
+use crate::keys::KeySources;
 use crate::session::gate::PermitGate;
 use crate::{
     Address, ClientCertificate, Network, Password, Secret, Tls, TlsVersion, Trust, WebSocket,
@@ -63,12 +63,15 @@ fn proving(authority: &CertificateAuthority, client: &CertifiedKeyFiles) -> Tls 
     }
 }
 
-async fn dial(endpoint: &Endpoint) -> Result<Stream, EndpointError> {
+async fn dial(endpoint: &Endpoint) -> Result<BrokerStream, EndpointError> {
     dial_with(ConnectionPermit::default(), endpoint).await
 }
 
-async fn dial_with(pass: ConnectionPermit, endpoint: &Endpoint) -> Result<Stream, EndpointError> {
-    let keys = Origin::new(endpoint, None)
+async fn dial_with(
+    pass: ConnectionPermit,
+    endpoint: &Endpoint,
+) -> Result<BrokerStream, EndpointError> {
+    let keys = KeySources::new(endpoint, None)
         .into_ring()
         .take(|_| ())
         .await
@@ -78,13 +81,13 @@ async fn dial_with(pass: ConnectionPermit, endpoint: &Endpoint) -> Result<Stream
         max_packet_size: 1 << 20,
         pass,
         network: Network::System,
-        steps: Steps::default(),
+        steps: DialTimings::default(),
     };
     connect(endpoint, &keys, &Resolver::default(), terms).await
 }
 
 /// Sends a CONNECT, and returns the first byte of the answer.
-async fn hello(mut stream: Stream) -> std::io::Result<u8> {
+async fn hello(mut stream: BrokerStream) -> std::io::Result<u8> {
     stream.write_all(CONNECT).await?;
     stream.flush().await?;
     stream.read_u8().await
@@ -463,7 +466,10 @@ async fn a_proxy_that_is_not_there_is_told_as_the_proxy() {
 
 #[test]
 fn a_unix_socket_belongs_to_this_machine() {
-    assert_eq!(host(&Place::Unix("/run/broker".into())), "localhost");
+    assert_eq!(
+        host(&BrokerAddress::Unix("/run/broker".into())),
+        "localhost"
+    );
 }
 
 #[tokio::test]
@@ -472,7 +478,7 @@ async fn case_23_a_broker_is_reached_by_ipv6_and_by_unix_socket() {
     let broker = Mosquitto::builder().ipv6().unix_socket().start().await;
     welcome(&at("::1", broker.ipv6_port())).await;
     let local = |path: PathBuf| Endpoint {
-        place: Place::Unix(path),
+        place: BrokerAddress::Unix(path),
         ..at("", 0)
     };
     welcome(&local(broker.unix_socket().to_owned())).await;
@@ -499,7 +505,7 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             ..at("broker", 1883)
         },
     ] {
-        let keys = Origin::new(&endpoint, None)
+        let keys = KeySources::new(&endpoint, None)
             .into_ring()
             .take(|_| ())
             .await
@@ -509,7 +515,7 @@ async fn a_server_that_never_answers_causes_a_timeout() {
             max_packet_size: 1 << 20,
             pass: ConnectionPermit::default(),
             network: Network::System,
-            steps: Steps::default(),
+            steps: DialTimings::default(),
         };
         let resolver = Resolver::default();
         let dialled = connect(&endpoint, &keys, &resolver, terms).await;

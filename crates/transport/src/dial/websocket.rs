@@ -17,8 +17,8 @@ use tokio_tungstenite::tungstenite::protocol::WebSocketConfig;
 use tokio_tungstenite::tungstenite::{Error, Message};
 use tokio_tungstenite::{WebSocketStream, client_async_with_config};
 
-use super::Fault;
-use crate::{Address, Endpoint, Place, WebSocket};
+use super::EndpointFault;
+use crate::{Address, BrokerAddress, Endpoint, WebSocket};
 
 /// The longest frame that the session sends. A broker may answer nothing until a frame is complete,
 /// so a frame has to cross a narrow line soon.
@@ -30,14 +30,17 @@ const BUFFER: usize = 64 * 1024;
 const THEIR_FRAME: usize = 8 << 20;
 
 /// The request that opens a WebSocket at the endpoint.
-pub(super) fn request(endpoint: &Endpoint, websocket: &WebSocket) -> Result<Request, Fault> {
+pub(super) fn request(
+    endpoint: &Endpoint,
+    websocket: &WebSocket,
+) -> Result<Request, EndpointFault> {
     let (scheme, default) = match endpoint.tls {
         Some(_) => ("wss", 443),
         None => ("ws", 80),
     };
     let authority = match &endpoint.place {
-        Place::Unix(_) => "localhost".to_owned(),
-        Place::Tcp(address) => {
+        BrokerAddress::Unix(_) => "localhost".to_owned(),
+        BrokerAddress::Tcp(address) => {
             let host = bare_host(&address.host).to_owned();
             let port = address.port;
             let address = Address { host, port }.to_string();
@@ -51,16 +54,16 @@ pub(super) fn request(endpoint: &Endpoint, websocket: &WebSocket) -> Result<Requ
         .authority(authority.as_str())
         .path_and_query(path.as_str())
         .build()
-        .map_err(|_| Fault::WebSocketPath { path: path.clone() })?;
+        .map_err(|_| EndpointFault::WebSocketPath { path: path.clone() })?;
     let mut request = Request::new(());
     *request.uri_mut() = uri;
     let headers = request.headers_mut();
     let mut fixed = |name: HeaderName, value: &str| {
         let name_of_it = name.to_string();
         let value = HeaderValue::from_str(value);
-        let value = value.map_err(|_| Fault::WebSocketHeader { name: name_of_it })?;
+        let value = value.map_err(|_| EndpointFault::WebSocketHeader { name: name_of_it })?;
         headers.insert(name, value);
-        Ok::<_, Fault>(())
+        Ok::<_, EndpointFault>(())
     };
     fixed(header::HOST, &authority)?;
     fixed(header::CONNECTION, "Upgrade")?;
@@ -69,7 +72,7 @@ pub(super) fn request(endpoint: &Endpoint, websocket: &WebSocket) -> Result<Requ
     fixed(header::SEC_WEBSOCKET_KEY, &generate_key())?;
     fixed(header::SEC_WEBSOCKET_PROTOCOL, "mqtt")?;
     for (name, value) in &websocket.headers {
-        let wrong = || Fault::WebSocketHeader { name: name.clone() };
+        let wrong = || EndpointFault::WebSocketHeader { name: name.clone() };
         let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| wrong())?;
         let mut value = HeaderValue::from_str(value.expose()).map_err(|_| wrong())?;
         value.set_sensitive(true);
@@ -98,7 +101,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Framed<S> {
         stream: S,
         request: Request,
         max_packet_size: u32,
-    ) -> Result<Self, Fault> {
+    ) -> Result<Self, EndpointFault> {
         let largest = usize::try_from(max_packet_size).unwrap_or(usize::MAX);
         let largest = largest.saturating_add(BUFFER).max(THEIR_FRAME);
         let config = WebSocketConfig::default()
@@ -141,25 +144,25 @@ impl<S> Framed<S> {
 }
 
 /// Why a WebSocket was not opened.
-fn refusal(error: Error) -> Fault {
+fn refusal(error: Error) -> EndpointFault {
     match error {
         Error::Io(error) => from_below(error),
-        Error::Http(response) => Fault::WebSocketRefused {
+        Error::Http(response) => EndpointFault::WebSocketRefused {
             status: response.status().as_u16(),
         },
         Error::Protocol(ProtocolError::SecWebSocketSubProtocolError(
             SubProtocolError::NoSubProtocol | SubProtocolError::InvalidSubProtocol,
-        )) => Fault::NoSubprotocol,
-        Error::Protocol(ProtocolError::HandshakeIncomplete) => Fault::ClosedInUpgrade,
-        error => Fault::NotWebSocket(Box::new(error)),
+        )) => EndpointFault::NoSubprotocol,
+        Error::Protocol(ProtocolError::HandshakeIncomplete) => EndpointFault::ClosedInUpgrade,
+        error => EndpointFault::NotWebSocket(Box::new(error)),
     }
 }
 
 /// Keeps an error of the layers below as it is.
-fn from_below(error: io::Error) -> Fault {
-    match error.downcast::<Fault>() {
+fn from_below(error: io::Error) -> EndpointFault {
+    match error.downcast::<EndpointFault>() {
         Ok(fault) => fault,
-        Err(error) if is_closed(&error) => Fault::ClosedInUpgrade,
+        Err(error) if is_closed(&error) => EndpointFault::ClosedInUpgrade,
         Err(error) => DialError::Socket(error).into(),
     }
 }
@@ -173,9 +176,9 @@ fn broken(error: Error) -> io::Error {
         | Error::AlreadyClosed
         | Error::Protocol(ProtocolError::SendAfterClosing) => io::ErrorKind::BrokenPipe.into(),
         Error::Capacity(CapacityError::MessageTooLong { max_size, .. }) => {
-            invalid(Fault::WebSocketMessageTooLong { most: max_size })
+            invalid(EndpointFault::WebSocketMessageTooLong { most: max_size })
         }
-        error => invalid(Fault::WebSocket(Box::new(error))),
+        error => invalid(EndpointFault::WebSocket(Box::new(error))),
     }
 }
 
@@ -201,7 +204,8 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Framed<S> {
                 None => return Poll::Ready(Ok(())),
                 Some(Ok(Message::Binary(bytes))) => this.unread = bytes,
                 Some(Ok(Message::Text(_))) => {
-                    let error = io::Error::new(io::ErrorKind::InvalidData, Fault::TextFrame);
+                    let error =
+                        io::Error::new(io::ErrorKind::InvalidData, EndpointFault::TextFrame);
                     return Poll::Ready(Err(error));
                 }
                 Some(Ok(Message::Close(said))) => {
@@ -211,7 +215,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> AsyncRead for Framed<S> {
                         && code != 1000
                     {
                         let _ = Pin::new(&mut this.socket).poll_flush(cx);
-                        let fault = Fault::WebSocketClosed { code, reason };
+                        let fault = EndpointFault::WebSocketClosed { code, reason };
                         let error = io::Error::new(io::ErrorKind::ConnectionAborted, fault);
                         return Poll::Ready(Err(error));
                     }

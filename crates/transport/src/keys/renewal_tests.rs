@@ -84,7 +84,7 @@ async fn case_24_half_a_pair_is_not_used_and_the_old_stays_until_the_other_half_
     let first = ring.take(|_| ()).await.unwrap();
     old.replace_certificate_with(&new);
     let (renewed, told) = look(&ring).await;
-    assert!(!renewed && matches!(told, Some(KeyError::HalfPair { .. })));
+    assert!(!renewed && matches!(told, Some(KeyError::KeyMismatch { .. })));
     let mut told = None;
     let still = ring.take(|error| told = Some(error.clone())).await.unwrap();
     assert_eq!(told, None, "it was told before");

@@ -10,7 +10,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use super::*;
 use crate::{Address, ClientCertificate, Trust};
 
-pub(super) fn origin(tls: Option<Tls>, password: Option<&Path>) -> Origin {
+pub(super) fn origin(tls: Option<Tls>, password: Option<&Path>) -> KeySources {
     let address = Address {
         host: "broker".to_owned(),
         port: 1,
@@ -23,11 +23,11 @@ pub(super) fn origin(tls: Option<Tls>, password: Option<&Path>) -> Origin {
         username: "plant-7".to_owned(),
         password: Some(Password::File(path.to_owned())),
     });
-    Origin::new(&endpoint, credentials.as_ref())
+    KeySources::new(&endpoint, credentials.as_ref())
 }
 
 /// Loads the keys as they are now.
-async fn load(origin: &Origin) -> Result<Keys, KeyError> {
+async fn load(origin: &KeySources) -> Result<Keys, KeyError> {
     let told = |error: &KeyError| panic!("nothing was in use: {error}");
     let keys = origin.clone().into_ring().take(told).await;
     keys.map(Arc::unwrap_or_clone)
@@ -92,7 +92,7 @@ async fn case_24_a_certificate_and_a_key_that_do_not_belong_together_are_told() 
     load(&origin).await.unwrap();
     old.replace_certificate_with(&new);
     let error = load(&origin).await.unwrap_err();
-    assert!(matches!(error, KeyError::HalfPair { .. }), "{error}");
+    assert!(matches!(error, KeyError::KeyMismatch { .. }), "{error}");
     old.replace_key_with(&new);
     load(&origin).await.unwrap();
 }
@@ -205,7 +205,7 @@ fn what_was_read_is_not_shown() {
     let folder = TempDir::new().unwrap();
     let path = folder.path().join("password");
     fs::write(&path, "secret").unwrap();
-    let contents = origin(None, Some(&path)).read();
+    let contents = FileContents::read([&path].into_iter());
     assert!(!format!("{contents:?}").contains("secret"));
     let keys = origin(None, Some(&path)).build(&contents).unwrap();
     assert!(!format!("{keys:?}").contains("secret"));

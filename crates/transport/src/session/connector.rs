@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::Clock;
-use bridge_net::dial::{Resolver, Steps};
+use bridge_net::dial::{DialTimings, Resolver};
 use bridge_net::keys::KeyRing;
 use tokio::time::sleep;
 use tracing::{debug, info, warn};
@@ -14,8 +14,8 @@ use super::failover::Failover;
 use super::gate::ConnectionPermit;
 use super::reconnect::{LASTING_AFTER, LossHint};
 use crate::connection::DisconnectReason;
-use crate::dial::{self, DialOptions, Stream};
-use crate::keys::{KeyError, Keys, Origin};
+use crate::dial::{self, BrokerStream, DialOptions};
+use crate::keys::{KeyError, KeySources, Keys};
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Endpoint, SessionConfig, Trust};
 
@@ -42,7 +42,7 @@ struct ConnectContext {
     counters: Arc<Counters>,
     /// The pass of the latest connection.
     pass: ConnectionPermit,
-    steps: Steps,
+    steps: DialTimings,
 }
 
 /// The state for one broker that is kept between attempts.
@@ -56,7 +56,7 @@ struct BrokerState {
 #[derive(Debug)]
 pub(crate) struct OpenedStream {
     /// The stream of MQTT bytes.
-    pub(crate) stream: Stream,
+    pub(crate) stream: BrokerStream,
     /// The keys with which it was opened.
     pub(crate) keys: Arc<Keys>,
 }
@@ -91,7 +91,7 @@ impl BrokerConnector {
         let brokers = config.brokers.iter();
         let states: Vec<_> = brokers
             .map(|broker| BrokerState {
-                ring: Origin::new(broker, credentials).into_ring(),
+                ring: KeySources::new(broker, credentials).into_ring(),
                 resolver: Resolver::default(),
             })
             .collect();
@@ -104,7 +104,7 @@ impl BrokerConnector {
                 clock,
                 counters,
                 pass: ConnectionPermit::default(),
-                steps: Steps::default(),
+                steps: DialTimings::default(),
             },
         }
     }
@@ -123,7 +123,7 @@ impl BrokerConnector {
     }
 
     /// The steps of the latest connection attempt.
-    pub(crate) const fn steps(&self) -> &Steps {
+    pub(crate) const fn steps(&self) -> &DialTimings {
         &self.context.steps
     }
 

@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use super::url::{self, BrokerUrl};
-use crate::config::{Brokers, Endpoint, Place, Secret, WebSocket};
+use crate::config::{BrokerAddress, Brokers, Endpoint, Secret, WebSocket};
 
 /// The headers that the request of a WebSocket has anyway.
 const OWN_HEADERS: [&str; 3] = ["host", "upgrade", "connection"];
@@ -60,7 +60,7 @@ impl BrokersSection {
             .and_then(|proxy| proxy.check(&section.at("proxy")));
         let headers = self.websocket.check(&section.at("websocket"));
         let urls: Vec<BrokerUrl> = urls.into_iter().collect::<Option<_>>()?;
-        let has_host = |url: &BrokerUrl| matches!(url.place, Place::Tcp(_));
+        let has_host = |url: &BrokerUrl| matches!(url.place, BrokerAddress::Tcp(_));
         for (name, needed, is_there) in [
             (
                 "tls",
@@ -152,14 +152,14 @@ impl WebSocketSection {
 /// A text that is equal for all spellings of one broker.
 pub(super) fn broker_key(endpoint: &Endpoint) -> String {
     match &endpoint.place {
-        Place::Unix(path) => path.display().to_string(),
-        Place::Tcp(address) => server_key(address, endpoint.proxy.as_ref()),
+        BrokerAddress::Unix(path) => path.display().to_string(),
+        BrokerAddress::Tcp(address) => server_key(address, endpoint.proxy.as_ref()),
     }
 }
 
 /// Whether this connection crosses a network unencrypted.
 fn in_the_clear(endpoint: &Endpoint) -> bool {
-    let (Place::Tcp(address), None) = (&endpoint.place, &endpoint.tls) else {
+    let (BrokerAddress::Tcp(address), None) = (&endpoint.place, &endpoint.tls) else {
         return false;
     };
     let proxy = endpoint.proxy.as_ref();
@@ -206,8 +206,8 @@ fn check_secrecy(section: &Cursor<'_>, endpoints: &[Endpoint], is_allowed: bool)
         .map(|(at, endpoint)| PlaintextCredentials {
             at,
             to: match &endpoint.place {
-                Place::Tcp(address) => format!("`{address}`"),
-                Place::Unix(path) => format!("`{}`", path.display()),
+                BrokerAddress::Tcp(address) => format!("`{address}`"),
+                BrokerAddress::Unix(path) => format!("`{}`", path.display()),
             },
             remedy: "use `mqtts://` or `wss://`",
         });

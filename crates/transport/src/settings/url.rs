@@ -14,7 +14,7 @@ use bridge_config::Cursor;
 use bridge_net::settings::{reject_url, split_url};
 use bridge_net::url::UrlError;
 
-use crate::config::Place;
+use crate::config::BrokerAddress;
 
 /// The longest path of a Unix socket that the operating system supports, without the final zero
 /// byte.
@@ -23,7 +23,7 @@ const MAX_UNIX_PATH: usize = 107;
 /// The parts of the URL of a broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct BrokerUrl {
-    pub(super) place: Place,
+    pub(super) place: BrokerAddress,
     /// True for `mqtts` and `wss`.
     pub(super) encrypted: bool,
     /// For `ws` and `wss`: the path of the request.
@@ -107,7 +107,7 @@ pub(super) fn parse(text: &str) -> Result<BrokerUrl, BrokerUrlError> {
         && path.starts_with('/')
     {
         return Ok(BrokerUrl {
-            place: Place::Unix(unix(path)?),
+            place: BrokerAddress::Unix(unix(path)?),
             encrypted: false,
             websocket: None,
         });
@@ -127,7 +127,7 @@ pub(super) fn parse(text: &str) -> Result<BrokerUrl, BrokerUrlError> {
         (false, _) => return Err(BrokerUrlError::Path),
     };
     Ok(BrokerUrl {
-        place: Place::Tcp(parts.address(Some(port))?),
+        place: BrokerAddress::Tcp(parts.address(Some(port))?),
         encrypted,
         websocket,
     })
@@ -150,8 +150,8 @@ mod tests {
     use super::*;
     use crate::Address;
 
-    fn tcp(host: &str, port: u16) -> Place {
-        Place::Tcp(Address {
+    fn tcp(host: &str, port: u16) -> BrokerAddress {
+        BrokerAddress::Tcp(Address {
             host: host.to_owned(),
             port,
         })
@@ -206,7 +206,11 @@ mod tests {
             ("mqtt+unix:////run//./m@1 2%20", "/run/m@1 2%20"),
         ] {
             let location = parse(url).unwrap();
-            assert_eq!(location.place, Place::Unix(PathBuf::from(path)), "{url}");
+            assert_eq!(
+                location.place,
+                BrokerAddress::Unix(PathBuf::from(path)),
+                "{url}"
+            );
             assert!(!location.encrypted && location.websocket.is_none());
         }
     }

@@ -435,12 +435,12 @@ async fn packet_ids_are_forgotten_if_another_replica_had_the_lease() {
     let stage = reusing_a_packet_id().await;
     stage.grant(1);
     let second = Duration::from_secs(1);
-    let patient = SessionConfig {
+    let slow_reconnect = SessionConfig {
         backoff: Backoff::try_new(second, second).unwrap(),
         ..config(stage.broker.port(), "r")
     };
     let reader = MqttReader::start_with_permit(
-        patient,
+        slow_reconnect,
         vec![subscription("t", QoS::ExactlyOnce)],
         stage.clock.clone(),
         stage.permit.clone(),

@@ -17,7 +17,7 @@ use bridge_queue::{Journal, JournalOptions};
 const DIFFERENT: u64 = 1024;
 
 #[derive(Debug)]
-pub(super) struct Load {
+pub(super) struct JournalLoad {
     pub(super) messages: u64,
     pub(super) payload: usize,
     /// The size of one message with its topic, in bytes.
@@ -26,7 +26,7 @@ pub(super) struct Load {
     pub(super) key: BindingKey,
 }
 
-impl Load {
+impl JournalLoad {
     pub(super) fn new(messages: u64, payload: usize) -> Result<Self> {
         let (session, topic) = (
             Name::parse("plant")?,
@@ -81,17 +81,17 @@ impl Load {
         window: usize,
     ) -> Result<Duration> {
         let start = Instant::now();
-        let mut under_way = VecDeque::with_capacity(window);
+        let mut in_flight = VecDeque::with_capacity(window);
         for number in 0..count {
-            if under_way.len() == window
-                && let Some(oldest) = under_way.pop_front()
+            if in_flight.len() == window
+                && let Some(oldest) = in_flight.pop_front()
             {
                 let oldest: StoreFuture<Seq> = oldest;
                 oldest.await?;
             }
-            under_way.push_back(self.put(journal, number));
+            in_flight.push_back(self.put(journal, number));
         }
-        for pending in under_way {
+        for pending in in_flight {
             pending.await?;
         }
         Ok(start.elapsed())
@@ -108,7 +108,7 @@ impl Load {
         let mut after = None;
         loop {
             let page = journal.read(&self.key, View::Queue, after, limit).await?;
-            let seqs: Vec<Seq> = page.iter().map(|seated| seated.seq).collect();
+            let seqs: Vec<Seq> = page.iter().map(|entry| entry.seq).collect();
             let Some(last) = seqs.last() else {
                 journal.flush().await?;
                 return Ok((drained, start.elapsed()));

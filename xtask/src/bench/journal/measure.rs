@@ -15,9 +15,9 @@ use rustix::fs::Advice;
 use tokio::task::JoinSet;
 
 use super::super::usage::Usage;
-use super::load::{Load, open as open_journal};
+use super::load::{JournalLoad, open as open_journal};
 use super::open_apart;
-use super::table::Table;
+use super::table::ResultTable;
 
 /// How often the journal and the bare file take turns in a measurement of throughput.
 const TURNS: u64 = 10;
@@ -30,10 +30,10 @@ const EACH: u64 = 60;
 
 /// Measures everything once.
 pub(super) async fn round(
-    load: &Arc<Load>,
+    load: &Arc<JournalLoad>,
     folder: &Path,
     number: u16,
-    table: &mut Table,
+    table: &mut ResultTable,
 ) -> Result<()> {
     for at_once in [64, 256] {
         append(load, folder, at_once, table).await?;
@@ -55,7 +55,12 @@ pub(super) async fn round(
 
 /// Appends to the journal in batches of `at_once` messages, and the same number of bytes in the
 /// same number of pieces to a bare file. Both take turns, so that a slow disk affects both.
-async fn append(load: &Load, folder: &Path, at_once: usize, table: &mut Table) -> Result<()> {
+async fn append(
+    load: &JournalLoad,
+    folder: &Path,
+    at_once: usize,
+    table: &mut ResultTable,
+) -> Result<()> {
     let count = BATCHES * at_once as u64;
     let journal = open_journal(&folder.join(format!("append-{at_once}")), Some(at_once))?;
     load.append(&journal, 10 * at_once as u64, 4 * at_once)
@@ -96,7 +101,7 @@ fn bare(file: &mut File, bytes: u64, pieces: u64) -> Result<Vec<Duration>> {
 
 /// Measures how long one put takes with many producers, and how long it takes to append a batch of
 /// the same size to a bare file. Both take turns.
-async fn latency(load: &Arc<Load>, folder: &Path, table: &mut Table) -> Result<()> {
+async fn latency(load: &Arc<JournalLoad>, folder: &Path, table: &mut ResultTable) -> Result<()> {
     let journal = Arc::new(open_journal(&folder.join("latency"), None)?);
     load.append(&journal, 1000, 250).await?;
     let mut file = File::create(folder.join("bare"))?;
@@ -120,7 +125,7 @@ async fn latency(load: &Arc<Load>, folder: &Path, table: &mut Table) -> Result<(
 }
 
 /// Runs the producers, and returns the time of each put.
-async fn produce(load: &Arc<Load>, journal: &Arc<Journal>) -> Result<Vec<Duration>> {
+async fn produce(load: &Arc<JournalLoad>, journal: &Arc<Journal>) -> Result<Vec<Duration>> {
     let mut producers = JoinSet::new();
     for _ in 0..PRODUCERS {
         let (load, journal) = (load.clone(), journal.clone());
@@ -150,7 +155,11 @@ struct Amplification {
     left: u64,
 }
 
-async fn amplification(load: &Load, folder: &Path, kept: Option<u64>) -> Result<Amplification> {
+async fn amplification(
+    load: &JournalLoad,
+    folder: &Path,
+    kept: Option<u64>,
+) -> Result<Amplification> {
     let journal = open_journal(folder, None)?;
     let before = Usage::of(std::process::id())?.disk_bytes;
     load.flow(&journal, kept).await?;
@@ -167,7 +176,7 @@ async fn amplification(load: &Load, folder: &Path, kept: Option<u64>) -> Result<
 }
 
 /// Measures a long queue: appends it, opens it again, and drains it.
-async fn large(load: &Load, folder: &Path, table: &mut Table) -> Result<()> {
+async fn large(load: &JournalLoad, folder: &Path, table: &mut ResultTable) -> Result<()> {
     let journal = open_journal(folder, None)?;
     load.append(&journal, load.messages, 4096).await?;
     drop(journal);
@@ -189,7 +198,7 @@ async fn large(load: &Load, folder: &Path, table: &mut Table) -> Result<()> {
 }
 
 /// Measures a journal that has as many dead letters as queued messages.
-async fn two_views(load: &Load, folder: &Path, table: &mut Table) -> Result<()> {
+async fn two_views(load: &JournalLoad, folder: &Path, table: &mut ResultTable) -> Result<()> {
     let journal = open_journal(folder, None)?;
     load.append(&journal, 2 * load.messages, 4096).await?;
     let limit = bridge_core::ReadLimit {
@@ -201,7 +210,7 @@ async fn two_views(load: &Load, folder: &Path, table: &mut Table) -> Result<()> 
         let page = journal.read(&load.key, View::Queue, None, limit).await?;
         let page = page.iter().take(usize::try_from(left)?);
         let moves: Vec<_> = page
-            .map(|seated| load.give_up(&journal, seated.seq))
+            .map(|entry| load.give_up(&journal, entry.seq))
             .collect();
         left -= moves.len() as u64;
         for moved in moves {
@@ -218,7 +227,7 @@ async fn two_views(load: &Load, folder: &Path, table: &mut Table) -> Result<()> 
 }
 
 /// Waits until the journal frees no more space, and returns the size of its files.
-async fn settled_down(load: &Load, journal: &Journal) -> Result<u64> {
+async fn settled_down(load: &JournalLoad, journal: &Journal) -> Result<u64> {
     let mut bytes = journal.stats().bytes;
     for number in 0..100 {
         let seq = load.put(journal, number).await?;

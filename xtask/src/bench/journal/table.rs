@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::super::report::{grouped_count, machine};
 use super::super::stats::{Spread, grouped};
-use super::load::Load;
+use super::load::JournalLoad;
 
 /// The goal for a result.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -102,14 +102,14 @@ const FIGURE_WIDTH: usize = 30;
 
 /// The results so far.
 #[derive(Debug)]
-pub(super) struct Table {
+pub(super) struct ResultTable {
     messages: u64,
     payload: usize,
     figures: BTreeMap<String, Vec<f64>>,
 }
 
-impl Table {
-    pub(super) fn new(load: &Load) -> Self {
+impl ResultTable {
+    pub(super) fn new(load: &JournalLoad) -> Self {
         Self {
             messages: load.messages,
             payload: load.payload,
@@ -199,8 +199,8 @@ mod tests {
 
     #[test]
     fn the_table_says_whether_a_goal_is_met() {
-        let load = Load::new(1 << 20, 256).unwrap();
-        let mut table = Table::new(&load);
+        let load = JournalLoad::new(1 << 20, 256).unwrap();
+        let mut table = ResultTable::new(&load);
         for ratio in [0.8, 0.95, 1.1] {
             table.note("append_64", ratio);
         }

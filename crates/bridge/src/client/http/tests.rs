@@ -42,7 +42,7 @@ async fn server(
     (client, task)
 }
 
-async fn failure_of(answer: &'static str, hold: bool) -> Failure {
+async fn failure_of(answer: &'static str, hold: bool) -> ClientError {
     let (client, task) = server(answer, hold).await;
     let failure = client.get("/api/v1/bindings").await.unwrap_err();
     task.await.unwrap();
@@ -83,7 +83,7 @@ async fn a_silent_server_is_given_up_before_and_within_an_answer() {
     assert!(
         matches!(
             failure,
-            Failure::Late {
+            ClientError::Timeout {
                 changing: false,
                 ..
             }
@@ -92,7 +92,7 @@ async fn a_silent_server_is_given_up_before_and_within_an_answer() {
     );
     let half = "HTTP/1.1 200 OK\r\ncontent-length: 100\r\n\r\n{";
     let failure = failure_of(half, true).await;
-    assert!(matches!(failure, Failure::Late { .. }), "{failure}");
+    assert!(matches!(failure, ClientError::Timeout { .. }), "{failure}");
 }
 
 #[tokio::test]
@@ -103,14 +103,17 @@ async fn an_answer_that_is_cut_off_is_an_error() {
         "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\n{}\r\n",
     ] {
         let failure = failure_of(cut, false).await;
-        assert!(matches!(failure, Failure::Lost { .. }), "{cut}: {failure}");
+        assert!(
+            matches!(failure, ClientError::Lost { .. }),
+            "{cut}: {failure}"
+        );
     }
     let chunked = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n3\r\n{}\n\r\n";
     let (client, task) = server(chunked, false).await;
     let mut stream = client.stream("/api/v1/dead-letters/export").await.unwrap();
     assert_eq!(stream.next().await.unwrap().as_deref(), Some(&b"{}\n"[..]));
     let failure = stream.next().await.unwrap_err();
-    assert!(matches!(failure, Failure::Lost { .. }), "{failure}");
+    assert!(matches!(failure, ClientError::Lost { .. }), "{failure}");
     task.await.unwrap();
 }
 
@@ -137,7 +140,7 @@ async fn an_answer_from_another_service_is_an_error_and_redirects_are_not_follow
     ] {
         let failure = failure_of(foreign, false).await;
         assert!(
-            matches!(failure, Failure::Foreign { .. }),
+            matches!(failure, ClientError::UnexpectedResponse { .. }),
             "{foreign}: {failure:?}"
         );
     }

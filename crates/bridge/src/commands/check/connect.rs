@@ -5,10 +5,10 @@ use std::fmt::Write as _;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use bridge_config::Paint;
+use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
 use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
-use bridge_postgres::{Connector, Failure};
+use bridge_postgres::{ConnectError, Connector};
 use bridge_service::{Config, session_use};
 use bridge_transport_kit::{BrokerLimits, ProbeReport};
 use clap::Args;
@@ -79,7 +79,7 @@ impl ConnectArgs {
             let queue = config.shared_queue()?;
             let connector = Connector::new(queue.database.clone());
             let connected = timeout(TIMEOUT, connector.connect(TIMEOUT, &())).await;
-            let connected = connected.unwrap_or(Err(Failure::TimedOut { after: TIMEOUT }));
+            let connected = connected.unwrap_or(Err(ConnectError::TimedOut { after: TIMEOUT }));
             Some(DatabaseReport {
                 place: queue.database.to_string(),
                 why_not: connected.err().map(|failure| failure.to_string()),
@@ -144,7 +144,7 @@ fn test_messages(config: &Config, session: &Name) -> Vec<Outgoing> {
 }
 
 impl SessionReport {
-    fn render(&self, out: &mut String, paint: Paint) {
+    fn render(&self, out: &mut String, paint: ColorMode) {
         let _ = writeln!(out, "{} {}", self.session, self.probe.server);
         let steps = self.probe.steps.iter();
         let steps = steps.map(|(step, took)| format!("{step} {:.1} ms", took.as_secs_f64() * 1e3));
@@ -241,14 +241,14 @@ fn render_limits(limits: &BrokerLimits) -> String {
 
 impl ConnectReport {
     /// Whether no session has a problem.
-    pub(crate) fn are_fine(&self) -> bool {
+    pub(crate) fn is_ok(&self) -> bool {
         let database = self.database.as_ref();
         self.sessions.iter().all(|report| report.probe.is_ok())
             && database.is_none_or(|database| database.why_not.is_none())
     }
 
     /// The text for people.
-    pub(crate) fn render(&self, paint: Paint) -> String {
+    pub(crate) fn render(&self, paint: ColorMode) -> String {
         let mut out = String::new();
         if let Some(DatabaseReport { place, why_not }) = &self.database {
             let state = match why_not {

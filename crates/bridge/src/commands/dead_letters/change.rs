@@ -20,7 +20,7 @@ use serde_json::json;
 use super::confirm;
 use crate::args::filter::FilterArgs;
 use crate::args::{ConnectionArgs, HEADING, parse_wait};
-use crate::client::{AdminClient, Failure, local, remote};
+use crate::client::{AdminClient, ClientError, local, remote};
 use crate::commands::jobs;
 use crate::exit::{self, UsageError};
 use crate::output::{self, Column, Text, format};
@@ -208,7 +208,7 @@ impl ChangeArgs {
         &self,
         client: &AdminClient,
         filter: Option<&DeadLetterQuery>,
-    ) -> Result<DeadLetterTotal, Failure> {
+    ) -> Result<DeadLetterTotal, ClientError> {
         let exactly = |total| DeadLetterTotal {
             total,
             total_is_exact: true,

@@ -26,7 +26,7 @@ pub(super) struct ProbeResponse {
 
 /// Why there is no answer.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum NoAnswer {
+pub(super) enum ProbeError {
     #[error(transparent)]
     Connect(DialError),
     #[error("the connection failed: {0}")]
@@ -34,14 +34,14 @@ pub(super) enum NoAnswer {
     #[error("cannot start the request: {0}")]
     Runtime(io::Error),
     #[error("no complete answer within {0:?}")]
-    Late(Duration),
+    Timeout(Duration),
     #[error("the answer is larger than {MAX_BYTES} bytes: something else listens there")]
     TooLarge,
     #[error("the answer is not HTTP: something else listens there")]
     NotHttp,
 }
 
-impl From<HttpError> for NoAnswer {
+impl From<HttpError> for ProbeError {
     fn from(error: HttpError) -> Self {
         match error {
             HttpError::Dial(error) => Self::Connect(error),
@@ -60,7 +60,7 @@ pub(super) fn get(
     monitor: &ListenerUrl,
     path: &str,
     timeout: Duration,
-) -> Result<ProbeResponse, NoAnswer> {
+) -> Result<ProbeResponse, ProbeError> {
     let exchange = async {
         let request = Request::get(path)
             .header(header::HOST, monitor.address.to_string())
@@ -84,9 +84,9 @@ pub(super) fn get(
         .enable_all()
         .build();
     let answer = runtime
-        .map_err(NoAnswer::Runtime)?
+        .map_err(ProbeError::Runtime)?
         .block_on(async { tokio::time::timeout(timeout, exchange).await });
-    Ok(answer.map_err(|_| NoAnswer::Late(timeout))??)
+    Ok(answer.map_err(|_| ProbeError::Timeout(timeout))??)
 }
 
 fn shown(body: &str) -> String {
@@ -128,19 +128,19 @@ mod tests {
     }
 
     fn ask(
-        patience: Duration,
+        time_limit: Duration,
         act: impl FnOnce(&mut TcpStream) + Send + 'static,
-    ) -> Result<ProbeResponse, NoAnswer> {
+    ) -> Result<ProbeResponse, ProbeError> {
         let (address, task) = server(act);
-        let answer = get(&at(&[address]), "/readyz", patience);
+        let answer = get(&at(&[address]), "/readyz", time_limit);
         task.join().unwrap();
         answer
     }
 
-    const PATIENCE: Duration = Duration::from_secs(20);
+    const TIMEOUT: Duration = Duration::from_secs(20);
 
-    fn says(text: &'static str) -> Result<ProbeResponse, NoAnswer> {
-        ask(PATIENCE, move |stream| {
+    fn says(text: &'static str) -> Result<ProbeResponse, ProbeError> {
+        ask(TIMEOUT, move |stream| {
             stream.write_all(text.as_bytes()).unwrap();
         })
     }
@@ -167,7 +167,7 @@ mod tests {
             // The connection stays open until the answer has been taken.
             released.recv().unwrap_err();
         });
-        let answer = get(&at(&[address]), "/", PATIENCE);
+        let answer = get(&at(&[address]), "/", TIMEOUT);
         drop(hold);
         task.join().unwrap();
         assert_eq!(answer.unwrap().status, 200);
@@ -183,7 +183,7 @@ mod tests {
         ] {
             let answer = says(text);
             assert!(
-                matches!(answer, Err(NoAnswer::NotHttp)),
+                matches!(answer, Err(ProbeError::NotHttp)),
                 "{text:?}: {answer:?}"
             );
         }
@@ -191,20 +191,20 @@ mod tests {
 
     #[test]
     fn a_huge_answer_is_not_read_to_its_end() {
-        let answer = ask(PATIENCE, |stream| {
+        let answer = ask(TIMEOUT, |stream| {
             let mut head = b"HTTP/1.1 200 OK\r\n\r\n".to_vec();
             head.resize(64 << 10, b'x');
             // Write until the client closes the connection.
             while stream.write_all(&head).is_ok() {}
         });
-        assert!(matches!(answer, Err(NoAnswer::TooLarge)), "{answer:?}");
+        assert!(matches!(answer, Err(ProbeError::TooLarge)), "{answer:?}");
     }
 
     #[test]
     fn a_server_that_sends_slowly_is_given_up_at_the_deadline() {
         let began = Instant::now();
-        let patience = Duration::from_millis(300);
-        let answer = ask(patience, |stream| {
+        let time_limit = Duration::from_millis(300);
+        let answer = ask(time_limit, |stream| {
             stream.write_all(b"HTTP/1.1 200 OK\r\n").unwrap();
             let pause = Duration::from_millis(20);
             stream.set_read_timeout(Some(pause)).unwrap();
@@ -216,7 +216,7 @@ mod tests {
                 }
             }
         });
-        assert!(matches!(answer, Err(NoAnswer::Late(_))), "{answer:?}");
+        assert!(matches!(answer, Err(ProbeError::Timeout(_))), "{answer:?}");
         assert!(began.elapsed() < Duration::from_secs(10));
     }
 
@@ -227,10 +227,13 @@ mod tests {
         let (address, task) = server(|stream| {
             stream.write_all(b"HTTP/1.1 200 OK\r\n\r\nready\n").unwrap();
         });
-        let answer = get(&at(&[nobody, address]), "/", PATIENCE);
+        let answer = get(&at(&[nobody, address]), "/", TIMEOUT);
         task.join().unwrap();
         assert_eq!(answer.unwrap().body, "ready");
-        let refused = get(&at(&[nobody]), "/", PATIENCE);
-        assert!(matches!(refused, Err(NoAnswer::Connect(_))), "{refused:?}");
+        let refused = get(&at(&[nobody]), "/", TIMEOUT);
+        assert!(
+            matches!(refused, Err(ProbeError::Connect(_))),
+            "{refused:?}"
+        );
     }
 }

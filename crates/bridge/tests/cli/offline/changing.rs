@@ -143,8 +143,8 @@ fn places(folder: &Path) -> Vec<(MessageId, bool)> {
     let key: BindingKey = "telemetry/cloud".parse().unwrap();
     let mut places = Vec::new();
     for (view, redriven) in [(View::Queue, true), (View::DeadLetters, false)] {
-        snapshot.visit(&key, view, |_, seated| {
-            let stored = seated.unwrap().message.unwrap();
+        snapshot.visit(&key, view, |_, entry| {
+            let stored = entry.unwrap().message.unwrap();
             assert_eq!(stored.cause.is_some(), redriven);
             let original = stored.cause.map_or(stored.id, |cause| cause.id);
             places.push((original, redriven));

@@ -3,11 +3,11 @@
 use bridge_testkit::{RawPublish, wait_for};
 
 use super::site::{GRANTING, Site, run};
-use crate::setup::{PATIENCE, publish};
+use crate::setup::{TIMEOUT, publish};
 
 /// The `entry` of the first waiting message with this topic.
 async fn entry(site: &Site, topic: &str) -> String {
-    wait_for("it waits", PATIENCE, async || {
+    wait_for("it waits", TIMEOUT, async || {
         let found = site.ask(&format!("find {topic} --json")).await.json();
         Some(found["messages"][0]["entry"].as_str()?.to_owned())
     })
@@ -104,7 +104,7 @@ async fn case_59_a_redriven_message_says_behind_what_it_waits() {
     );
     site.destination.reload(GRANTING).await;
     assert_eq!(site.ask("bindings resume all/out").await.code, 0);
-    wait_for("it is delivered", PATIENCE, async || {
+    wait_for("it is delivered", TIMEOUT, async || {
         let found = site.ask("find bad/1 --state delivered").await;
         found.out.contains("delivered 2").then_some(())
     })

@@ -11,7 +11,7 @@ use bridge_testkit::{
 use serde_json::Value;
 use tokio::io::AsyncWriteExt as _;
 
-use crate::setup::{BRIDGE, PATIENCE, publish, until_live};
+use crate::setup::{BRIDGE, TIMEOUT, publish, until_live};
 
 pub(super) const TOKEN: &str = "swordfish-0123456789abcdef";
 pub(super) const DENYING: &str = "topic read #\ntopic write good/#\n";
@@ -107,7 +107,7 @@ impl Site {
     pub(super) async fn refused(&self, topics: &[&str]) -> Vec<String> {
         let messages = topics.iter().map(|topic| RawPublish::new(*topic, "21.5"));
         publish(self.source.port(), messages).await;
-        wait_for("all are dead letters", PATIENCE, async || {
+        wait_for("all are dead letters", TIMEOUT, async || {
             let listed = self.ask("dead-letters list --json --all").await;
             let ids = ids(&listed.json());
             (ids.len() == topics.len()).then_some(ids)
@@ -150,7 +150,7 @@ pub(super) async fn run(args: &[&str], environment: &[(&str, &str)], input: &[u8
     // Ignore errors: the command may not read its input.
     let _ = stdin.write_all(input).await;
     drop(stdin);
-    let output = tokio::time::timeout(PATIENCE, child.wait_with_output()).await;
+    let output = tokio::time::timeout(TIMEOUT, child.wait_with_output()).await;
     Said::of(&output.expect("it ends in time").unwrap())
 }
 

@@ -7,7 +7,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::TcpStream;
 
 use super::site::{Site, TOKEN, path, run};
-use crate::setup::{BRIDGE, PATIENCE};
+use crate::setup::{BRIDGE, TIMEOUT};
 
 #[tokio::test]
 async fn what_is_exported_is_imported_again_also_out_of_the_folder() {
@@ -148,14 +148,14 @@ async fn an_import_waits_for_the_end_of_another_one() {
         .spawn()
         .unwrap();
     let mut lines = BufReader::new(second.stderr.take().unwrap()).lines();
-    let told = tokio::time::timeout(PATIENCE, lines.next_line()).await;
+    let told = tokio::time::timeout(TIMEOUT, lines.next_line()).await;
     let told = told.unwrap().unwrap();
     assert_eq!(
         told.as_deref(),
         Some("another import is running; waiting for its end")
     );
     drop(first);
-    let ended = tokio::time::timeout(PATIENCE, second.wait_with_output()).await;
+    let ended = tokio::time::timeout(TIMEOUT, second.wait_with_output()).await;
     let ended = ended.unwrap().unwrap();
     assert!(ended.status.success());
     assert_eq!(ended.stdout, b"1 of 1 kept: imported 1\n");

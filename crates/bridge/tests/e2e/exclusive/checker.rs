@@ -114,7 +114,7 @@ pub(crate) fn in_the_logs(
     // text.
     all.sort_by(|(one, ..), (other, ..)| one.cmp(other));
     let mut wrong = Vec::new();
-    let mut tenures = 0;
+    let mut terms = 0;
     let mut last_token = 0;
     let mut holds: BTreeMap<Who, u64> = BTreeMap::new();
     let mut connected: BTreeMap<Who, BTreeSet<String>> = BTreeMap::new();
@@ -143,7 +143,7 @@ pub(crate) fn in_the_logs(
         match line.event.as_str() {
             _ if !exclusive => {}
             "lease_acquired" => {
-                tenures += 1;
+                terms += 1;
                 let token = line.fields["token"].as_u64().unwrap();
                 if token <= last_token {
                     wrong.push(format!(
@@ -179,7 +179,7 @@ pub(crate) fn in_the_logs(
             _ => {}
         }
     }
-    (wrong, tenures)
+    (wrong, terms)
 }
 
 #[test]

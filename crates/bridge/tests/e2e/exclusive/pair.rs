@@ -13,7 +13,7 @@ use super::LEASE_TTL;
 use super::checker;
 use super::record::{Record, Tap, What, Who};
 use super::store::Store;
-use crate::setup::{BRIDGE, PATIENCE};
+use crate::setup::{BRIDGE, TIMEOUT};
 
 /// The admin token of both replicas.
 const TOKEN: &str = "swordfish-0123456789abcdef";
@@ -109,7 +109,7 @@ impl Pair {
 
     /// Waits until a replica is active, and returns it.
     pub(crate) async fn active(&self) -> Who {
-        wait_for("someone is active", PATIENCE, async || {
+        wait_for("someone is active", TIMEOUT, async || {
             for who in Who::BOTH {
                 if self.is_active(who).await {
                     return Some(who);
@@ -154,7 +154,7 @@ impl Pair {
     }
 
     pub(crate) async fn until_active(&self, who: Who) {
-        wait_for("it is active", PATIENCE, async || {
+        wait_for("it is active", TIMEOUT, async || {
             self.is_active(who).await.then_some(())
         })
         .await;
@@ -165,7 +165,7 @@ impl Pair {
     pub(crate) async fn under_load(&self, messages: u64, begun: u64) -> Feeder {
         let load = FeedLoad { messages, size: 64 };
         let feeder = Feeder::start(self.source.port(), "t", load);
-        wait_until("it is under load", PATIENCE, || {
+        wait_until("it is under load", TIMEOUT, || {
             self.collector.distinct() > begun
         })
         .await;
@@ -174,7 +174,7 @@ impl Pair {
 
     /// Waits until the replica has delivered a message since its start.
     pub(crate) async fn until_delivering(&self, who: Who) {
-        wait_for(&format!("{who:?} delivers"), PATIENCE, async || {
+        wait_for(&format!("{who:?} delivers"), TIMEOUT, async || {
             let ledger = BindingLedger::of(&self.bridge(who).metrics().await, "all", "out");
             (ledger.delivered > 0).then_some(())
         })
@@ -184,7 +184,7 @@ impl Pair {
     /// Waits until the replica has logged the event `times` times.
     pub(crate) async fn until_logged(&self, who: Who, event: &str, times: usize) {
         let what = format!("{who:?} says {event}, {times} times in all");
-        wait_until(&what, PATIENCE, || self.logged(who, event) == times).await;
+        wait_until(&what, TIMEOUT, || self.logged(who, event) == times).await;
     }
 
     pub(crate) async fn kill(&mut self, who: Who) {
@@ -221,7 +221,7 @@ impl Pair {
             self.bridge(who),
             all,
             what,
-            PATIENCE,
+            TIMEOUT,
             BindingLedger::is_drained,
         )
         .await;
@@ -270,7 +270,7 @@ impl Pair {
             Destination::Exclusive => (&["plant", "cloud"], &["source", "destination"]),
             Destination::OfEach => (&["plant"], &["source"]),
         };
-        let (mut wrong, tenures) = checker::in_the_logs(&logs.into(), &events, sessions);
+        let (mut wrong, terms) = checker::in_the_logs(&logs.into(), &events, sessions);
         wrong.extend(checker::on_the_wire(&events, brokers));
         let told = || {
             Who::BOTH
@@ -278,6 +278,6 @@ impl Pair {
                 .join("\n---\n")
         };
         assert!(wrong.is_empty(), "{wrong:#?}\n{}", told());
-        tenures
+        terms
     }
 }

@@ -3,7 +3,7 @@
 use bridge_testkit::wait_for;
 use serde_json::{Value, json};
 
-use super::{Night, PATIENCE, size, until};
+use super::{Night, TIMEOUT, size, until};
 
 /// Starts a job that redrives all dead letters.
 async fn begin(night: &Night) -> String {
@@ -26,7 +26,7 @@ async fn i21_a_job_that_is_killed_in_the_middle_loses_none_and_the_next_one_goes
         // before the kill.
         night.line.stall_answers();
         let job = begin(&night).await;
-        wait_for("it is at work", PATIENCE, async || {
+        wait_for("it is at work", TIMEOUT, async || {
             let job = admin.get(&job).await;
             (job["done"].as_u64().unwrap() > 0).then_some(())
         })
@@ -47,7 +47,7 @@ async fn i21_a_job_that_is_killed_in_the_middle_loses_none_and_the_next_one_goes
         );
     }
     let job = begin(&night).await;
-    let ended = wait_for("it ends", PATIENCE, async || {
+    let ended = wait_for("it ends", TIMEOUT, async || {
         let job = admin.get(&job).await;
         (job["state"] != "running").then_some(job)
     })

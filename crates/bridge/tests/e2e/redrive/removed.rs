@@ -4,7 +4,7 @@ use bridge_testkit::{Mosquitto, PortLease, numbered, wait_for};
 use serde_json::{Value, json};
 
 use crate::admin::{Admin, installation};
-use crate::setup::{BRIDGE, PATIENCE, publish};
+use crate::setup::{BRIDGE, TIMEOUT, publish};
 
 const SENT: u64 = 12;
 
@@ -18,7 +18,7 @@ async fn i22_a_removed_binding_keeps_its_dead_letters_and_they_are_not_sent_else
     let mut bridge = both.bridge(BRIDGE).start().await;
     let admin = Admin(port.port());
     publish(source.port(), (0..SENT).map(|n| numbered("t", n, 64))).await;
-    wait_for("all are dead letters", PATIENCE, async || {
+    wait_for("all are dead letters", TIMEOUT, async || {
         let page = admin.get("/dead-letters").await;
         (page["total"] == SENT).then_some(())
     })

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 
 use super::sent::Sent;
-use super::{Night, PATIENCE, size};
+use super::{Night, TIMEOUT, size};
 use crate::admin::Admin;
 
 /// The number of calls. Each of the two clients makes half of them.
@@ -101,7 +101,7 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
         });
     }
     let mut chance = SeededRng::new(20);
-    wait_for("an answer", PATIENCE, async || {
+    wait_for("an answer", TIMEOUT, async || {
         (!answers.lock().unwrap().is_empty()).then_some(())
     })
     .await;
@@ -147,10 +147,10 @@ async fn i21_of_200_redrives_of_the_same_dead_letters_exactly_one_moves_each_wha
 
 /// Repeats a call until it is answered. If the connection breaks, nobody knows what was done.
 async fn until_answered(admin: Admin, path: &str, body: &str) -> (u16, Value) {
-    let end = Instant::now() + 4 * PATIENCE;
+    let end = Instant::now() + 4 * TIMEOUT;
     loop {
         // A call without an answer may have moved some dead letters as well.
-        let answer = admin.try_ask_within(4 * PATIENCE, "POST", path, body).await;
+        let answer = admin.try_ask_within(4 * TIMEOUT, "POST", path, body).await;
         match answer {
             Ok(answer) if [200, 207].contains(&answer.status) => {
                 return (answer.status, serde_json::from_str(&answer.body).unwrap());
@@ -165,7 +165,7 @@ async fn until_answered(admin: Admin, path: &str, body: &str) -> (u16, Value) {
 
 /// Cuts the connections at random moments until `enough` returns true.
 async fn cut_at_random(lines: &[&Proxy], chance: &mut SeededRng, mut enough: impl FnMut() -> bool) {
-    let end = Instant::now() + 4 * PATIENCE;
+    let end = Instant::now() + 4 * TIMEOUT;
     let mut next = Instant::now() + Duration::from_millis(chance.below(400));
     let mut made = 0;
     while !enough() {

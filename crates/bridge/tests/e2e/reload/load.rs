@@ -10,7 +10,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{interval, sleep};
 
 use super::{Site, connects, route};
-use crate::setup::PATIENCE;
+use crate::setup::TIMEOUT;
 
 const ROUTES: usize = 10;
 /// The time between two batches of messages.
@@ -183,7 +183,7 @@ async fn case_53_reloads_under_load_cost_no_message_and_the_other_routes_nothing
     }
     over.store(true, Ordering::SeqCst);
     let sent = feeder.await.unwrap();
-    wait_for("everything is delivered", PATIENCE, async || {
+    wait_for("everything is delivered", TIMEOUT, async || {
         let metrics = site.bridge.metrics().await;
         (metrics.whole("bridge_delivered_total", &[]) >= Some(sent)).then_some(())
     })

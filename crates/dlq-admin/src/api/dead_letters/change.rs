@@ -1,7 +1,6 @@
 //! Redrives and deletes dead letters.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
@@ -18,7 +17,7 @@ use crate::app::AppState;
 use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
-use crate::request::{self, Json, Query, batch_status, count, truncated};
+use crate::request::{self, Json, Query, batch_status, truncated};
 use crate::types::{
     DeleteRequest, DeleteResponse, DeleteResult, JobView, RedriveRequest, RedriveResponse,
     RedriveResult,

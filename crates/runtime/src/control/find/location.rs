@@ -6,8 +6,8 @@ use std::time::Duration;
 use bridge_core::{DeadLetterInfo, DeferInfo, Timestamp};
 use bridge_trail::{MessageOutcome, OutcomeKind, PayloadDigest};
 
+use crate::block_reason::BlockReason;
 use crate::control::EntryId;
-use crate::obstacle::Obstacle;
 
 /// The state of a message at its binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -79,7 +79,7 @@ pub enum MessageLocation {
         /// Whether it was sent and has no answer yet.
         in_flight: bool,
         /// What prevents its binding from sending.
-        obstacle: Option<Obstacle>,
+        obstacle: Option<BlockReason>,
     },
     /// The message is in the queue.
     Queued {
@@ -93,7 +93,7 @@ pub enum MessageLocation {
         /// its turn comes.
         joins: bool,
         /// What prevents its binding from sending.
-        obstacle: Option<Obstacle>,
+        obstacle: Option<BlockReason>,
     },
     /// The message is deferred.
     Deferred {
@@ -106,7 +106,7 @@ pub enum MessageLocation {
         /// When the bridge retries the first message of its topic.
         next_try: Option<Timestamp>,
         /// What prevents its binding from sending.
-        obstacle: Option<Obstacle>,
+        obstacle: Option<BlockReason>,
     },
     /// The message is a dead letter.
     DeadLetter {
@@ -180,7 +180,7 @@ impl fmt::Display for MessageLocation {
                 ..
             } => {
                 match ahead {
-                    _ if *obstacle == Some(Obstacle::Removed) => f.write_str("queued")?,
+                    _ if *obstacle == Some(BlockReason::Removed) => f.write_str("queued")?,
                     _ if *joins => {
                         f.write_str("queued; older messages of its topic are deferred")?;
                     }
@@ -246,7 +246,7 @@ impl fmt::Display for MessageLocation {
     }
 }
 
-fn write_obstacle(f: &mut fmt::Formatter<'_>, obstacle: Option<&Obstacle>) -> fmt::Result {
+fn write_obstacle(f: &mut fmt::Formatter<'_>, obstacle: Option<&BlockReason>) -> fmt::Result {
     match obstacle {
         Some(obstacle) => write!(f, "; {obstacle}"),
         None => Ok(()),

@@ -59,7 +59,7 @@ fn i16_every_combination_of_mode_suffix_and_assertion() {
                         write!(fields, ", {name}: {value}").unwrap();
                     }
                 }
-                let (config, report) = examine(&session(&fields, "x"));
+                let (config, report) = validate(&session(&fields, "x"));
                 let said = said_of_ids(&report);
                 let outcome = match &config {
                     Some(config) => {
@@ -89,8 +89,8 @@ fn i16_every_combination_of_mode_suffix_and_assertion() {
 
 /// The warnings, as texts.
 fn warnings(text: &str) -> Vec<String> {
-    let (config, report) = examine(text);
-    assert!(config.is_some(), "{}", report.render(Paint::Plain));
+    let (config, report) = validate(text);
+    assert!(config.is_some(), "{}", report.render(ColorMode::Plain));
     let warnings = report.warnings().map(|w| w.message.clone());
     warnings.collect()
 }
@@ -122,7 +122,7 @@ fn a_shared_subscription_wants_client_ids_that_differ() {
 
 #[test]
 fn a_shared_subscription_on_an_exclusive_session_is_pointless() {
-    let (_, report) = examine(&session(", session_mode: exclusive", "$share/g/x"));
+    let (_, report) = validate(&session(", session_mode: exclusive", "$share/g/x"));
     let shared: Vec<_> = report
         .warnings()
         .filter(|w| {
@@ -130,7 +130,7 @@ fn a_shared_subscription_on_an_exclusive_session_is_pointless() {
                 .ends_with("exclusive session: a shared subscription has no effect there")
         })
         .collect();
-    assert_eq!(shared.len(), 1, "{}", report.render(Paint::Plain));
+    assert_eq!(shared.len(), 1, "{}", report.render(ColorMode::Plain));
     assert_eq!(shared[0].path, "routes.r.from.topics[0]");
 }
 
@@ -167,8 +167,8 @@ fn a_client_id_is_measured_with_its_suffix() {
             .replace("client_id: a", &format!("client_id: {id}"))
     };
     // The client id of the writing connection has `-pub` after the nonce.
-    assert!(examine(&text(65_535 - 9 - 4)).0.is_some());
-    let (config, report) = examine(&text(65_535 - 9 - 3));
+    assert!(validate(&text(65_535 - 9 - 4)).0.is_some());
+    let (config, report) = validate(&text(65_535 - 9 - 3));
     assert!(config.is_none());
     let problems: Vec<_> = report.errors().map(|e| e.message.clone()).collect();
     assert_eq!(problems, ["a text has at most 65535 bytes in MQTT"]);
@@ -187,7 +187,7 @@ impl Host for Odd {
     }
 
     fn nonce(&self) -> Nonce {
-        let circumstances = || bridge_config::Circumstances {
+        let circumstances = || bridge_config::NonceSeed {
             wall: bridge_core::Timestamp::default(),
             process: 1,
             hostname: self.0.into(),
@@ -199,8 +199,8 @@ impl Host for Odd {
 /// The errors (`true`) and warnings (`false`) on such a machine.
 fn said_on(host: &dyn Host, suffix: &str) -> Vec<(bool, String)> {
     let text = session(&format!(", client_id_suffix: {suffix}"), "x");
-    let source = Source::decode("bridge.yaml".to_owned(), text.into());
-    let (_, report) = Registry::default().examine_source(source, Path::new("bridge.yaml"), host);
+    let source = SourceFile::decode("bridge.yaml".to_owned(), text.into());
+    let (_, report) = Registry::default().validate_source(source, Path::new("bridge.yaml"), host);
     let errors = report.errors().map(|d| (true, d.message.clone()));
     let warnings = report.warnings().map(|d| (false, d.message.clone()));
     errors.chain(warnings).collect()

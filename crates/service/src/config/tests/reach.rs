@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles};
 use bridge_transport::{
-    ClientCertificate, HttpProxy, Place, Protocol, QosUnavailable, RetainUnavailable,
+    BrokerAddress, ClientCertificate, HttpProxy, Protocol, QosUnavailable, RetainUnavailable,
     SessionConfig, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
 
@@ -26,8 +26,8 @@ fn session(fields: &str) -> SessionConfig {
 
 /// The warnings about a configuration that can be used.
 fn warnings(fields: &str) -> Vec<String> {
-    let (config, report) = examine(&text(fields));
-    assert!(config.is_some(), "{}", report.render(Paint::Plain));
+    let (config, report) = validate(&text(fields));
+    assert!(config.is_some(), "{}", report.render(ColorMode::Plain));
     report.warnings().map(|w| w.message.clone()).collect()
 }
 
@@ -94,7 +94,7 @@ status: {{ topic: bridges/b, online: up, offline: down }}"#,
         credentials: Some(("u".to_owned(), Password::Text(Secret::new("p".to_owned())))),
     };
     let first = Endpoint {
-        place: Place::Tcp(address("h", 8443)),
+        place: BrokerAddress::Tcp(address("h", 8443)),
         tls: Some(tls.clone()),
         websocket: Some(WebSocket {
             path: "/mqtt?v=5".to_owned(),
@@ -107,13 +107,13 @@ status: {{ topic: bridges/b, online: up, offline: down }}"#,
         proxy: Some(proxy.clone()),
     };
     let second = Endpoint {
-        place: Place::Tcp(address("h", 8883)),
+        place: BrokerAddress::Tcp(address("h", 8883)),
         tls: Some(tls),
         websocket: None,
         proxy: Some(proxy),
     };
     let third = Endpoint {
-        place: Place::Unix(PathBuf::from("/run/m")),
+        place: BrokerAddress::Unix(PathBuf::from("/run/m")),
         tls: None,
         websocket: None,
         proxy: None,
@@ -184,8 +184,8 @@ fn what_a_way_leaves_open_is_a_warning() {
 #[test]
 fn what_mqtt_3_1_1_cannot_say_is_said_of_what_it_touches() {
     let unsaid = |text: &str| -> String {
-        let (config, report) = examine(text);
-        assert!(config.is_some(), "{}", report.render(Paint::Plain));
+        let (config, report) = validate(text);
+        assert!(config.is_some(), "{}", report.render(ColorMode::Plain));
         let notes = report.warnings().map(|w| w.notes.join("\n"));
         notes.collect()
     };
@@ -227,9 +227,9 @@ fn a_client_id_is_as_long_as_its_protocol_allows() {
     );
     let named = text("url: mqtts://h\nprotocol: 3.1.1")
         .replace("client_id: s\n", "client_id: twenty-four-characters-x\n");
-    let (_, report) = examine(&named);
-    assert!(report.render(Paint::Plain).contains("24 bytes"));
-    let (_, report) = examine(&named.replace("protocol: 3.1.1", "protocol: 5"));
+    let (_, report) = validate(&named);
+    assert!(report.render(ColorMode::Plain).contains("24 bytes"));
+    let (_, report) = validate(&named.replace("protocol: 3.1.1", "protocol: 5"));
     assert_eq!(report.warnings().count(), 0);
 }
 
@@ -242,9 +242,9 @@ fn a_window_is_narrow_where_a_broker_cannot_ask_for_it() {
     assert_eq!(window(wide), 21);
     let doubted = |qos: &str| {
         let (_, report) =
-            examine(&text(wide).replace("topics: [x]", &format!("topics: [x], qos: {qos}")));
+            validate(&text(wide).replace("topics: [x]", &format!("topics: [x], qos: {qos}")));
         report
-            .render(Paint::Plain)
+            .render(ColorMode::Plain)
             .contains("up to 21 messages may be unanswered")
     };
     assert!(doubted("2") && !doubted("1"));
@@ -254,8 +254,8 @@ fn a_window_is_narrow_where_a_broker_cannot_ask_for_it() {
 fn places_that_are_shared_are_known() {
     let refused = |fields: &str, with: &str| {
         let text = text(fields).replace("client_id: a }", with);
-        let (config, report) = examine(&text);
-        config.is_none().then(|| report.render(Paint::Plain))
+        let (config, report) = validate(&text);
+        config.is_none().then(|| report.render(ColorMode::Plain))
     };
     let same_id = "client_id: s }";
     let taken = "the session `a` already connects to localhost:1883 with the client id `s`";

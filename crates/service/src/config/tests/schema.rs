@@ -12,8 +12,8 @@ fn every_sample_is_good_and_matches_the_schema() {
     assert!(names.len() >= 5, "{names:?}");
     for name in names {
         let text = sample(&name);
-        let (config, report) = examine(&text);
-        assert!(config.is_some(), "{}", report.render(Paint::Plain));
+        let (config, report) = validate(&text);
+        assert!(config.is_some(), "{}", report.render(ColorMode::Plain));
         assert_eq!(report.warnings().count(), 0, "{name}");
         let wrong = against(&schema, &yaml::document(&text), "");
         assert_eq!(wrong, Vec::<String>::new(), "{name}");
@@ -58,7 +58,7 @@ fn the_schema_refuses_what_the_reader_refuses() {
         );
         assert!(minimal.contains(from), "{from}");
         let text = minimal.replace(from, to);
-        assert!(examine(&text).0.is_none(), "{to} is read");
+        assert!(validate(&text).0.is_none(), "{to} is read");
         assert!(
             !against(&schema, &yaml::document(&text), "").is_empty(),
             "{to} is valid"

@@ -1,7 +1,7 @@
 //! A store is chosen by its name.
 
 use super::*;
-use crate::Difference;
+use crate::ConfigDiff;
 
 fn with(section: &str) -> String {
     format!("{}{section}\n", sample("minimal.yaml"))
@@ -12,7 +12,7 @@ fn the_journal_has_the_same_settings_under_store_and_at_the_top_level() {
     let named = good(&with("store: { journal: { segment_size: 1 MiB } }"));
     assert_eq!(named.journal.segment_size, 1 << 20);
     let unnamed = good(&with("journal: { segment_size: 1 MiB }"));
-    assert!(Difference::between(&unnamed, &named).is_empty());
+    assert!(ConfigDiff::between(&unnamed, &named).is_empty());
 }
 
 #[test]
@@ -28,8 +28,8 @@ fn a_file_names_one_store_and_configures_it_in_one_place() {
         ),
         ("store: { journl: {} }", "did you mean `journal`?"),
     ] {
-        let (config, report) = examine(&with(section));
-        let said = report.render(Paint::Plain);
+        let (config, report) = validate(&with(section));
+        let said = report.render(ColorMode::Plain);
         assert!(config.is_none() && said.contains(message), "{said}");
     }
 }

@@ -13,9 +13,9 @@ fn a_maze_of_aliases_is_no_deeper_than_its_bound() {
         let below = level - 1;
         writeln!(text, "a{level}: &a{level} [*a{below}]").unwrap();
     }
-    let (config, report) = examine(&text);
+    let (config, report) = validate(&text);
     assert!(config.is_none());
-    let said = report.render(Paint::Plain);
+    let said = report.render(ColorMode::Plain);
     assert!(said.contains("expand to too much data"), "{said}");
 }
 
@@ -31,7 +31,7 @@ fn a_large_file_of_mistakes_is_refused_quickly() {
         .unwrap();
     }
     let started = std::time::Instant::now();
-    let (config, report) = examine(&text);
+    let (config, report) = validate(&text);
     assert!(config.is_none());
     assert!(report.errors().count() <= 500);
     let took = started.elapsed();
@@ -51,9 +51,9 @@ fn a_long_chain_of_routes_is_refused_and_not_followed_for_ever() {
         )
         .unwrap();
     }
-    let (config, report) = examine(&text);
+    let (config, report) = validate(&text);
     assert!(config.is_none());
-    let said = report.render(Paint::Plain);
+    let said = report.render(ColorMode::Plain);
     assert!(said.contains("passes through 64 bindings"), "{said}");
 }
 
@@ -70,7 +70,7 @@ fn templates_that_double_the_topic_end() {
         )
         .unwrap();
     }
-    assert!(examine(&text).0.is_some());
+    assert!(validate(&text).0.is_some());
 }
 
 /// A piece of YAML that may mean something in a configuration.
@@ -167,23 +167,23 @@ proptest! {
 
     #[test]
     fn i25_no_text_is_a_panic(pieces in prop::collection::vec(piece(), 0..40)) {
-        let (config, report) = examine(&pieces.concat());
+        let (config, report) = validate(&pieces.concat());
         prop_assert!(config.is_some() || report.errors().count() > 0);
-        report.render(Paint::Coloured);
+        report.render(ColorMode::Coloured);
     }
 
     #[test]
     fn a_secret_is_not_shown_whatever_else_is_wrong(text in spoilt()) {
-        let (_, report) = examine(&text);
-        let said = report.render(Paint::Plain);
+        let (_, report) = validate(&text);
+        let said = report.render(ColorMode::Plain);
         prop_assert!(!said.contains("hunter2"), "{}", said);
     }
 
     #[test]
     fn i25_no_bytes_are_a_panic(bytes in prop::collection::vec(any::<u8>(), 0..200)) {
-        let (config, report) = examine_bytes(bytes);
+        let (config, report) = validate_bytes(bytes);
         prop_assert!(config.is_some() || report.errors().count() > 0);
-        report.render(Paint::Plain);
+        report.render(ColorMode::Plain);
     }
 
     #[test]
@@ -196,9 +196,9 @@ proptest! {
         let at = at.index(text.len());
         let end = (at + length).min(text.len());
         text.splice(at..end, with.concat().chars());
-        let (config, report) = examine(&text.iter().collect::<String>());
+        let (config, report) = validate(&text.iter().collect::<String>());
         prop_assert!(config.is_some() || report.errors().count() > 0);
-        report.render(Paint::Plain);
+        report.render(ColorMode::Plain);
     }
 }
 
@@ -209,7 +209,7 @@ fn many_merged_maps_are_read_quickly() {
     let merged = vec!["*e"; 30_000].join(", ");
     let text = format!("x-e: &e {{}}\nbridge:\n{keys}  <<: [{merged}]\n");
     let began = std::time::Instant::now();
-    assert!(examine(&text).0.is_none());
+    assert!(validate(&text).0.is_none());
     assert!(began.elapsed().as_secs() < 10, "{:?}", began.elapsed());
 }
 
@@ -217,9 +217,9 @@ fn many_merged_maps_are_read_quickly() {
 fn many_warnings_hide_no_error() {
     let filters = vec!["' a'"; 600].join(", ");
     let text = sample("minimal.yaml").replace("[\"sensors/#\"]", &format!("[{filters}]"));
-    assert!(examine(&text).0.is_some());
+    assert!(validate(&text).0.is_some());
     assert!(
-        examine(&text.replace("session: cloud", "session: cloud, qos: 3"))
+        validate(&text.replace("session: cloud", "session: cloud, qos: 3"))
             .0
             .is_none()
     );

@@ -90,7 +90,7 @@ fn a_header_of_the_protocol_is_not_given_twice_and_one_that_is_none_is_told_with
     };
     assert!(matches!(
         super::request(&endpoint(), &odd),
-        Err(Fault::WebSocketPath { .. })
+        Err(EndpointFault::WebSocketPath { .. })
     ));
 }
 

@@ -11,7 +11,7 @@ const UNEXPLAINED: LossKind = LossKind::Unexplained(LossHint::Nothing);
 const SOON: Duration = Duration::from_millis(21);
 
 /// A policy with the default delays.
-fn patient() -> ReconnectPolicy {
+fn slow_reconnect() -> ReconnectPolicy {
     ReconnectPolicy::new(Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap())
 }
 
@@ -53,7 +53,7 @@ fn ends(
 
 #[test]
 fn delays_grow_from_failure_to_failure() {
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     let delays: Vec<u64> = (0..4)
         .map(|_| policy.failed(true, u32::MAX).as_secs())
         .collect();
@@ -62,7 +62,7 @@ fn delays_grow_from_failure_to_failure() {
 
 #[test]
 fn a_connection_that_was_thrown_out_at_once_does_not_begin_anew() {
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     let thrown_out = lost(LossKind::Otherwise, SECOND / 20);
     let delays: Vec<u64> = (0..4)
         .map(|_| policy.lost(thrown_out, SECOND, u32::MAX).1.as_secs())
@@ -73,7 +73,7 @@ fn a_connection_that_was_thrown_out_at_once_does_not_begin_anew() {
 #[test]
 fn case_61_a_connection_that_was_of_use_is_made_anew_after_a_moment_and_then_within_a_second() {
     for hint in [LossHint::Nothing, LossHint::Work] {
-        let mut policy = patient();
+        let mut policy = slow_reconnect();
         for _ in 0..5 {
             policy.failed(true, u32::MAX);
         }
@@ -92,7 +92,7 @@ fn case_61_a_connection_that_was_of_use_is_made_anew_after_a_moment_and_then_wit
 
 #[test]
 fn a_round_of_all_brokers_counts_as_one_failure() {
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     let mut delays = Vec::new();
     for _ in 0..3 {
         delays.push(policy.failed(false, u32::MAX).as_secs());
@@ -104,7 +104,7 @@ fn a_round_of_all_brokers_counts_as_one_failure() {
 #[test]
 fn what_failed_before_a_connection_that_has_lived_is_forgotten_however_it_ends() {
     let outage = || {
-        let mut policy = patient();
+        let mut policy = slow_reconnect();
         for _ in 0..5 {
             policy.failed(true, u32::MAX);
         }
@@ -122,7 +122,7 @@ fn what_failed_before_a_connection_that_has_lived_is_forgotten_however_it_ends()
 fn case_22_fifty_bridges_come_back_neither_as_one_nor_ever_more_slowly() {
     let mut attempts = [0_u32; 3600];
     for bridge in 0..50_u32 {
-        let mut policy = patient();
+        let mut policy = slow_reconnect();
         let mut now = Duration::ZERO;
         let mut chance = Chance(bridge.wrapping_mul(2_654_435_761) | 1);
         while now < SECOND * 3600 {
@@ -188,7 +188,7 @@ fn i17_the_delay_is_the_greater_of_penalty_and_back_off_but_at_the_first() {
 
 #[test]
 fn a_takeover_minutes_after_another_is_one_more_of_it_and_hours_after_is_the_first() {
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     let mut taken_over = |at| policy.lost(lost(LossKind::TakenOver, STABLE_AFTER), at, u32::MAX);
     let first = TakeoverFinding::Takeover { row: 1 };
     assert_eq!(taken_over(SECOND * 1_000), (first, Duration::ZERO));
@@ -268,7 +268,7 @@ fn case_58_a_broker_that_restarts_or_a_network_that_is_cut_now_and_then_is_no_co
     }
     // The broker is available again soon. Even if it was only available for a short time, closing
     // its connections is no failure.
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     for _ in 0..20 {
         let (finding, delay) = policy.lost(lost(UNEXPLAINED, SECOND), SECOND, u32::MAX);
         assert_eq!(finding, TakeoverFinding::Nothing);
@@ -304,7 +304,7 @@ fn i06_hundreds_of_denied_topics_are_found_out_fast_and_a_row_without_end_is_slo
 
 #[test]
 fn i06_connections_that_end_on_refusals_are_no_collision_and_are_made_anew_after_a_moment() {
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     for useful in [true, false].repeat(100) {
         let refused = LostConnection {
             made_progress: useful,
@@ -324,7 +324,7 @@ fn i06_connections_that_end_on_refusals_are_no_collision_and_are_made_anew_after
 
 #[test]
 fn i06_an_outage_does_not_slow_down_what_refusals_need_afterwards() {
-    let mut policy = patient();
+    let mut policy = slow_reconnect();
     for _ in 0..10 {
         policy.failed(true, u32::MAX);
     }
@@ -363,7 +363,7 @@ struct Replica {
 impl Replica {
     fn new(due: Duration) -> Self {
         Self {
-            reconnect: patient(),
+            reconnect: slow_reconnect(),
             due: Some(due),
             connects: Vec::new(),
             held: Duration::ZERO,
@@ -487,13 +487,13 @@ fn connects(end: LossKind, backoff: Backoff, random: fn(u32) -> u32) -> Vec<Dura
 
 #[test]
 fn case_21_however_soon_the_first_comes_there_are_at_most_8_connects_a_minute() {
-    let patient = Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap();
+    let slow_reconnect = Backoff::try_new(SECOND, LONGEST_BACKOFF).unwrap();
     let hasty = Backoff::try_new(MILLISECOND * 20, MILLISECOND * 200).unwrap();
     let cases = [
-        (LossKind::TakenOver, patient),
+        (LossKind::TakenOver, slow_reconnect),
         // This holds for every back-off setting.
         (LossKind::TakenOver, hasty),
-        (UNEXPLAINED, patient),
+        (UNEXPLAINED, slow_reconnect),
     ];
     // The shortest random delays, the longest ones, and some in between.
     let chances: [fn(u32) -> u32; 3] = [|_| 0, |_| u32::MAX, |n| n.wrapping_mul(2_654_435_761)];

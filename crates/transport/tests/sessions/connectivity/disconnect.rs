@@ -46,7 +46,7 @@ async fn a_goodbye_loses_no_acknowledgement_by_any_way() {
     let by_tls = |port| tls(port, trusting(&authority));
     let secure = within_websocket(by_tls(broker.secure_websocket_port()));
     let unix = Endpoint {
-        place: bridge_transport::Place::Unix(broker.unix_socket().to_owned()),
+        place: bridge_transport::BrokerAddress::Unix(broker.unix_socket().to_owned()),
         ..tcp(0)
     };
     let plain = within_websocket(tcp(broker.websocket_port()));

@@ -4,7 +4,7 @@ use bridge_core::{Sink, Source};
 use bridge_testkit::{
     CertificateAuthority, Mosquitto, ScriptedBroker, TlsFront, WebSocketFront, wait_until,
 };
-use bridge_transport::{Brokers, Endpoint, Place};
+use bridge_transport::{BrokerAddress, Brokers, Endpoint};
 
 use crate::common::{DEADLINE, reader, session, subscribed, take, tcp, within, writer};
 use crate::connectivity::{deliver, message, proving, tls, trusting, within_websocket};
@@ -69,7 +69,7 @@ async fn messages_cross_by_unix_socket() {
     let broker = Mosquitto::builder().unix_socket().start().await;
     crosses(
         Endpoint {
-            place: Place::Unix(broker.unix_socket().to_owned()),
+            place: BrokerAddress::Unix(broker.unix_socket().to_owned()),
             ..tcp(0)
         },
         LARGE,

@@ -22,7 +22,8 @@ use bridge_core::{
     TopicFilter,
 };
 use bridge_transport::{
-    Brokers, Endpoint, MqttReader, MqttWriter, Place, Protocol, SessionConfig, WriterIdentity,
+    BrokerAddress, Brokers, Endpoint, MqttReader, MqttWriter, Protocol, SessionConfig,
+    WriterIdentity,
 };
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{UnixListener, UnixStream};
@@ -147,7 +148,7 @@ async fn must(what: &str, future: impl Future<Output = ()>) {
 
 fn config(protocol: Protocol, socket: &Path) -> SessionConfig {
     let endpoint = Endpoint {
-        place: Place::Unix(socket.to_owned()),
+        place: BrokerAddress::Unix(socket.to_owned()),
         tls: None,
         websocket: None,
         proxy: None,

@@ -16,7 +16,7 @@ use crate::stats::Counters;
 
 /// The result of connecting once.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trial {
+pub struct ConnectCheck {
     /// The steps and how long each took.
     pub steps: Vec<(&'static str, Duration)>,
     /// The limits of the broker, or why it could not be connected to.
@@ -38,7 +38,7 @@ impl MessageHandler for NoMessages {
     fn message(&mut self, _: Publish, _: Option<AckTicket>) {}
 }
 
-impl Trial {
+impl ConnectCheck {
     /// Connects as the session would, to its preferred broker, and disconnects. The broker keeps no
     /// session.
     pub async fn run(config: SessionConfig, clock: Arc<dyn Clock>) -> Self {
@@ -58,12 +58,12 @@ impl Trial {
         let opened = MqttConnection::open(&line, opening, &mut approach, NoMessages).await;
         let mut steps = approach.steps().taken();
         let result = match opened {
-            Ok((connection, greeting)) => {
+            Ok((connection, accepted)) => {
                 let way = steps.iter().map(|(_, took)| *took).sum();
                 let all = clock.monotonic().saturating_sub(began);
                 steps.push(("logging in", all.saturating_sub(way)));
                 connection.disconnect(None, ReasonCode::SUCCESS).await;
-                let said = greeting.connack;
+                let said = accepted.connack;
                 Ok(BrokerLimits {
                     maximum_qos: said.maximum_qos,
                     retain_available: said.retain_available,

@@ -13,7 +13,7 @@ use crate::topology::Topology;
 
 /// What prevents a binding from sending, or slows it down.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Obstacle {
+pub enum BlockReason {
     /// The configuration does not have the binding any more.
     Removed,
     /// An operator has paused the binding.
@@ -52,7 +52,7 @@ pub enum Obstacle {
     SlowedDown(NonZeroU32),
 }
 
-impl Obstacle {
+impl BlockReason {
     /// The obstacle of `binding`, if there is one.
     pub(crate) fn of(
         served: &Topology,
@@ -115,7 +115,7 @@ impl Obstacle {
     }
 }
 
-impl fmt::Display for Obstacle {
+impl fmt::Display for BlockReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Removed => f.write_str(

@@ -1,18 +1,18 @@
 //! The check at the end of the demo: compares the published messages, the received messages and the
 //! metrics of the bridge.
 
-use super::arrivals::Tally;
+use super::arrivals::Counts;
 use super::ledger::Ledger;
 use super::text::{counted, grouped};
 use super::traffic::Count;
 
 /// The numbers of the sensors, the observer and the bridge, after everything has stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Reckoning {
+pub(crate) struct Reconciliation {
     /// The messages that the source broker has acknowledged to the sensors.
     pub(crate) published: Count,
     /// The messages that the observer at the destination has received.
-    pub(crate) arrived: Tally,
+    pub(crate) arrived: Counts,
     /// How many readings the observer has not received.
     pub(crate) missing: u64,
     /// The numbers of the bridge.
@@ -23,7 +23,7 @@ pub(crate) struct Reckoning {
     pub(crate) waited: u64,
 }
 
-impl Reckoning {
+impl Reconciliation {
     /// One sentence for each problem. Empty if there is none.
     pub(crate) fn findings(&self) -> Vec<String> {
         let Self {
@@ -119,16 +119,16 @@ impl Reckoning {
 mod tests {
     use super::*;
 
-    fn good() -> Reckoning {
-        Reckoning {
+    fn good() -> Reconciliation {
+        Reconciliation {
             published: Count {
                 readings: 100,
                 audits: 5,
             },
-            arrived: Tally {
+            arrived: Counts {
                 distinct: 100,
                 duplicates: 2,
-                ..Tally::default()
+                ..Counts::default()
             },
             missing: 0,
             ledger: Ledger {
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn each_number_that_disagrees_is_found() {
-        type Spoil = fn(&mut Reckoning);
+        type Spoil = fn(&mut Reconciliation);
         let spoilt: [(Spoil, &str); 10] = [
             (|sums| sums.waited = 0, "the demo did not happen"),
             (
