@@ -68,8 +68,16 @@ pub enum ConnectError {
 impl ConnectError {
     /// Translates an error of the database.
     pub fn of(error: &tokio_postgres::Error) -> Self {
+        if let Some(tls) = tls_error(error) {
+            let why = tls.with_remedy().to_string();
+            return Self::Unreachable { why };
+        }
         let why = cause(error);
         let remedy = match error.code() {
+            _ if why.contains("channel binding") => {
+                "if a proxy between the bridge and the database has a certificate of its own, add \
+                 channel_binding=disable to the URL"
+            }
             Some(code)
                 if *code == SqlState::INVALID_PASSWORD
                     || *code == SqlState::INVALID_AUTHORIZATION_SPECIFICATION =>
@@ -162,8 +170,7 @@ impl Connector {
                 host.password(password.expose());
             }
             let opening = async {
-                self.resolve(&mut host, within, share).await?;
-                let connection = self.open(host, tls.clone(), within).await?;
+                let connection = self.open_host(host, tls.as_ref(), within, share).await?;
                 prepare.prepare(&connection.client).await?;
                 Ok(connection)
             };
@@ -198,39 +205,44 @@ impl Connector {
         Ok(Some(MakeRustlsConnect::new((*config).clone())))
     }
 
-    /// Adds the addresses of the one host of `config`, and divides the time `share` among them. The
-    /// library would look the name up in tokio's pool, where a DNS server that hangs blocks others.
-    async fn resolve(
+    /// Connects to the one host of `config`, whose addresses divide the time `share`. The library
+    /// would look the name up in tokio's pool, where a DNS server that hangs blocks others. And it
+    /// would wait for ever at an address that accepts the connection, but does not answer.
+    async fn open_host(
         &self,
-        config: &mut Config,
+        config: Config,
+        tls: Option<&MakeRustlsConnect>,
         within: Duration,
         share: Duration,
-    ) -> Result<(), ConnectError> {
-        let mut timeout = within;
-        if let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) {
-            let address = Address {
-                host: host.clone(),
-                port: 0,
-            };
-            let found = self.dialer.resolver().resolve(&address).await;
-            let found = found.map_err(|error| ConnectError::Unreachable {
-                why: error.to_string(),
-            })?;
-            for at in &found {
-                config.hostaddr(at.ip());
-            }
-            // The library wants a name for each address.
-            for _ in 1..found.len() {
-                config.host(&address.host);
-            }
-            if let Ok(several @ 2..) = u32::try_from(found.len()) {
-                timeout = within.min(share) / several;
+    ) -> Result<Connection, ConnectError> {
+        let ([Host::Tcp(host)], []) = (config.get_hosts(), config.get_hostaddrs()) else {
+            return self.open(config, tls.cloned(), within).await;
+        };
+        let address = Address {
+            host: host.clone(),
+            port: 0,
+        };
+        let found = self.dialer.resolver().resolve(&address).await;
+        let found = found.map_err(|error| ConnectError::Unreachable {
+            why: error.to_string(),
+        })?;
+        let each = match u32::try_from(found.len()) {
+            Ok(several @ 2..) => within.min(share) / several,
+            _ => Duration::MAX,
+        };
+        let mut failed = ConnectError::TimedOut { after: each };
+        for at in found {
+            let mut config = config.clone();
+            config.hostaddr(at.ip());
+            match tokio::time::timeout(each, self.open(config, tls.cloned(), within)).await {
+                Ok(Ok(connection)) => return Ok(connection),
+                Ok(Err(error)) if !matches!(failed, ConnectError::Unusable { .. }) => {
+                    failed = error
+                }
+                Ok(Err(_)) | Err(_) => {}
             }
         }
-        if config.get_connect_timeout().is_none() {
-            config.connect_timeout(timeout);
-        }
-        Ok(())
+        Err(failed)
     }
 
     async fn open(
@@ -239,6 +251,9 @@ impl Connector {
         tls: Option<MakeRustlsConnect>,
         within: Duration,
     ) -> Result<Connection, ConnectError> {
+        if config.get_connect_timeout().is_none() {
+            config.connect_timeout(within);
+        }
         if config.get_tcp_user_timeout().is_none() {
             config.tcp_user_timeout(within);
         }
@@ -246,16 +261,16 @@ impl Connector {
             return Ok(drive(config.connect(NoTls).await?));
         };
         let connected = config.connect(tls).await.inspect_err(|error| {
-            let cause = error.source().and_then(|cause| cause.downcast_ref());
-            if matches!(
-                cause.and_then(DialError::of_tls),
-                Some(DialError::UnknownIssuer)
-            ) {
+            if matches!(tls_error(error), Some(DialError::UnknownIssuer)) {
                 self.dialer.reload_trust_store();
             }
         });
         Ok(drive(connected?))
     }
+}
+
+fn tls_error(error: &tokio_postgres::Error) -> Option<DialError> {
+    DialError::of_tls(error.source()?.downcast_ref()?)
 }
 
 fn drive<T>((client, connection): (Client, tokio_postgres::Connection<Socket, T>)) -> Connection

@@ -111,7 +111,7 @@ impl PostgresSettings {
                 why,
             ));
         }
-        let near = config.get_hosts().iter().all(is_near);
+        let near = is_local(&config);
         let ssl_mode = ssl_mode.unwrap_or(if near && !binds_channel {
             SslMode::Disable
         } else {
@@ -221,9 +221,7 @@ impl PostgresSettings {
     /// Whether a password would be sent unencrypted to another machine. Only the author of the
     /// configuration may allow this.
     pub fn sends_password_in_plain(&self) -> bool {
-        !self.is_encrypted()
-            && self.password != DatabasePassword::None
-            && !self.config.get_hosts().iter().all(is_near)
+        !self.is_encrypted() && self.password != DatabasePassword::None && !is_local(&self.config)
     }
 }
 
@@ -291,6 +289,12 @@ fn ssl_mode(query: &str) -> Result<(Option<SslMode>, Vec<&str>), InvalidPostgres
     Ok((mode, others))
 }
 
+/// Whether all connections stay on this machine. `hostaddr` says where a connection really goes.
+fn is_local(config: &Config) -> bool {
+    let addresses = config.get_hostaddrs();
+    config.get_hosts().iter().all(is_near) && addresses.iter().all(std::net::IpAddr::is_loopback)
+}
+
 fn is_near(host: &Host) -> bool {
     match host {
         Host::Unix(_) => true,
@@ -310,6 +314,15 @@ mod tests {
 
     fn refused(url: &str) -> String {
         PostgresSettings::parse(url).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn a_local_name_with_a_remote_address_is_encrypted() {
+        let encrypted = |url| PostgresSettings::parse(url).unwrap().is_encrypted();
+        assert!(!encrypted("postgres://bridge@localhost/bridge"));
+        assert!(encrypted(
+            "postgres://bridge@localhost/bridge?hostaddr=192.0.2.1"
+        ));
     }
 
     #[test]
