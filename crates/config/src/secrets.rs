@@ -19,13 +19,15 @@ fn collect(node: &Node, secret: bool, found: &mut Vec<Range<usize>>) {
             found.push(node.span.clone());
         }
         Value::Scalar { text, .. } => {
+            let lower = text.to_ascii_lowercase();
             // The path of a webhook is often its password.
-            let has_long_path = text.starts_with("http")
+            let has_long_path = lower.starts_with("http")
                 && text
                     .splitn(4, '/')
                     .nth(3)
                     .is_some_and(|path| path.len() >= 8);
-            if text.contains("://") && (text.contains(['@', '?']) || has_long_path) {
+            let has_login = text.contains(':') && text.contains('@') || lower.contains("password=");
+            if has_login || text.contains("://") && (text.contains('?') || has_long_path) {
                 found.push(node.span.clone());
             }
         }
@@ -79,6 +81,7 @@ fn names_a_secret(key: &str) -> bool {
         "authoriz",
         "cookie",
         "properties",
+        "query",
     ]
     .iter()
     .any(|word| key.contains(word))

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::process::ExitCode;
 
 use anyhow::Context as _;
-use bridge_config::{ColorMode, is_credential_header};
+use bridge_config::ColorMode;
 use bridge_core::quantity::{show_duration, show_size};
 use bridge_core::{Name, TemplateContext, TextTemplate, Topic, TopicFilter};
 use bridge_runtime::{
@@ -358,7 +358,8 @@ impl<'a> RouteMatch<'a> {
         };
         let render = |(name, template): &(String, TextTemplate)| {
             let value = match template.render(&context, &[]) {
-                _ if is_credential_header(name) && template.constant().is_some() => {
+                // Any fixed text may be a secret, whatever its name is. A number is a partition.
+                Ok(value) if template.constant().is_some() && value.parse::<u16>().is_err() => {
                     "•••".to_owned()
                 }
                 Ok(value) => value,

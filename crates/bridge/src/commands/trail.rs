@@ -1,5 +1,6 @@
 //! `mqtt-bridge trail`: checks that nobody has changed the trail, and exports it.
 
+use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, BufWriter, Write as _};
 use std::path::Path;
@@ -151,12 +152,25 @@ struct ExportRow<'a> {
     session: &'a str,
     route: &'a str,
     binding: &'a str,
-    topic: &'a str,
-    destination_topic: &'a str,
+    topic: Cow<'a, str>,
+    destination_topic: Cow<'a, str>,
     outcome: String,
     took_microseconds: u64,
     payload_bytes: u64,
     payload_b3sum_start: String,
+}
+
+impl ExportRow<'_> {
+    /// Puts an apostrophe before a topic that a spreadsheet would run as a formula. A topic that
+    /// begins with an apostrophe gets one too, so that a program can always remove the first one.
+    fn without_formulas(mut self) -> Self {
+        for topic in [&mut self.topic, &mut self.destination_topic] {
+            if topic.starts_with(['=', '+', '-', '@', '\t', '\r', '\'']) {
+                topic.to_mut().insert(0, '\'');
+            }
+        }
+        self
+    }
 }
 
 impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
@@ -170,8 +184,8 @@ impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
             session: way.session.as_str(),
             route: way.binding.route.as_str(),
             binding: way.binding.binding.as_str(),
-            topic: way.topic.as_str(),
-            destination_topic: way.sent_to.as_str(),
+            topic: way.topic.as_str().into(),
+            destination_topic: way.sent_to.as_str().into(),
             outcome: record.outcome.to_string(),
             took_microseconds: u64::try_from(record.took.as_micros()).unwrap_or(u64::MAX),
             payload_bytes: record.size,
@@ -191,10 +205,12 @@ fn export(trail: &Path, format: ExportFormat) -> anyhow::Result<ExitCode> {
         let row = ExportRow::from(&record);
         written = match format {
             ExportFormat::Ndjson => writeln!(json, "{}", json!(row)),
-            ExportFormat::Csv => csv.serialize(row).map_err(|error| match error.kind() {
-                csv::ErrorKind::Io(cause) => io::Error::new(cause.kind(), error),
-                _ => error.into(),
-            }),
+            ExportFormat::Csv => csv
+                .serialize(row.without_formulas())
+                .map_err(|error| match error.kind() {
+                    csv::ErrorKind::Io(cause) => io::Error::new(cause.kind(), error),
+                    _ => error.into(),
+                }),
         };
         written.is_ok()
     })

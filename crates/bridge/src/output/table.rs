@@ -4,7 +4,7 @@ use comfy_table::{CellAlignment, ColumnConstraint, Width, presets};
 
 use super::escape::escape;
 
-/// A column stays at most this wide because of an earlier part of its table.
+/// A longer cell does not widen the other rows.
 const MAX_KEPT_WIDTH: u16 = 72;
 /// A longer cell is cut. comfy-table counts widths in 16 bits, and panics on the longest topics.
 const MAX_CELL_CHARS: usize = 2_000;
@@ -38,45 +38,57 @@ impl<const N: usize> Table<N> {
     /// The text for the next rows, or nothing if there are none. Cells are escaped, and a column
     /// without any content is left out.
     pub(crate) fn render(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
-        let mut table = comfy_table::Table::new();
-        table.load_style(presets::NOTHING);
-        table.add_rows(rows.into_iter().map(|row| row.map(|text| cell(&text))));
-        if table.is_empty() {
+        let mut rows: Vec<_> = rows
+            .into_iter()
+            .map(|row| row.map(|text| cell(&text)))
+            .collect();
+        if rows.is_empty() {
             return String::new();
         }
-        let is_unused = |index| {
-            table
-                .column_cells_iter(index)
-                .flatten()
-                .all(|cell| cell.content().is_empty())
+        let is_used = |index| {
+            rows.iter()
+                .filter_map(|row| row.get(index))
+                .any(|cell| !cell.is_empty())
         };
-        let unused: Vec<bool> = (0..N).map(is_unused).collect();
+        let used: [bool; N] = std::array::from_fn(is_used);
         if self.widths.is_empty() {
-            table.set_header(
-                self.columns
-                    .map(|(Column::Left(name) | Column::Right(name))| name),
-            );
+            let headings = self
+                .columns
+                .map(|(Column::Left(name) | Column::Right(name))| name.to_owned());
+            rows.insert(0, headings);
             self.widths = vec![0; N];
         }
-        let needed = table.column_max_content_widths();
-        let columns = table.column_iter_mut().zip(self.columns).zip(unused);
-        for (((column, style), is_unused), (width, needed)) in
-            columns.zip(self.widths.iter_mut().zip(needed))
-        {
+        let needed = borderless(&rows).column_max_content_widths();
+        for (width, needed) in self.widths.iter_mut().zip(needed) {
             *width = needed.min(MAX_KEPT_WIDTH).max(*width);
-            column
-                .set_padding((PADDING, 0))
-                .set_constraint(if is_unused {
-                    ColumnConstraint::Hidden
-                } else {
-                    ColumnConstraint::LowerBoundary(Width::Fixed(*width + PADDING))
-                });
+        }
+        let fits = |row: &[String; N]| row.iter().all(|cell| cell.len() <= MAX_KEPT_WIDTH.into());
+        let groups = rows.chunk_by(|one, next| fits(one) && fits(next));
+        groups.map(|rows| self.aligned(rows, used)).collect()
+    }
+
+    fn aligned(&self, rows: &[[String; N]], used: [bool; N]) -> String {
+        let mut table = borderless(rows);
+        let columns = table.column_iter_mut().zip(self.columns).zip(used);
+        for (((column, style), is_used), width) in columns.zip(&self.widths) {
+            column.set_padding((PADDING, 0)).set_constraint(if is_used {
+                ColumnConstraint::LowerBoundary(Width::Fixed(*width + PADDING))
+            } else {
+                ColumnConstraint::Hidden
+            });
             if matches!(style, Column::Right(_)) {
                 column.set_cell_alignment(CellAlignment::Right);
             }
         }
         table.trim_fmt() + "\n"
     }
+}
+
+fn borderless<const N: usize>(rows: &[[String; N]]) -> comfy_table::Table {
+    let mut table = comfy_table::Table::new();
+    table.load_style(presets::NOTHING);
+    table.add_rows(rows);
+    table
 }
 
 fn cell(text: &str) -> String {
@@ -107,9 +119,13 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_topic_is_cut_and_does_not_widen_later_parts() {
+    fn the_longest_topic_is_cut_and_does_not_widen_other_rows() {
         let mut table = Table::new([Column::Left("name"), Column::Right("count")]);
-        let shown = table.render(row(&"\u{1}".repeat(65_535), "1"));
+        let shown = table.render([row("a", "1"), row(&"\u{1}".repeat(65_535), "1")].concat());
+        assert!(
+            shown.lines().take(2).all(|line| line.len() < 100),
+            "{shown}"
+        );
         assert!(shown.ends_with("…      1\n"), "{shown}");
         assert!(table.render(row("a", "1")).len() < 100);
     }
