@@ -422,7 +422,7 @@ routes:
   # Example of a route with `delivery: direct_hold`.
   alarms:
     from: { session: plant, topics: ["alarms/#"] }
-    # Better give such a route a source session of its own: while its destination is away, the other routes of the session
+    # Better give such a route a source session of its own: while its destination is unavailable, the other routes of the session
     # have to wait as well.
     delivery: direct_hold
     # How long the bridge holds a message before it leaves it with the source, which delivers it again. 60s is the default.

@@ -63,7 +63,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="plant", role="reader"}', values: 0x20 }
-      # The broker was away for four minutes.
+      # The broker was unavailable for four minutes.
       - { series: 'bridge_session_connected{job="bridge", instance="a:9090", session="cloud", role="writer"}', values: 0x3 1x16 }
     alert_rule_test:
       - { alertname: BridgeSessionDown, eval_time: 4m30s }
@@ -237,7 +237,7 @@ tests:
       # Lost long ago.
       - { series: 'bridge_session_lost_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 2x200 }
       - { series: 'bridge_session_too_large_total{job="bridge", instance="a:9090", session="alarms", role="reader"}', values: 5x189 6x10 }
-      # This bridge was away for two hours. Meanwhile, the broker has deleted its session. That has happened before, too.
+      # This bridge was offline for two hours. Meanwhile, the broker has deleted its session. That has happened before, too.
       - { series: 'process_start_time_seconds{job="bridge", instance="b:9090"}', values: 100x59 stale _x129 11460x10 }
       - { series: 'bridge_session_lost_total{job="bridge", instance="b:9090", session="plant", role="reader"}', values: 1x59 stale _x129 1x10 }
     alert_rule_test:

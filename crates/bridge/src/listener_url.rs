@@ -53,11 +53,6 @@ impl ListenerUrl {
         }
     }
 
-    /// Host and port, for the HTTP header `Host`.
-    pub(crate) fn authority(&self) -> String {
-        self.address.to_string()
-    }
-
     /// The host as in a certificate: without brackets.
     pub(crate) fn server_name(&self) -> &str {
         &self.address.host
@@ -118,6 +113,6 @@ mod tests {
     fn a_certificate_names_an_address_without_brackets() {
         let place = ListenerUrl::of_url("https://[::1]:8443").unwrap();
         assert_eq!(place.server_name(), "::1");
-        assert_eq!(place.authority(), "[::1]:8443");
+        assert_eq!(place.address.to_string(), "[::1]:8443");
     }
 }

@@ -252,12 +252,12 @@ impl ConnectedClient {
 mod tests {
     use super::*;
 
-    use crate::client::ConnectedClient;
+    use crate::client::DemoClient;
 
     #[tokio::test]
     async fn a_denied_topic_is_refused_and_the_connection_goes_on() {
         let broker = DemoBroker::start(Some("secret")).await.unwrap();
-        let client = ConnectedClient::start("test", broker.port(), |_| ());
+        let client = DemoClient::start("test", broker.port(), |_| ());
         let refused = client.publish("secret", "1").await.unwrap_err();
         assert!(
             format!("{refused:#}").contains("NotAuthorized"),
@@ -273,12 +273,12 @@ mod tests {
         const MESSAGES: u32 = 1000;
         let broker = DemoBroker::start(None).await.unwrap();
         let (arrived, mut arrivals) = mpsc::channel(MESSAGES as usize);
-        let subscriber = ConnectedClient::start("subscriber", broker.port(), move |message| {
+        let subscriber = DemoClient::start("subscriber", broker.port(), move |message| {
             // Nobody listens when the test has failed.
             let _ = arrived.try_send(message.payload);
         });
         subscriber.subscribe("a/#").await.unwrap();
-        let publisher = ConnectedClient::start("publisher", broker.port(), |_| ());
+        let publisher = DemoClient::start("publisher", broker.port(), |_| ());
         for number in 0..MESSAGES {
             publisher.publish("b", "not this").await.unwrap();
             publisher.publish("a/b", number.to_string()).await.unwrap();

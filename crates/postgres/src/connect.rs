@@ -69,7 +69,7 @@ impl ConnectError {
     /// Translates an error of the database.
     pub fn of(error: &tokio_postgres::Error) -> Self {
         if let Some(tls) = tls_error(error) {
-            let why = tls.with_remedy().to_string();
+            let why = tls.with_remedy();
             return Self::Unreachable { why };
         }
         let why = cause(error);
@@ -237,7 +237,7 @@ impl Connector {
             match tokio::time::timeout(each, self.open(config, tls.cloned(), within)).await {
                 Ok(Ok(connection)) => return Ok(connection),
                 Ok(Err(error)) if !matches!(failed, ConnectError::Unusable { .. }) => {
-                    failed = error
+                    failed = error;
                 }
                 Ok(Err(_)) | Err(_) => {}
             }

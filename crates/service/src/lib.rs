@@ -25,7 +25,14 @@ mod service;
 mod sessions;
 mod storage;
 
+pub use bridge_transport::Mqtt;
+#[cfg(feature = "http")]
+pub use bridge_transport_http::Http;
+#[cfg(feature = "kafka")]
+pub use bridge_transport_kafka::Kafka;
 pub use bridge_transport_kit::{Identity, Mode, Suffix};
+#[cfg(feature = "redis")]
+pub use bridge_transport_redis::Redis;
 pub use clock::TrackedClock;
 pub use config::store::{JournalSettings, SharedQueue, StoreConfig, StoreSettings};
 pub use config::{Config, LogLevel};

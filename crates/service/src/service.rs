@@ -386,16 +386,14 @@ async fn paused(storage: &dyn OpenStore) -> Vec<BindingKey> {
     let Some(replicas) = storage.replicas() else {
         return Vec::new();
     };
-    match timeout(PAUSES_TIMEOUT, replicas.exchange_state("[]")).await {
-        Ok(Ok(cluster)) => cluster.paused,
-        Ok(Err(_)) | Err(_) => {
-            warn!(
-                event = "pauses_unknown",
-                "the database does not say which bindings are paused; they send until it answers"
-            );
-            Vec::new()
-        }
+    if let Ok(Ok(cluster)) = timeout(PAUSES_TIMEOUT, replicas.exchange_state("[]")).await {
+        return cluster.paused;
     }
+    warn!(
+        event = "pauses_unknown",
+        "the database does not say which bindings are paused; they send until it answers"
+    );
+    Vec::new()
 }
 
 fn log_start(config: &Config) {

@@ -39,7 +39,7 @@ pub trait StoreProvider: Send + Sync + fmt::Debug {
     /// dropped before its end.
     ///
     /// # Errors
-    /// The service does not start. A store whose server is away should open nevertheless, and let
+    /// The service does not start. A store whose server is unavailable should open nevertheless, and let
     /// its requests wait.
     fn open<'a>(
         &'a self,

@@ -161,7 +161,7 @@ async fn places(bridge: &Bridge, around: &Surroundings, binding: &Binding) -> Pl
                 match arrival.refusal {
                     None => places.arrived.extend(arrival.number),
                     Some(BrokerRefusal::Silently) => {
-                        drop(places.silenced.insert(arrival.topic.clone()))
+                        places.silenced.insert(arrival.topic.clone());
                     }
                     Some(_) => {}
                 }

@@ -115,7 +115,7 @@ impl HttpSender {
             // A server may close a connection between two requests at any time.
             return Ok((Answer::Unanswered(Unanswered::Interrupted), false));
         }
-        // Either the server is away, or it fails on this message. Only the second spends an attempt.
+        // Either the server is unavailable, or it fails on this message. Only the second spends an attempt.
         self.ask_without_message(login).await?;
         // One failure proves nothing: the server may have been halted or restarted until just now.
         // So a failure counts only between two answers of the server.

@@ -32,7 +32,7 @@ pub(crate) struct Health {
 struct FaultHistory {
     counts: SessionStats,
     /// The current outage. A connection alone does not end it: a proxy accepts connections for a
-    /// server that is away.
+    /// server that is unavailable.
     outage: Option<Outage>,
     /// Whether the current outage is an overload.
     is_overload: bool,

@@ -184,7 +184,7 @@ pub enum LinkFault {
 }
 
 impl LinkFault {
-    /// The server is away because of `error`.
+    /// The server is unavailable because of `error`.
     pub fn unavailable(error: impl fmt::Display) -> Self {
         Self::Unavailable(error.to_string())
     }

@@ -83,7 +83,7 @@ fn description(build: &Build, size: usize) -> String {
          Section: net\n\
          Priority: optional\n\
          Description: durable bridge between MQTT brokers\n \
-         It keeps messages on disk while a broker is away, delivers them in order,\n \
+         It keeps messages on disk while a broker is unavailable, delivers them in order,\n \
          keeps refused ones with the reason, and can tell where each message is.\n",
         architecture = build.architecture(),
         kilobytes = size.div_ceil(1024),

@@ -10,7 +10,7 @@ use std::time::Duration;
 use bridge_dlq_admin::OfflineApi;
 use bridge_net::dial::{DialError, DialTarget, RESOLVING, TcpDialer};
 use bridge_net::http::{HttpConnection, HttpError};
-use bridge_net::keys::{Contents, Tls, Trust, client_config};
+use bridge_net::keys::{FileContents, Tls, Trust, client_config};
 use bytes::Bytes;
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
@@ -417,7 +417,7 @@ pub(crate) fn tls(ca: Option<&Path>) -> anyhow::Result<Tls> {
         ..Tls::default()
     };
     // A wrong file is reported before any connection is tried.
-    client_config(&tls, &Contents::read(tls.files()))?;
+    client_config(&tls, &FileContents::read(tls.files()))?;
     Ok(tls)
 }
 

@@ -38,14 +38,14 @@ impl<const N: usize> Table<N> {
     /// The text for the next rows, or nothing if there are none. Cells are escaped, and a column
     /// without any content is left out.
     pub(crate) fn render(&mut self, rows: impl IntoIterator<Item = [String; N]>) -> String {
-        let mut rows: Vec<_> = rows
+        let mut rows: Vec<[String; N]> = rows
             .into_iter()
             .map(|row| row.map(|text| cell(&text)))
             .collect();
         if rows.is_empty() {
             return String::new();
         }
-        let is_used = |index| {
+        let is_used = |index: usize| {
             rows.iter()
                 .filter_map(|row| row.get(index))
                 .any(|cell| !cell.is_empty())

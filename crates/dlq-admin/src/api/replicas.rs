@@ -47,7 +47,7 @@ pub(crate) async fn synchronize(app: &AppState) {
             _ = ticks.tick() => {}
             () = app.others.wake.notified() => {}
         }
-        // If the database is away, the store logs it.
+        // If the database is unavailable, the store logs it.
         let _ = synchronize_once(app, &*replicas).await;
     }
 }

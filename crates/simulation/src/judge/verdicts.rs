@@ -74,10 +74,10 @@ impl Judge<'_> {
         let refused =
             |offer: &Arrival| offer.code() == reason.code().map(bridge_core::ReasonCode::get);
         match reason {
-            Reason::SimBroker(code) if code.get() == QUOTA_EXCEEDED => {
+            Reason::Broker(code) if code.get() == QUOTA_EXCEEDED => {
                 Err(("I03", "is a dead letter, but was only refused for now"))
             }
-            Reason::SimBroker(_) => {
+            Reason::Broker(_) => {
                 // These messages share the verdict of their topic.
                 let shares = || self.seems_to_close(history) || self.deferred_may_overflow();
                 ensure(
@@ -111,7 +111,7 @@ impl Judge<'_> {
     fn had_its_second_chance(&self, history: &MessageHistory<'_>, reason: Reason) -> Check {
         let entitled = match reason {
             Reason::SuspectedRefusal => !history.is_large(),
-            Reason::SimBroker(code) if code.get() == NOT_AUTHORIZED => {
+            Reason::Broker(code) if code.get() == NOT_AUTHORIZED => {
                 let last = history.offers.last();
                 last.is_none_or(|offer| self.is_replayed(history, offer))
             }

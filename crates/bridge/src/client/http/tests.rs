@@ -72,7 +72,7 @@ async fn a_request_has_the_token_only_in_its_header() {
         panic!("the client should ask over the network");
     };
     assert!(
-        request.contains(&format!("host: {}\r\n", place.authority())),
+        request.contains(&format!("host: {}\r\n", place.address)),
         "{request}"
     );
 }

@@ -25,7 +25,7 @@ pub(super) struct FencingGuard {
 }
 
 impl FencingGuard {
-    /// Permits publishing from now on, also if the database is away.
+    /// Permits publishing from now on, also if the database is unavailable.
     pub(super) fn new(times: LeaseSettings, clock: Arc<dyn Clock>) -> Self {
         Self {
             times,
