@@ -356,17 +356,15 @@ impl<'a> RouteMatch<'a> {
             session: &route.source,
             route: &route.name,
         };
-        let render = |(name, template): &(String, TextTemplate)| {
+        let render = |(name, template): &(String, TextTemplate), may_be_secret: bool| {
             let value = match template.render(&context, &[]) {
-                // Any fixed text may be a secret, whatever its name is. A number is a partition.
-                Ok(value) if template.constant().is_some() && value.parse::<u16>().is_err() => {
-                    "•••".to_owned()
-                }
+                _ if may_be_secret && template.constant().is_some() => "•••".to_owned(),
                 Ok(value) => value,
                 Err(why) => format!("cannot be filled in: {why}"),
             };
             (name.clone(), value)
         };
+        let parameter = |pair: &(String, TextTemplate)| render(pair, pair.0.starts_with("query."));
         let id = |name: &String| (name.clone(), "<the id of the message>".to_owned());
         let bindings = route
             .bindings
@@ -374,12 +372,12 @@ impl<'a> RouteMatch<'a> {
             .map(|binding| BindingMatch {
                 binding,
                 topic: binding.topic.render(&context).map_err(|e| e.to_string()),
-                parameters: binding.envelope.parameters.iter().map(render).collect(),
+                parameters: binding.envelope.parameters.iter().map(parameter).collect(),
                 headers: binding
                     .envelope
                     .headers
                     .iter()
-                    .map(render)
+                    .map(|header| render(header, true))
                     .chain(binding.envelope.id_header.iter().map(id))
                     .collect(),
             })

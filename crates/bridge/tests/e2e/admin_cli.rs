@@ -368,8 +368,7 @@ async fn who_cannot_ask_is_told_why_and_the_token_never() {
     let gone = site.ask("dead-letters list").await;
     assert_eq!(gone.code, 3);
     assert!(
-        gone.err
-            .contains("does its configuration have an `admin` section?"),
+        gone.err.contains("`dead-letters` reads with --data-dir"),
         "{}",
         gone.err
     );
