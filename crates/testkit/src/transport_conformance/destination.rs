@@ -156,8 +156,13 @@ pub async fn i07_a_bridge_that_is_killed_while_sending_loses_nothing<S: SystemUn
     send_without_answers(&system, &site, 1).await;
     // A message that is stored, but not acknowledged yet, would come from the queue and from the
     // source, and so arrive three times.
-    site.until(|ledger| ledger.queued == ROUND && ledger.in_progress == 0)
-        .await;
+    wait_for("the source is acknowledged", TIMEOUT, async || {
+        let metrics = site.bridge.metrics().await;
+        let queued = metrics.whole("bridge_queue_depth", &[])?;
+        let unsettled = metrics.whole("bridge_source_unsettled_bytes", &[])?;
+        (queued == ROUND && unsettled == 0).then_some(())
+    })
+    .await;
     site.kill_and_start().await;
     system.destination().1.resume();
     let arrivals = wait_for("all messages arrive", TIMEOUT, async || {
