@@ -416,13 +416,11 @@ paths:
       parameters:
       - name: wait
         in: query
-        description: How many seconds to wait for the results
+        description: How long to wait for the results, up to 60s. A number means seconds
         required: false
         schema:
-          type: integer
-          format: int64
-          maximum: 60
-          minimum: 0
+          type: string
+        example: 10s
       requestBody:
         content:
           application/json:
@@ -825,13 +823,11 @@ paths:
           type: string
       - name: wait
         in: query
-        description: How many seconds to wait for the result; 5 by default
+        description: How long to wait for the result, up to 60s; 5s by default. A number means seconds
         required: false
         schema:
-          type: integer
-          format: int64
-          maximum: 60
-          minimum: 0
+          type: string
+        example: 10s
       responses:
         "200":
           description: It was delivered
@@ -910,13 +906,11 @@ paths:
           type: string
       - name: wait
         in: query
-        description: How many seconds to wait for the results
+        description: How long to wait for the results, up to 60s. A number means seconds
         required: false
         schema:
-          type: integer
-          format: int64
-          maximum: 60
-          minimum: 0
+          type: string
+        example: 10s
       requestBody:
         content:
           application/json:
