@@ -3,12 +3,10 @@
 use std::fmt;
 use std::time::Duration;
 
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
 use crate::process::{BridgeProcess, ScrapedMetrics};
-
-/// The pause between two checks.
-const POLL_INTERVAL: Duration = Duration::from_millis(10);
+use crate::wait::pause;
 
 /// Where the messages of one binding are, according to `/metrics`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,17 +66,17 @@ impl BindingLedger {
         deadline: Duration,
         condition: impl Fn(&Self) -> bool,
     ) -> Self {
-        let end = Instant::now() + deadline;
+        let begun = Instant::now();
         loop {
             let ledger = Self::of(&bridge.metrics().await, route, binding);
             if ledger.balances() && condition(&ledger) {
                 return ledger;
             }
             assert!(
-                Instant::now() < end,
+                begun.elapsed() < deadline,
                 "after {deadline:?} the ledger does not balance, or not yet: {what}\n{ledger}"
             );
-            sleep(POLL_INTERVAL).await;
+            pause(begun).await;
         }
     }
 

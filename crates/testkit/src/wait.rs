@@ -4,8 +4,12 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
-/// The pause between two checks of a condition.
-const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// Waits until the next check of a condition. The pause grows with the time since `begun`, because
+/// many checks read all metrics, and would keep a core busy.
+pub(crate) async fn pause(begun: Instant) {
+    let (least, most) = (Duration::from_millis(5), Duration::from_millis(100));
+    sleep((begun.elapsed() / 20).clamp(least, most)).await;
+}
 
 /// Waits until `condition` is true. The test fails if this does not happen within `deadline`.
 ///
@@ -24,15 +28,15 @@ pub async fn wait_for<T>(
     deadline: Duration,
     mut probe: impl AsyncFnMut() -> Option<T>,
 ) -> T {
-    let end = Instant::now() + deadline;
+    let begun = Instant::now();
     loop {
         if let Some(found) = probe().await {
             return found;
         }
         assert!(
-            Instant::now() < end,
+            begun.elapsed() < deadline,
             "this did not happen within {deadline:?}: {what}"
         );
-        sleep(POLL_INTERVAL).await;
+        pause(begun).await;
     }
 }
