@@ -1,7 +1,7 @@
 //! The calls of the admin API for a client, without I/O.
 //!
 //! Each function builds one [`Call`], whose type parameter is the type of the response. The caller
-//! sends it over the network or to [`OfflineApi`](crate::Offline).
+//! sends it over the network or to [`OfflineApi`](crate::OfflineApi).
 //!
 //! ```
 //! use bridge_dlq_admin::client::{self, Call};
