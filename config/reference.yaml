@@ -81,12 +81,21 @@ admin:
   # Address and port. If other machines can reach it, use `tls`, or a proxy in front of it that encrypts.
   listen: 127.0.0.1:8080
 
-  # Required: `token` or `token_file`. The password of the API, at least 16 characters. Anyone who has it can read
-  # every message and change where messages go. The bridge reads the file again when it changes.
+  # Required: `token`, `token_file` or `tokens`. A token has at least 16 characters. This one has the name and the role
+  # `admin`: anyone who has it can read every message and change where messages go. The bridge reads the file again
+  # when it changes.
   token: ${ADMIN_TOKEN:-only-for-this-sample}
   # token_file: /run/secrets/admin
-  # A second token, which can only read.
+  # A token with the name `read-only` and the role `reader`.
   # read_only_token_file: /run/secrets/admin-read-only
+
+  # A token for each person or program, by the name that the log and the trail show. Each has `token` or `token_file`.
+  # tokens:
+  #   alice:
+  #     # `viewer` never sees the content of messages. `reader` also reads it. `operator` also redrives, gives up, pauses
+  #     # and reconnects. `admin` also deletes, imports, injects and reloads.
+  #     role: operator
+  #     token_file: /run/secrets/alice
 
   # Encryption. Both files are PEM, and the bridge reads them again when they change. Put the intermediate
   # certificates behind the certificate.

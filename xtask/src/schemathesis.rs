@@ -130,9 +130,8 @@ async fn try_out(program_of_bridge: &Path) -> Result<()> {
         .args(["--header", &format!("Authorization: {bearer}")])
         .args(["--checks", "all"])
         // `positive_data_acceptance`: some texts, such as names and topic filters, have rules that
-        // the schema does not contain. `ignored_auth`: the bridge answers some wrong tokens with
-        // 429 instead of 401; other tests check this.
-        .args(["--exclude-checks", "positive_data_acceptance,ignored_auth"])
+        // the schema does not contain.
+        .args(["--exclude-checks", "positive_data_acceptance"])
         .args(["--exclude-operation-id", "log_in"])
         .args(["--exclude-operation-id", "log_out"])
         // schemathesis cannot produce lines of JSON.

@@ -17,7 +17,7 @@ use tracing::{error, info, warn};
 use crate::api;
 use crate::api::replicas;
 use crate::app::{AppState, POLL_INTERVAL};
-use crate::auth::{Auth, TokenOrigin};
+use crate::auth::{Auth, NamedToken};
 use crate::bridge::ManagedBridge;
 use crate::error::StartError;
 use crate::guard;
@@ -47,10 +47,8 @@ const LIMITS: ServerLimits = ServerLimits {
 pub struct AdminOptions {
     /// The address of the listener.
     pub listen: SocketAddr,
-    /// The admin token.
-    pub token: TokenOrigin,
-    /// The token that can only read.
-    pub read_only_token: Option<TokenOrigin>,
+    /// The tokens. If two of them are the same, the first one counts.
+    pub tokens: Vec<NamedToken>,
     /// The certificate and the key; `None` if the API is not encrypted.
     pub tls: Option<TlsFiles>,
 }
@@ -71,11 +69,7 @@ impl Admin {
     /// # Errors
     /// If a token file or a certificate cannot be used, or the address cannot be bound.
     pub async fn bind(options: &AdminOptions, clock: Arc<dyn Clock>) -> Result<Self, StartError> {
-        let auth = Auth::open(
-            &options.token,
-            options.read_only_token.as_ref(),
-            clock.clone(),
-        )?;
+        let auth = Auth::open(&options.tokens, clock.clone())?;
         let certificates = options.tls.as_ref().map(TlsFiles::open);
         let certificates = certificates.transpose()?.map(Arc::new);
         Ok(Self {
@@ -126,8 +120,12 @@ impl Admin {
 async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>) {
     let mut ticks = interval(POLL_INTERVAL);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut applied = None;
     loop {
         ticks.tick().await;
+        let tokens = app.bridge.tokens();
+        let changed = tokens.clone().filter(|_| tokens != applied);
+        applied = tokens;
         let (app, certificates) = (app.clone(), certificates.clone());
         let polling = tokio::task::spawn_blocking(move || {
             let now = app.clock.monotonic();
@@ -136,6 +134,9 @@ async fn watch(app: Arc<AppState>, certificates: Option<Arc<ServerCertificate>>)
             if let Some(status) = app.bridge.status() {
                 let now = (now, app.clock.wall());
                 app.history().record(now, totals, &status);
+            }
+            if let Some(tokens) = changed {
+                app.auth.set_tokens(&tokens);
             }
             app.auth.reload_tokens();
             if let Some(certificates) = certificates {

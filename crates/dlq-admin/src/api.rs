@@ -17,55 +17,78 @@ use axum::Router;
 use axum::routing::{get, post};
 
 use self::dead_letters::{change, export, import};
+use crate::access::RoleRouter;
 use crate::app::AppState;
+use crate::auth::AccessRole::{Admin, Operator, Reader, Viewer};
 
 /// The path of the login.
 pub(crate) const SESSION: &str = "/api/v1/session";
 
-/// Every path with its methods. A test checks that the description of the API has the same paths.
+/// Every path with its least role and its methods. A test checks that the description of the API has
+/// the same paths.
 pub(crate) fn routes() -> Router<Arc<AppState>> {
-    Router::new()
+    offline()
+        .route(SESSION, Viewer, get(login::show).delete(login::close))
+        .route("/api/v1/bridge", Viewer, get(state::bridge))
+        .route("/api/v1/config/reload", Admin, post(configuration::reload))
+        .route("/api/v1/config/plan", Admin, post(configuration::plan))
+        .route("/api/v1/sessions", Viewer, get(state::sessions))
+        .route("/api/v1/routes", Viewer, get(state::routes))
+        .route("/api/v1/bindings", Viewer, get(state::bindings))
+        .route("/api/v1/replicas", Viewer, get(replicas::list))
+        .route("/api/v1/history", Viewer, get(events::history))
+        .route("/api/v1/events", Viewer, get(events::events))
+        .route("/api/v1/messages/{entry}", Reader, get(messages::show))
         .route(
-            SESSION,
-            get(login::show).post(login::open).delete(login::close),
+            "/api/v1/messages/{entry}/try",
+            Operator,
+            post(messages::try_now),
         )
-        .route("/api/v1/bridge", get(state::bridge))
-        .route("/api/v1/config/reload", post(configuration::reload))
-        .route("/api/v1/config/plan", post(configuration::plan))
-        .route("/api/v1/sessions", get(state::sessions))
-        .route("/api/v1/routes", get(state::routes))
-        .route("/api/v1/bindings", get(state::bindings))
-        .route("/api/v1/replicas", get(replicas::list))
-        .route("/api/v1/history", get(events::history))
-        .route("/api/v1/events", get(events::events))
-        .merge(offline())
-        .route("/api/v1/messages/{entry}", get(messages::show))
-        .route("/api/v1/messages/{entry}/try", post(messages::try_now))
-        .route("/api/v1/messages/{entry}/give-up", post(messages::give_up))
-        .route("/api/v1/tap", get(tap::tap))
-        .route("/api/v1/routes/{route}/inject", post(delivery::inject))
+        .route(
+            "/api/v1/messages/{entry}/give-up",
+            Operator,
+            post(messages::give_up),
+        )
+        .route("/api/v1/tap", Viewer, get(tap::tap))
+        .route(
+            "/api/v1/routes/{route}/inject",
+            Admin,
+            post(delivery::inject),
+        )
         .route(
             "/api/v1/bindings/{route}/{binding}/pause",
+            Operator,
             post(delivery::pause),
         )
         .route(
             "/api/v1/bindings/{route}/{binding}/resume",
+            Operator,
             post(delivery::resume),
         )
+        .0
+        .route(SESSION, post(login::open))
 }
 
 /// The calls that also work without a running bridge.
-pub(crate) fn offline() -> Router<Arc<AppState>> {
-    Router::new()
-        .route("/api/v1/messages", get(messages::list))
-        .route("/api/v1/dead-letters", get(dead_letters::list))
-        .route("/api/v1/dead-letters/total", get(dead_letters::total))
-        .route("/api/v1/dead-letters/{id}", get(dead_letters::show))
-        .route("/api/v1/dead-letters/export", get(export::export))
-        .route("/api/v1/dead-letters/import", post(import::import))
-        .route("/api/v1/dead-letters/redrive", post(change::redrive))
-        .route("/api/v1/dead-letters/delete", post(change::delete))
-        .route("/api/v1/jobs", get(jobs::list))
-        .route("/api/v1/jobs/{id}", get(jobs::show))
-        .route("/api/v1/jobs/{id}/cancel", post(jobs::cancel))
+pub(crate) fn offline() -> RoleRouter {
+    RoleRouter::default()
+        .route("/api/v1/messages", Viewer, get(messages::list))
+        .route("/api/v1/dead-letters", Viewer, get(dead_letters::list))
+        .route(
+            "/api/v1/dead-letters/total",
+            Viewer,
+            get(dead_letters::total),
+        )
+        .route("/api/v1/dead-letters/{id}", Reader, get(dead_letters::show))
+        .route("/api/v1/dead-letters/export", Reader, get(export::export))
+        .route("/api/v1/dead-letters/import", Admin, post(import::import))
+        .route(
+            "/api/v1/dead-letters/redrive",
+            Operator,
+            post(change::redrive),
+        )
+        .route("/api/v1/dead-letters/delete", Admin, post(change::delete))
+        .route("/api/v1/jobs", Viewer, get(jobs::list))
+        .route("/api/v1/jobs/{id}", Viewer, get(jobs::show))
+        .route("/api/v1/jobs/{id}/cancel", Operator, post(jobs::cancel))
 }

@@ -1,6 +1,7 @@
 //! Decides who may use the API: a client needs a bearer token, or a page session that was opened
 //! with one.
 
+mod role;
 mod sessions;
 mod throttle;
 mod token;
@@ -13,47 +14,60 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use bridge_core::Clock;
 use bridge_net::keys::{Reload, Reloading};
-use tracing::{error, info, warn};
+use tracing::{error, info};
 
 use self::sessions::{PageSessionId, PageSessions};
 use self::throttle::Throttle;
 use crate::error::FileError;
 use crate::listener::Peer;
 
-pub use self::token::{Token, TokenOrigin};
+pub use self::role::AccessRole;
+pub use self::token::{NamedToken, Token, TokenOrigin};
 
 /// The header that the page sends with each change. Neither a form nor a script of another site can
 /// send it.
 pub(crate) const PAGE_HEADER: HeaderName = HeaderName::from_static("x-bridge-page");
 
-/// The client of a request. Its name has the fingerprint of the token, never the token.
+/// The client of a request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Principal {
+    /// The name of the token, or of the user of the operating system.
+    pub(crate) name: String,
+    /// What the client may do.
+    pub(crate) role: AccessRole,
     /// The fingerprint of the token, and the number of the page session if there is one.
-    name: String,
+    pub(crate) via: String,
     /// Where the request came from.
     peer: Peer,
-    /// Whether it may change something.
-    may_change: bool,
 }
 
 impl Principal {
     /// The user who runs this process.
-    pub(crate) const fn local(name: String) -> Self {
+    pub(crate) fn local(name: String) -> Self {
         let peer = Peer {
             address: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
             encrypted: true,
         };
         Self {
             name,
+            role: AccessRole::Admin,
+            via: "offline".to_owned(),
             peer,
-            may_change: true,
         }
     }
 
-    /// Whether it may send a request with this method.
-    pub(crate) fn may(&self, method: &Method) -> bool {
-        self.may_change || method.is_safe()
+    /// Whether the client may learn anything about payloads and headers.
+    pub(crate) fn reads_content(&self) -> bool {
+        self.role >= AccessRole::Reader
+    }
+
+    /// Refuses a client whose role is less than `needed`. `what` is the subject of the error.
+    pub(crate) fn require(&self, needed: AccessRole, what: &'static str) -> Result<(), AuthError> {
+        if self.role >= needed {
+            return Ok(());
+        }
+        let role = self.role;
+        Err(AuthError::RoleNeeded { what, needed, role })
     }
 
     /// Where the request came from.
@@ -64,7 +78,7 @@ impl Principal {
 
 impl fmt::Display for Principal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.name)
+        write!(f, "{} ({})", self.name, self.via)
     }
 }
 
@@ -77,10 +91,11 @@ pub(crate) enum AuthError {
     WrongToken,
     /// Its page session is unknown, or has ended.
     NoLogin,
-    /// There were too many wrong tokens from its address.
-    RateLimited {
-        /// When the next token is checked.
-        retry_after: Duration,
+    /// Its role does not allow the request.
+    RoleNeeded {
+        what: &'static str,
+        needed: AccessRole,
+        role: AccessRole,
     },
     /// The request may have been caused by another site.
     Foreign(&'static str),
@@ -97,74 +112,65 @@ pub(crate) struct NewSession {
 /// Decides who may use the API.
 #[derive(Debug)]
 pub(crate) struct Auth {
-    keys: Vec<Credential>,
+    keys: Mutex<Vec<Arc<Credential>>>,
     clock: Arc<dyn Clock>,
-    throttle: Mutex<Throttle>,
+    throttle: Throttle,
 }
 
 /// A token, and the page sessions that were opened with it.
 #[derive(Debug)]
 struct Credential {
+    settings: NamedToken,
     token: Reloading<Token, FileError>,
-    may_change: bool,
     sessions: Mutex<PageSessions>,
 }
 
 impl Credential {
-    fn new(token: Reloading<Token, FileError>, may_change: bool) -> Self {
-        Self {
-            token,
-            may_change,
+    fn open(settings: &NamedToken) -> Result<Arc<Self>, FileError> {
+        Ok(Arc::new(Self {
+            settings: settings.clone(),
+            token: settings.origin.open()?,
             sessions: Mutex::default(),
-        }
+        }))
     }
 
-    fn who(&self, name: String, peer: Peer) -> Principal {
+    fn who(&self, via: String, peer: Peer) -> Principal {
         Principal {
-            name,
+            name: self.settings.name.clone(),
+            role: self.settings.role,
+            via,
             peer,
-            may_change: self.may_change,
         }
     }
 }
 
 impl Auth {
-    /// Accepts the token for every request, and the `read_only` one for requests that change
-    /// nothing.
-    pub(crate) fn open(
-        origin: &TokenOrigin,
-        read_only: Option<&TokenOrigin>,
-        clock: Arc<dyn Clock>,
-    ) -> Result<Self, FileError> {
-        let mut keys = vec![Credential::new(origin.open()?, true)];
-        if let Some(origin) = read_only {
-            keys.push(Credential::new(origin.open()?, false));
-        }
-        Ok(Self::with(keys, clock))
+    /// Accepts these tokens. If two of them are the same, the first one counts.
+    pub(crate) fn open(tokens: &[NamedToken], clock: Arc<dyn Clock>) -> Result<Self, FileError> {
+        let auth = Self::closed(clock);
+        let keys = tokens.iter().map(Credential::open);
+        *guard(&auth.keys) = keys.collect::<Result<_, _>>()?;
+        Ok(auth)
     }
 
     /// Lets nobody in.
     pub(crate) fn closed(clock: Arc<dyn Clock>) -> Self {
-        Self::with(Vec::new(), clock)
-    }
-
-    fn with(keys: Vec<Credential>, clock: Arc<dyn Clock>) -> Self {
         Self {
-            keys,
+            keys: Mutex::default(),
             clock,
-            throttle: Mutex::default(),
+            throttle: Throttle::default(),
         }
     }
 
     /// Returns the client of a request, if it may use the API.
-    pub(crate) fn identify(
+    pub(crate) async fn identify(
         &self,
         method: &Method,
         headers: &HeaderMap,
         peer: Peer,
     ) -> Result<Principal, AuthError> {
         if let Some(value) = headers.get(header::AUTHORIZATION) {
-            let (key, token) = self.check(bearer(value).unwrap_or_default(), peer)?;
+            let (key, token) = self.check(bearer(value).unwrap_or_default(), peer).await?;
             return Ok(key.who(format!("token {}", token.fingerprint()), peer));
         }
         let Some(id) = cookie(headers, peer) else {
@@ -172,27 +178,27 @@ impl Auth {
         };
         check_origin(method, headers, peer)?;
         let (now, id) = (self.clock.monotonic(), PageSessionId::of(id));
-        let who = self.keys.iter().find_map(|key| {
-            let name = guard(&key.sessions).find(&id, &key.token.current(), now)?;
-            Some(key.who(name, peer))
+        let who = guard(&self.keys).iter().find_map(|key| {
+            let via = guard(&key.sessions).find(&id, &key.token.current(), now)?;
+            Some(key.who(via, peer))
         });
         who.ok_or(AuthError::NoLogin)
     }
 
     /// Opens a page session for a client that knows a token.
-    pub(crate) fn log_in(
+    pub(crate) async fn log_in(
         &self,
         presented: &str,
         headers: &HeaderMap,
         peer: Peer,
     ) -> Result<NewSession, AuthError> {
         same_site(headers, peer)?;
-        let (key, token) = self.check(presented, peer)?;
+        let (key, token) = self.check(presented, peer).await?;
         let secret = random_id();
         let now = self.clock.monotonic();
-        let name = guard(&key.sessions).open(PageSessionId::of(&secret), token, now);
+        let via = guard(&key.sessions).open(PageSessionId::of(&secret), token, now);
         let cookie = set_cookie(&secret, peer, sessions::LIFETIME);
-        let who = key.who(name, peer);
+        let who = key.who(via, peer);
         Ok(NewSession { cookie, who })
     }
 
@@ -200,29 +206,53 @@ impl Auth {
     /// cookie.
     pub(crate) fn log_out(&self, headers: &HeaderMap, peer: Peer) -> HeaderValue {
         if let Some(id) = cookie(headers, peer) {
-            for key in &self.keys {
+            for key in guard(&self.keys).iter() {
                 guard(&key.sessions).close(&PageSessionId::of(id));
             }
         }
         set_cookie("", peer, Duration::ZERO)
     }
 
+    /// Accepts only these tokens from now on. Page sessions end unless the name, the role and the
+    /// origin of their token are unchanged. This blocks, because it reads the files of new tokens.
+    pub(crate) fn set_tokens(&self, tokens: &[NamedToken]) {
+        let old = guard(&self.keys).clone();
+        let keys = tokens.iter().filter_map(|token| {
+            let kept = old.iter().find(|key| key.settings == *token).cloned();
+            kept.or_else(|| {
+                let opened = Credential::open(token);
+                let log = |why: &FileError| {
+                    error!(
+                        event = "admin_token_unusable",
+                        error = %why,
+                        name = token.name,
+                        "this token is not accepted: correct its file, and restart the bridge"
+                    );
+                };
+                opened.inspect_err(log).ok()
+            })
+        });
+        let keys = keys.collect();
+        *guard(&self.keys) = keys;
+    }
+
     /// Checks whether the files of the tokens have changed. This blocks, because a disk may be
     /// slow.
     pub(crate) fn reload_tokens(&self) {
-        for key in &self.keys {
+        let keys = guard(&self.keys).clone();
+        for key in keys {
             match key.token.reload() {
                 Reload::Unchanged => {}
                 Reload::Renewed => info!(
                     event = "admin_token_renewed",
                     token = %key.token.current().fingerprint(),
-                    read_only = !key.may_change,
+                    name = key.settings.name,
                     "the old token and its page sessions are not valid any more"
                 ),
                 Reload::Unusable(why) => error!(
                     event = "admin_token_unusable",
                     error = %why,
-                    read_only = !key.may_change,
+                    name = key.settings.name,
                     "the new token cannot be used, and the old one stays valid: correct the file that the \
                      configuration names under `admin`"
                 ),
@@ -231,34 +261,20 @@ impl Auth {
     }
 
     /// Returns the key whose token is `presented`.
-    fn check(&self, presented: &str, peer: Peer) -> Result<(&Credential, Arc<Token>), AuthError> {
-        let now = self.clock.monotonic();
-        let address = peer.address.ip();
-        let mut found = None;
-        let judged = guard(&self.throttle).check(address, now, || {
-            let mut keys = self.keys.iter().map(|key| (key, key.token.current()));
-            found = keys.find(|(_, token)| token.is(presented));
-            found.is_some()
-        });
-        match judged {
-            Ok(_) if let Some(found) = found => Ok(found),
-            Ok(_) => {
-                warn!(target: "audit", event = "login_failed", peer = %address, "a wrong token");
-                Err(AuthError::WrongToken)
-            }
-            Err(slowed) => {
-                if slowed.first {
-                    warn!(
-                        target: "audit",
-                        event = "logins_slowed",
-                        peer = %address,
-                        "too many wrong tokens: for a while, no token from this address is checked"
-                    );
-                }
-                let retry_after = slowed.retry_after;
-                Err(AuthError::RateLimited { retry_after })
-            }
-        }
+    async fn check(
+        &self,
+        presented: &str,
+        peer: Peer,
+    ) -> Result<(Arc<Credential>, Arc<Token>), AuthError> {
+        let look = || {
+            guard(&self.keys).iter().find_map(|key| {
+                let token = key.token.current();
+                token.is(presented).then(|| (key.clone(), token))
+            })
+        };
+        let (address, now) = (peer.address.ip(), self.clock.monotonic());
+        let found = self.throttle.check(address, now, look).await;
+        found.ok_or(AuthError::WrongToken)
     }
 }
 

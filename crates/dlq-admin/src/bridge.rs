@@ -7,6 +7,7 @@ use bridge_core::{BindingKey, BoxFuture, Name, Replicas, Timestamp};
 use bridge_runtime::{BindingSpec, RouteSpec, RuntimeStatus};
 use prometheus::proto::MetricFamily;
 
+use crate::auth::NamedToken;
 use crate::types::ReloadPlan;
 
 /// What the listeners need to know about the bridge.
@@ -26,6 +27,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     }
     /// Whether the configuration file is in use. `None` without a file.
     fn configuration(&self) -> Option<ConfigStatus> {
+        None
+    }
+    /// The tokens of the configuration that is in use; `None` if they never change.
+    fn tokens(&self) -> Option<Vec<NamedToken>> {
         None
     }
     /// The latest events of the log, the oldest first.

@@ -105,12 +105,8 @@ async fn authenticate(
     let path = request.uri().path();
     let logs_in = path == SESSION && request.method() == Method::POST;
     if path.starts_with("/api") && !logs_in {
-        match app.auth.identify(request.method(), request.headers(), peer) {
-            // Everyone may log out.
-            Ok(who) if path != SESSION && !who.may(request.method()) => {
-                let detail = "this token is read-only: use the admin token";
-                return Problem::new(ProblemKind::ReadOnly, detail).into_response();
-            }
+        let who = app.auth.identify(request.method(), request.headers(), peer);
+        match who.await {
             Ok(who) => drop(request.extensions_mut().insert(who)),
             Err(refusal) => return Problem::from(refusal).into_response(),
         }

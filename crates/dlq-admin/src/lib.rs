@@ -21,6 +21,7 @@
 //! `spec/openapi.yaml` describes every call. It is generated from the types and functions here: see
 //! [`openapi()`].
 
+mod access;
 mod admin;
 mod api;
 mod app;
@@ -43,7 +44,7 @@ mod settings;
 pub mod types;
 
 pub use admin::{Admin, AdminOptions};
-pub use auth::{Token, TokenOrigin};
+pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};
 pub use bridge::{
     BridgeInfo, ConfigStatus, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError,
     SessionSummary,

@@ -43,7 +43,7 @@ impl OfflineApi {
         let mut app = AppState::new(bridge, control, auth, clock);
         app.has_configuration = has_configuration;
         let app = Arc::new(app);
-        let routes = guard::without_login(api::offline(), &app, Principal::local(who));
+        let routes = guard::without_login(api::offline().0, &app, Principal::local(who));
         Self {
             app,
             routes,

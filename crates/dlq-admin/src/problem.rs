@@ -21,7 +21,7 @@ pub(crate) enum ProblemKind {
     NotLoggedIn,
     WrongToken,
     ForeignRequest,
-    ReadOnly,
+    RoleNeeded,
     NotFound,
     MethodNotAllowed,
     TooSlow,
@@ -33,7 +33,6 @@ pub(crate) enum ProblemKind {
     Invalid,
     ConfigurationInvalid,
     ConfirmationNeeded,
-    TooManyAttempts,
     TooManyJobs,
     Defect,
     Stopping,
@@ -53,7 +52,7 @@ impl ProblemKind {
                 "foreign-request",
                 "The request does not come from this page",
             ),
-            Self::ReadOnly => (403, "read-only", "This token is read-only"),
+            Self::RoleNeeded => (403, "role-needed", "The role does not allow this"),
             Self::NotFound => (404, "not-found", "Not found"),
             Self::MethodNotAllowed => (405, "method-not-allowed", "This method is not allowed"),
             Self::TooSlow => (408, "too-slow", "The request did not arrive in time"),
@@ -69,7 +68,6 @@ impl ProblemKind {
                 "The configuration file cannot be used",
             ),
             Self::ConfirmationNeeded => (422, "confirmation-needed", "A confirmation is needed"),
-            Self::TooManyAttempts => (429, "too-many-attempts", "Too many wrong tokens"),
             Self::TooManyJobs => (429, "too-many-jobs", "Too many jobs at a time"),
             Self::Defect => (500, "defect", "A defect of the bridge"),
             Self::Stopping => (503, "stopping", "The bridge is stopping"),
@@ -189,14 +187,13 @@ impl From<AuthError> for Problem {
             ),
             AuthError::WrongToken => Self::new(
                 ProblemKind::WrongToken,
-                "it is not the token of `admin` in the configuration, or the header does not have \
+                "it is not a token of `admin` in the configuration, or the header does not have \
                  the form `Authorization: Bearer <token>`",
             ),
-            AuthError::RateLimited { retry_after } => Self::new(
-                ProblemKind::TooManyAttempts,
-                "for a moment, no token from this address is accepted, not even the right one",
-            )
-            .retry_after(retry_after),
+            AuthError::RoleNeeded { what, needed, role } => Self::new(
+                ProblemKind::RoleNeeded,
+                format!("{what} needs the role {needed}, and this token has the role {role}"),
+            ),
             AuthError::Foreign(why) => Self::new(ProblemKind::ForeignRequest, why),
         }
     }

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
-use bridge_config::types::SecretFile;
+use bridge_config::types::{Pairs, SecretFile};
 use bridge_config::{ConfigErrors, Cursor, read_section};
 use bridge_net::keys::Secret;
 use bridge_net::settings::{CertificateSettings, listen_address};
@@ -11,24 +11,43 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::admin::AdminOptions;
-use crate::auth::{Token, TokenOrigin};
+use crate::auth::{AccessRole, NamedToken, Token, TokenOrigin};
 use crate::listener::TlsFiles;
 
-/// The admin API. Anyone who has its token can read every message and change where messages go.
+/// The name of the token in `token` or `token_file`.
+const ADMIN: &str = "admin";
+/// The name of the token in `read_only_token_file`.
+const READ_ONLY: &str = "read-only";
+
+/// The admin API. Anyone with the role `admin` can read every message and change where messages go.
 #[derive(Debug, Deserialize, JsonSchema)]
 pub struct AdminSection {
     /// Address and port; the default can be reached only from this machine.
     #[schemars(extend("default" = "127.0.0.1:8080"))]
     listen: String,
-    /// The password of the API, at least 16 characters; either this or `token_file` is required.
+    /// A token with the name and the role `admin`, at least 16 characters; this, `token_file` or
+    /// `tokens` is required.
     token: Option<Secret>,
     /// A file that contains the token; the bridge reads it again when it changes.
     token_file: Option<SecretFile>,
-    /// A file that contains a second token, which can only read.
+    /// A file that contains a token with the name `read-only` and the role `reader`.
     read_only_token_file: Option<SecretFile>,
+    /// A token for each person or program, by the name that the log and the trail show.
+    tokens: Option<Pairs<TokenSection>>,
     /// The certificate and the key for encryption; the bridge reads the files again when they
     /// change; without this section, the API is not encrypted.
     tls: Option<CertificateSettings>,
+}
+
+/// The token of one person or program.
+#[derive(Debug, Deserialize, JsonSchema)]
+struct TokenSection {
+    /// What the token allows.
+    role: AccessRole,
+    /// The token, at least 16 characters; either this or `token_file` is required.
+    token: Option<Secret>,
+    /// A file that contains the token; the bridge reads it again when it changes.
+    token_file: Option<SecretFile>,
 }
 
 /// The listener for probes and metrics. It needs no login and shows no secrets.
@@ -45,8 +64,8 @@ pub struct AdminAccess {
     pub listen: SocketAddr,
     /// Whether the listener uses TLS.
     pub encrypted: bool,
-    /// The admin token.
-    pub token: AdminSecret,
+    /// The token with the name `admin`. A command never takes the token of a person by itself.
+    pub token: Option<AdminSecret>,
 }
 
 /// The token of the admin API, or where it is.
@@ -70,18 +89,27 @@ impl AdminSection {
                 "add `tls`, or listen on 127.0.0.1 behind a proxy that encrypts",
             );
         }
-        let token = match (self.token_file, self.token) {
-            (Some(file), _) => token_file(&section.at("token_file"), &file),
-            (None, Some(text)) => {
-                let remedy = "create one with `openssl rand -hex 32`";
-                let token = section
-                    .at("token")
-                    .accept(Token::parse(text.expose()), remedy);
-                token.map(TokenOrigin::Text)
-            }
-            (None, None) => no_token(section),
-        };
+        let named = self.tokens.unwrap_or_default().0;
+        if named.is_empty() {
+            require_token(section);
+        }
         let read_only = self.read_only_token_file;
+        let read_only =
+            read_only.and_then(|file| token_file(&section.at("read_only_token_file"), &file));
+        let admin = token(section, self.token, self.token_file);
+        let unnamed = [
+            (ADMIN, AccessRole::Admin, admin),
+            (READ_ONLY, AccessRole::Reader, read_only),
+        ];
+        let unnamed = unnamed.into_iter().filter_map(|(name, role, token)| {
+            let (name, (origin, token)) = (name.to_owned(), token?);
+            Some((NamedToken { name, role, origin }, token))
+        });
+        let mut tokens: Vec<_> = unnamed.collect();
+        for (name, settings) in named {
+            let checked = settings.check(name, &section.at("tokens"), &tokens);
+            tokens.extend(checked);
+        }
         let tls = self.tls.and_then(|files| {
             let section = section.at("tls");
             if !section.has("key_file") {
@@ -90,15 +118,47 @@ impl AdminSection {
             files.check(&section)
         });
         Some(AdminOptions {
-            read_only_token: read_only
-                .and_then(|file| token_file(&section.at("read_only_token_file"), &file)),
             listen: listen?,
-            token: token?,
+            tokens: tokens.into_iter().map(|(named, _)| named).collect(),
             tls: tls.map(|files| TlsFiles {
                 certificate: files.certificate,
                 key: files.key,
             }),
         })
+    }
+}
+
+impl TokenSection {
+    /// Checks the token with this name in `tokens`. `others` are the tokens before it.
+    fn check(
+        self,
+        name: String,
+        tokens: &Cursor<'_>,
+        others: &[(NamedToken, Token)],
+    ) -> Option<(NamedToken, Token)> {
+        let (key, section) = (tokens.key(&name), tokens.at(&name));
+        require_token(&section);
+        let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-@".contains(c);
+        if !(1..=64).contains(&name.len()) || !name.chars().all(is_allowed) {
+            let remedy = "use up to 64 ASCII letters, digits, `.`, `_`, `-` and `@`";
+            return key.reject("this is not a valid name for a token", remedy);
+        }
+        if others.iter().any(|(other, _)| other.name == name) {
+            let why = "`token`, `token_file` or `read_only_token_file` already has this name";
+            return key.reject(why, "use the name of a person or a program");
+        }
+        let (origin, token) = token(&section, self.token, self.token_file)?;
+        if let Some((other, _)) = others.iter().find(|(_, other)| *other == token) {
+            return key.reject(
+                format_args!(
+                    "`{}` has the same token, so the bridge cannot tell who acts",
+                    other.name
+                ),
+                "create another one with `openssl rand -hex 32`",
+            );
+        }
+        let role = self.role;
+        Some((NamedToken { name, role, origin }, token))
     }
 }
 
@@ -115,10 +175,13 @@ impl AdminAccess {
                 .token_file
                 .map(|file| AdminSecret::File(file.path().to_owned()));
             let token = file.or(settings.token.map(AdminSecret::Text));
+            if !section.has("tokens") {
+                require_token(section);
+            }
             Some(Self {
                 listen: listen_address(&section.at("listen"), &settings.listen)?,
                 encrypted: section.has("tls"),
-                token: token.or_else(|| no_token(section))?,
+                token,
             })
         })
     }
@@ -144,18 +207,32 @@ impl MonitorSection {
 }
 
 /// Reports that the section has no token, unless it has a wrong one.
-fn no_token<T>(section: &Cursor<'_>) -> Option<T> {
+fn require_token(section: &Cursor<'_>) {
     if !section.has("token") && !section.has("token_file") {
         let remedy = "add `token_file`, a file with at least 16 characters";
         section.error("the admin API needs a token", remedy);
     }
-    None
+}
+
+/// Checks the fields `token` and `token_file` of `section`.
+fn token(
+    section: &Cursor<'_>,
+    text: Option<Secret>,
+    file: Option<SecretFile>,
+) -> Option<(TokenOrigin, Token)> {
+    if let Some(file) = file {
+        return token_file(&section.at("token_file"), &file);
+    }
+    let remedy = "create one with `openssl rand -hex 32`";
+    let token = Token::parse(text?.expose());
+    let token = section.at("token").accept(token, remedy)?;
+    Some((TokenOrigin::Text(token.clone()), token))
 }
 
 /// Checks the file. The bridge reads it again when it changes.
-fn token_file(field: &Cursor<'_>, file: &SecretFile) -> Option<TokenOrigin> {
+fn token_file(field: &Cursor<'_>, file: &SecretFile) -> Option<(TokenOrigin, Token)> {
     match Token::parse(&field.accept_file(file.read())?) {
-        Ok(_) => Some(TokenOrigin::File(file.path().to_owned())),
+        Ok(token) => Some((TokenOrigin::File(file.path().to_owned()), token)),
         Err(why) => field.reject_file(format_args!("cannot be used: {why}")),
     }
 }

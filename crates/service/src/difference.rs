@@ -78,13 +78,18 @@ impl BindingChange {
 impl ConfigDiff {
     /// What changes from `old` to `new`.
     pub fn between(old: &Config, new: &Config) -> Self {
+        let listener = |config: &Config| {
+            let admin = config.admin.as_ref();
+            admin.map(|admin| (admin.listen, admin.tls.clone()))
+        };
+        let admins = old.admin.as_ref().zip(new.admin.as_ref());
         let restart = [
             ("bridge.id", old.bridge_id != new.bridge_id),
             ("data_dir", old.data_dir != new.data_dir),
             ("store", old.store != new.store),
             ("journal", old.journal != new.journal),
             ("trail", old.trail != new.trail),
-            ("admin", old.admin != new.admin),
+            ("admin", listener(old) != listener(new)),
             (
                 "lease",
                 // A shared queue has its own lease.
@@ -94,6 +99,10 @@ impl ConfigDiff {
             ("threads", old.threads != new.threads),
         ];
         let settings = [
+            (
+                "admin.tokens",
+                admins.is_some_and(|(old, new)| old.tokens != new.tokens),
+            ),
             ("drain_timeout", old.drain_timeout != new.drain_timeout),
             ("log_level", old.log_level != new.log_level),
         ];

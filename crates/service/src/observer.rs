@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use bridge_core::{BoxFuture, Name, Replicas, Timestamp};
 use bridge_dlq_admin::{
-    BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, ReloadError, ReloadPlan,
-    SessionSummary,
+    BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError,
+    ReloadPlan, SessionSummary,
 };
 use bridge_runtime::{BlockReason, RuntimeStatus, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};
@@ -214,6 +214,10 @@ impl ManagedBridge for Observer {
 
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
         self.storage.replicas()
+    }
+
+    fn tokens(&self) -> Option<Vec<NamedToken>> {
+        Some(self.config().admin.as_ref()?.tokens.clone())
     }
 
     fn events(&self) -> Vec<LogEvent> {

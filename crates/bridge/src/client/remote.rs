@@ -90,7 +90,7 @@ fn place(args: &ConnectionArgs) -> anyhow::Result<(ListenerUrl, FromConfig)> {
     }
     Ok((
         ListenerUrl::of_listener(listen, encrypted),
-        Some((path, token)),
+        token.map(|token| (path, token)),
     ))
 }
 

@@ -44,6 +44,18 @@ fn listeners_and_tokens() {
             "a field of a session",
             admin(&format!("tls: {{ ca_file: missing }}, {TOKEN}")),
         ),
+        (
+            "named tokens",
+            admin(&format!(
+                "{TOKEN}, tokens: {{\n  admin: {{ role: viewer, {TOKEN}-1 }},\n  \
+                 \"a b\": {{ role: viewer, {TOKEN}-2 }},\n  bob: {{ role: viewer, {TOKEN} }},\n  \
+                 eve: {{ role: viewer }} }}"
+            )),
+        ),
+        (
+            "an unknown role",
+            admin(&format!("tokens: {{ bob: {{ role: root, {TOKEN} }} }}")),
+        ),
         ("a misspelt field", admin("token_flie: x")),
     ];
     insta::assert_snapshot!("admin", refused(cases));

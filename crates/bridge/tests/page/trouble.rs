@@ -9,54 +9,30 @@ use tokio::time::sleep;
 use crate::desk::Desk;
 use crate::stage::{Stage, TOKEN};
 
-/// Sets `window.waited` when the page asks to wait and disables its button. This lasts only a
-/// second or two.
-const NOTE: &str = "window.waited = false; new MutationObserver(() => { \
-    const told = document.body.innerText.includes('Too many wrong tokens'); \
-    if (told && document.querySelector('form button')?.disabled) window.waited = true; \
-    }).observe(document.body, { subtree: true, childList: true, characterData: true, attributes: true })";
-
 /// Sends wrong tokens from the address of the browser, faster than the bridge checks them.
 async fn guess(stage: &Stage) {
     loop {
         let token = "wrong-fedcba9876543210";
         let answer = stage.ask_with(token, "GET", "/api/v1/bridge", "").await;
         let status = answer.unwrap().status;
-        assert!(matches!(status, 401 | 429), "{status}");
+        assert_eq!(status, 401);
     }
 }
 
 #[tokio::test]
-async fn a_wrong_token_and_too_many_of_them_are_told_apart() {
+async fn case_89_the_page_logs_in_while_wrong_tokens_come_from_its_address() {
     let stage = Stage::start().await;
     let desk = Desk::at(&stage).await;
     let browser = &desk.browser;
     desk.log_in("wrong-0123456789abcdef").await;
     browser.sees("That is not the token of this bridge.").await;
-    browser.run(NOTE, json!([])).await;
-    let too_many = async {
-        let answered = "!document.querySelector('form button').disabled";
-        while !browser.is("window.waited").await {
-            browser.until(answered).await;
-            desk.log_in("wrong-0123456789abcdef").await;
-            browser.until(&format!("window.waited || {answered}")).await;
-        }
-    };
-    // On a slow machine, the browser alone is too slow to cause this.
-    tokio::select! {
-        () = too_many => {}
-        () = guess(&stage) => {}
-    }
-    // After the wait, the right token opens the page. The wrong tokens of others can cause more
-    // waits.
-    let inside = "document.body.innerText.includes('Routes and their bindings')";
-    let button = "document.querySelector('form button')";
-    while !browser.is(inside).await {
-        browser.until(&format!("!{button}.disabled")).await;
+    let inside = async {
         desk.log_in(TOKEN).await;
-        browser
-            .until(&format!("{inside} || {button}?.disabled === false"))
-            .await;
+        browser.until("!document.querySelector('.login')").await;
+    };
+    tokio::select! {
+        () = inside => {}
+        () = guess(&stage) => {}
     }
 }
 

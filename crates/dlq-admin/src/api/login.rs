@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, Method, StatusCode, header};
+use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde::{Deserialize, Serialize};
 use tracing::info;
 use utoipa::ToSchema;
 
 use crate::app::AppState;
-use crate::auth::Principal;
+use crate::auth::{AccessRole, Principal};
 use crate::listener::Peer;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query};
@@ -27,8 +27,13 @@ pub(crate) struct LoginRequest {
 /// The client that is logged in.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct LoginResponse {
-    /// The name of the client in the audit log.
-    #[schema(example = "page session 3 of token 9f86d0")]
+    /// The name of the token.
+    #[schema(example = "alice")]
+    name: String,
+    /// What the client may do.
+    role: AccessRole,
+    /// The name, and how the client has logged in.
+    #[schema(example = "alice (page session 3 of token 9f86d0)")]
     who: String,
     /// Whether the client can only read.
     read_only: bool,
@@ -38,7 +43,9 @@ impl From<&Principal> for LoginResponse {
     fn from(who: &Principal) -> Self {
         Self {
             who: who.to_string(),
-            read_only: !who.may(&Method::POST),
+            name: who.name.clone(),
+            role: who.role,
+            read_only: who.role < AccessRole::Operator,
         }
     }
 }
@@ -85,7 +92,7 @@ pub(crate) async fn open(
             "the body must be an object with the text `token`",
         )
     })?;
-    let opened = app.auth.log_in(&login.token, &headers, peer)?;
+    let opened = app.auth.log_in(&login.token, &headers, peer).await?;
     info!(
         target: "audit",
         event = "login",

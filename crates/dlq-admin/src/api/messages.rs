@@ -82,7 +82,7 @@ impl MessageQuery {
 )]
 pub(crate) async fn list(
     State(app): State<Arc<AppState>>,
-    _: Principal,
+    who: Principal,
     mut query: Query,
 ) -> Result<Json<MessagePage>, Problem> {
     let filter = MessageQuery::take(&mut query)?.validate(&app)?;
@@ -102,7 +102,14 @@ pub(crate) async fn list(
     } else {
         Vec::new()
     };
-    Ok(Json(MessagePage::of(page, hints)))
+    let mut page = MessagePage::of(page, hints);
+    if !who.reads_content() {
+        // A short payload can be guessed from its digest.
+        for item in &mut page.items {
+            item.payload_b3sum_start = None;
+        }
+    }
+    Ok(Json(page))
 }
 
 /// Show one queued or deferred message with its payload. The audit log records that it was read.

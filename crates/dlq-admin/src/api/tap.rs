@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::dead_letters::filter::topics;
 use crate::app::AppState;
 use crate::audit::{AuditGuard, AuditRecord};
-use crate::auth::Principal;
+use crate::auth::{AccessRole, Principal};
 use crate::listener::ShutdownToken;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Query, count, name};
@@ -96,6 +96,9 @@ pub(crate) async fn tap(
         payload: payload.unwrap_or(false),
     };
     let payload = filter.payload;
+    if payload {
+        who.require(AccessRole::Reader, "a tap with payloads")?;
+    }
     let what = if payload { "tap with payloads" } else { "tap" };
     let act = AuditRecord::new(&who, what, target);
     let rate = u32::try_from(rate).unwrap_or(u32::MAX);

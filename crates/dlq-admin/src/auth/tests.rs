@@ -3,7 +3,7 @@ use bridge_core::{ManualClock, Timestamp};
 use super::*;
 
 const TOKEN: &str = "0123456789abcdef-right";
-const READ_ONLY: &str = "0123456789abcdef-looks";
+const VIEWER: &str = "0123456789abcdef-looks";
 
 fn peer(encrypted: bool) -> Peer {
     Peer {
@@ -14,9 +14,19 @@ fn peer(encrypted: bool) -> Peer {
 
 fn auth() -> Auth {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
-    let token = TokenOrigin::Text(Token::parse(TOKEN).unwrap());
-    let read_only = TokenOrigin::Text(Token::parse(READ_ONLY).unwrap());
-    Auth::open(&token, Some(&read_only), clock).unwrap()
+    let tokens = [
+        named("alice", AccessRole::Admin, TOKEN),
+        named("bob", AccessRole::Viewer, VIEWER),
+    ];
+    Auth::open(&tokens, clock).unwrap()
+}
+
+fn named(name: &str, role: AccessRole, token: &str) -> NamedToken {
+    NamedToken {
+        name: name.to_owned(),
+        role,
+        origin: TokenOrigin::Text(Token::parse(token).unwrap()),
+    }
 }
 
 fn headers(pairs: &[(&'static str, &str)]) -> HeaderMap {
@@ -26,17 +36,22 @@ fn headers(pairs: &[(&'static str, &str)]) -> HeaderMap {
         .collect()
 }
 
-#[test]
-fn a_bearer_token_is_understood_in_any_case_of_its_scheme() {
+#[tokio::test]
+async fn a_bearer_token_is_understood_in_any_case_of_its_scheme() {
     let auth = auth();
     for value in [format!("Bearer {TOKEN}"), format!("bearer  {TOKEN}")] {
-        let who = auth.identify(
-            &Method::POST,
-            &headers(&[("authorization", &value)]),
-            peer(false),
-        );
+        let who = auth
+            .identify(
+                &Method::POST,
+                &headers(&[("authorization", &value)]),
+                peer(false),
+            )
+            .await;
         let who = who.unwrap().to_string();
-        assert!(who.starts_with("token ") && !who.contains("right"), "{who}");
+        assert!(
+            who.starts_with("alice (token ") && !who.contains("right"),
+            "{who}"
+        );
     }
     for value in [
         TOKEN.to_owned(),
@@ -45,18 +60,20 @@ fn a_bearer_token_is_understood_in_any_case_of_its_scheme() {
         "Bearer ".to_owned(),
         format!("Bearer {TOKEN}x"),
     ] {
-        let refused = auth.identify(
-            &Method::GET,
-            &headers(&[("authorization", &value)]),
-            peer(false),
-        );
+        let refused = auth
+            .identify(
+                &Method::GET,
+                &headers(&[("authorization", &value)]),
+                peer(false),
+            )
+            .await;
         assert_eq!(refused, Err(AuthError::WrongToken), "{value}");
     }
 }
 
 /// The `name=value` of the cookie that a login gives.
-fn logged_in(auth: &Auth, encrypted: bool) -> String {
-    let opened = auth.log_in(TOKEN, &HeaderMap::new(), peer(encrypted));
+async fn logged_in(auth: &Auth, encrypted: bool) -> String {
+    let opened = auth.log_in(TOKEN, &HeaderMap::new(), peer(encrypted)).await;
     let opened = opened.ok().unwrap();
     let cookie = opened.cookie.to_str().unwrap();
     assert!(cookie.contains("HttpOnly; SameSite=Strict"), "{cookie}");
@@ -65,41 +82,41 @@ fn logged_in(auth: &Auth, encrypted: bool) -> String {
     cookie.split(';').next().unwrap().to_owned()
 }
 
-#[test]
-fn a_login_is_known_by_its_cookie_until_it_logs_out() {
+#[tokio::test]
+async fn a_login_is_known_by_its_cookie_until_it_logs_out() {
     for encrypted in [false, true] {
         let auth = auth();
-        let cookie = logged_in(&auth, encrypted);
+        let cookie = logged_in(&auth, encrypted).await;
         let with = headers(&[("cookie", &format!("a=b; {cookie}; c=d"))]);
-        let who = auth.identify(&Method::GET, &with, peer(encrypted));
+        let who = auth.identify(&Method::GET, &with, peer(encrypted)).await;
         assert!(
             who.unwrap()
                 .to_string()
-                .starts_with("page session 1 of token ")
+                .starts_with("alice (page session 1 of token ")
         );
         let gone = auth.log_out(&with, peer(encrypted));
         assert!(gone.to_str().unwrap().contains("Max-Age=0"));
-        let who = auth.identify(&Method::GET, &with, peer(encrypted));
+        let who = auth.identify(&Method::GET, &with, peer(encrypted)).await;
         assert_eq!(who, Err(AuthError::NoLogin));
     }
 }
 
-#[test]
-fn a_cookie_alone_changes_nothing() {
+#[tokio::test]
+async fn a_cookie_alone_changes_nothing() {
     let auth = auth();
-    let cookie = logged_in(&auth, false);
-    let asked = |method: &Method, more: &[(&'static str, &str)]| {
+    let cookie = logged_in(&auth, false).await;
+    let asked = async |method: &Method, more: &[(&'static str, &str)]| {
         let mut all = vec![("cookie", cookie.as_str()), ("host", "plant:8080")];
         all.extend_from_slice(more);
-        auth.identify(method, &headers(&all), peer(false))
+        auth.identify(method, &headers(&all), peer(false)).await
     };
     let page = ("x-bridge-page", "1");
-    assert!(asked(&Method::GET, &[]).is_ok());
+    assert!(asked(&Method::GET, &[]).await.is_ok());
     assert!(matches!(
-        asked(&Method::POST, &[]),
+        asked(&Method::POST, &[]).await,
         Err(AuthError::Foreign(_))
     ));
-    assert!(asked(&Method::POST, &[page]).is_ok());
+    assert!(asked(&Method::POST, &[page]).await.is_ok());
     for (name, value, good) in [
         ("origin", "http://plant:8080", true),
         ("origin", "https://plant:8080", true),
@@ -112,41 +129,21 @@ fn a_cookie_alone_changes_nothing() {
         ("sec-fetch-site", "cross-site", false),
     ] {
         for method in [Method::POST, Method::GET, Method::DELETE] {
-            let answer = asked(&method, &[page, (name, value)]);
+            let answer = asked(&method, &[page, (name, value)]).await;
             assert_eq!(answer.is_ok(), good, "{method} {name}: {value}");
         }
     }
 }
 
-#[test]
-fn ten_thousand_wrong_tokens_of_one_client_are_slowed() {
+#[tokio::test]
+async fn a_page_session_ends_only_if_its_own_token_is_changed() {
     let auth = auth();
-    let wrong = headers(&[("authorization", "Bearer wrong-wrong-wrong")]);
-    let mut looked_at = 0;
-    for _ in 0..10_000 {
-        match auth.identify(&Method::GET, &wrong, peer(false)) {
-            Err(AuthError::WrongToken) => looked_at += 1,
-            Err(AuthError::RateLimited { retry_after }) => {
-                assert!(retry_after <= Duration::from_secs(2));
-            }
-            other => panic!("{other:?}"),
-        }
-    }
-    assert_eq!(looked_at, 10);
-}
-
-#[test]
-fn the_read_only_token_and_its_page_sessions_change_nothing() {
-    let auth = auth();
-    let value = format!("Bearer {READ_ONLY}");
-    let bearer = headers(&[("authorization", &value)]);
-    let who = auth.identify(&Method::GET, &bearer, peer(false)).unwrap();
-    assert!(who.may(&Method::GET) && !who.may(&Method::POST));
-    let opened = auth.log_in(READ_ONLY, &HeaderMap::new(), peer(false));
-    let opened = opened.ok().unwrap();
-    assert!(!opened.who.may(&Method::DELETE));
-    let cookie = opened.cookie.to_str().unwrap();
-    let cookie = headers(&[("cookie", cookie.split(';').next().unwrap())]);
-    let who = auth.identify(&Method::GET, &cookie, peer(false)).unwrap();
-    assert!(who.may(&Method::GET) && !who.may(&Method::POST));
+    let cookie = headers(&[("cookie", &logged_in(&auth, false).await)]);
+    auth.set_tokens(&[named("alice", AccessRole::Admin, TOKEN)]);
+    let who = auth.identify(&Method::GET, &cookie, peer(false)).await;
+    assert_eq!(who.unwrap().role, AccessRole::Admin);
+    assert!(auth.check(VIEWER, peer(false)).await.is_err());
+    auth.set_tokens(&[named("alice", AccessRole::Viewer, TOKEN)]);
+    let who = auth.identify(&Method::GET, &cookie, peer(false)).await;
+    assert_eq!(who, Err(AuthError::NoLogin));
 }

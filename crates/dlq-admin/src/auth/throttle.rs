@@ -1,77 +1,122 @@
-//! Makes guessing slow: the first wrong tokens of a client are checked at once, and then only one
-//! every two seconds.
+//! Makes guessing slow, and never refuses the right token.
 //!
-//! For each client, this keeps only the time at which all its wrong tokens are forgotten. The
-//! number of clients is limited, and all further clients share one such time.
+//! A client that has sent many wrong tokens is *slowed*: its tokens wait in one line with those of
+//! all other slowed clients, and after each wrong one the line stands still for a moment. The wait
+//! comes before the check, so a client that disconnects early learns nothing. The right token waits
+//! in the same line, which cannot be longer than the number of connections.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// One more wrong token is checked after each interval.
-const INTERVAL: Duration = Duration::from_secs(2);
-/// This many wrong tokens are checked without a delay.
+use tokio::time::{Instant, sleep_until};
+use tracing::warn;
+
+/// This many wrong tokens of a client are checked at once, and this many are logged at once.
 const BURST: u32 = 10;
-/// The largest number of clients that are counted separately.
-const CLIENTS: usize = 4096;
+/// One wrong token of a client is forgotten after this time.
+const FORGOTTEN_AFTER: Duration = Duration::from_secs(2);
+/// How long the line stands still after a wrong token.
+const PAUSE: Duration = Duration::from_millis(50);
+/// After the burst, one wrong token is logged in this time.
+const LOG_INTERVAL: Duration = Duration::from_secs(60);
+/// The largest number of clients that are counted separately. All further ones are slowed.
+const CLIENTS: usize = 1024;
+
+/// Checks tokens at a limited rate.
+#[derive(Debug, Default)]
+pub(super) struct Throttle {
+    failures: Mutex<LoginFailures>,
+    /// The line of the slowed clients, with the time of its next check. The lock is fair.
+    line: tokio::sync::Mutex<Option<Instant>>,
+}
 
 /// The wrong tokens of all clients.
 #[derive(Debug, Default)]
-pub(super) struct Throttle {
-    clients: HashMap<IpAddr, Penalty>,
-    /// Shared by all further clients.
-    others: Penalty,
+struct LoginFailures {
+    clients: HashMap<IpAddr, LeakyBucket>,
+    log: LeakyBucket,
+    /// The number of wrong tokens since the last line in the log.
+    not_logged: u64,
 }
 
+/// Holds [`BURST`] events, and forgets one in each interval.
 #[derive(Debug, Clone, Copy, Default)]
-struct Penalty {
-    /// When all wrong tokens are forgotten.
-    until: Duration,
-    /// Whether the log already says that the client has to wait.
-    logged: bool,
-}
-
-/// The token was not checked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct RateLimited {
-    /// When the next token is checked.
-    pub(super) retry_after: Duration,
-    /// Whether this is the first refusal since a token was checked.
-    pub(super) first: bool,
+struct LeakyBucket {
+    empty_at: Duration,
 }
 
 impl Throttle {
-    /// Returns what `look` finds, unless the client has to wait. A wrong token counts against the
-    /// client.
-    pub(super) fn check(
-        &mut self,
+    /// Returns what `look` finds. `None` is a wrong token, which counts against the client.
+    pub(super) async fn check<T>(
+        &self,
         address: IpAddr,
         now: Duration,
-        look: impl FnOnce() -> bool,
-    ) -> Result<bool, RateLimited> {
-        let penalty = self.penalty(client(address), now);
-        let full = INTERVAL * (BURST - 1);
-        let retry_after = penalty.until.saturating_sub(now).saturating_sub(full);
-        if !retry_after.is_zero() {
-            let first = !std::mem::replace(&mut penalty.logged, true);
-            return Err(RateLimited { retry_after, first });
-        }
-        penalty.logged = false;
-        let right = look();
-        if !right {
-            penalty.until = penalty.until.max(now) + INTERVAL;
-        }
-        Ok(right)
-    }
-
-    fn penalty(&mut self, client: IpAddr, now: Duration) -> &mut Penalty {
-        if self.clients.len() >= CLIENTS && !self.clients.contains_key(&client) {
-            self.clients.retain(|_, penalty| penalty.until > now);
-            if self.clients.len() >= CLIENTS {
-                return &mut self.others;
+        look: impl Fn() -> Option<T>,
+    ) -> Option<T> {
+        {
+            let mut failures = self.failures();
+            if !failures.is_slowed(client(address), now) {
+                return look().or_else(|| failures.count(address, now));
             }
         }
-        self.clients.entry(client).or_default()
+        let mut next_check = self.line.lock().await;
+        if let Some(at) = *next_check {
+            sleep_until(at).await;
+        }
+        let found = look();
+        *next_check = found.is_none().then(|| Instant::now() + PAUSE);
+        found.or_else(|| self.failures().count(address, now))
+    }
+
+    fn failures(&self) -> MutexGuard<'_, LoginFailures> {
+        self.failures.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl LoginFailures {
+    fn is_slowed(&mut self, client: IpAddr, now: Duration) -> bool {
+        if let Some(bucket) = self.clients.get(&client) {
+            return bucket.is_full(now, FORGOTTEN_AFTER);
+        }
+        if self.clients.len() >= CLIENTS {
+            self.clients.retain(|_, bucket| bucket.empty_at > now);
+        }
+        self.clients.len() >= CLIENTS
+    }
+
+    /// Counts and logs a wrong token. Always returns `None`.
+    fn count<T>(&mut self, address: IpAddr, now: Duration) -> Option<T> {
+        let client = client(address);
+        if self.clients.len() < CLIENTS || self.clients.contains_key(&client) {
+            let bucket = self.clients.entry(client).or_default();
+            bucket.add(now, FORGOTTEN_AFTER);
+        }
+        if self.log.is_full(now, LOG_INTERVAL) {
+            self.not_logged += 1;
+        } else {
+            self.log.add(now, LOG_INTERVAL);
+            let not_logged = std::mem::take(&mut self.not_logged);
+            warn!(
+                target: "audit",
+                event = "login_failed",
+                peer = %address,
+                not_logged,
+                "a wrong token"
+            );
+        }
+        None
+    }
+}
+
+impl LeakyBucket {
+    fn is_full(self, now: Duration, interval: Duration) -> bool {
+        self.empty_at.saturating_sub(now) > interval * (BURST - 1)
+    }
+
+    fn add(&mut self, now: Duration, interval: Duration) {
+        self.empty_at = (self.empty_at.max(now) + interval).min(now + interval * BURST);
     }
 }
 
@@ -89,86 +134,81 @@ fn client(address: IpAddr) -> IpAddr {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
+    use futures_util::future::{join, join_all};
+    use tokio::time::timeout;
+
     use super::*;
 
     const HERE: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
 
-    fn wrong(throttle: &mut Throttle, address: IpAddr, now: u64) -> Result<bool, RateLimited> {
-        throttle.check(address, Duration::from_millis(now), || false)
+    /// How long it takes to check `count` wrong tokens that are sent at once.
+    async fn guess(throttle: &Throttle, address: IpAddr, count: u32, now: Duration) -> Duration {
+        let began = Instant::now();
+        join_all((0..count).map(|_| throttle.check(address, now, || None::<()>))).await;
+        began.elapsed()
     }
 
-    #[test]
-    fn wrong_tokens_are_slowed_and_forgotten() {
-        let mut throttle = Throttle::default();
-        for _ in 0..BURST {
-            assert_eq!(wrong(&mut throttle, HERE, 0), Ok(false));
-        }
-        let slowed = |first, millis| {
-            Err(RateLimited {
-                retry_after: Duration::from_millis(millis),
-                first,
-            })
+    #[tokio::test(start_paused = true)]
+    async fn wrong_tokens_are_slowed_and_forgotten() {
+        let (throttle, now) = (Throttle::default(), Duration::ZERO);
+        assert_eq!(guess(&throttle, HERE, BURST, now).await, Duration::ZERO);
+        assert!(guess(&throttle, HERE, 1_001, now).await >= PAUSE * 1_000);
+        let other = "10.0.0.1".parse().unwrap();
+        assert_eq!(guess(&throttle, other, BURST, now).await, Duration::ZERO);
+        let later = FORGOTTEN_AFTER * BURST;
+        assert_eq!(guess(&throttle, HERE, BURST, later).await, Duration::ZERO);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn case_89_the_right_token_waits_only_for_the_wrong_ones_before_it() {
+        let (throttle, began) = (Throttle::default(), Instant::now());
+        let right = async {
+            let found = throttle.check(HERE, Duration::ZERO, || Some(())).await;
+            (found, began.elapsed())
         };
-        assert_eq!(wrong(&mut throttle, HERE, 500), slowed(true, 1_500));
-        for _ in 0..10_000 {
-            assert_eq!(wrong(&mut throttle, HERE, 1_000), slowed(false, 1_000));
-        }
-        assert_eq!(wrong(&mut throttle, HERE, 2_000), Ok(false));
-        assert_eq!(wrong(&mut throttle, HERE, 2_000), slowed(true, 2_000));
-        // The right token has to wait too. Otherwise guessing would not be slow.
-        let judged = throttle.check(HERE, Duration::from_secs(3), || true);
-        assert!(judged.is_err());
-        assert_eq!(
-            throttle.check(HERE, Duration::from_secs(4), || true),
-            Ok(true)
-        );
-        for _ in 0..BURST {
-            assert_eq!(wrong(&mut throttle, HERE, 60_000), Ok(false));
-        }
+        let guesses = guess(&throttle, HERE, BURST + 20, Duration::ZERO);
+        let (_, (found, waited)) = join(guesses, right).await;
+        assert!(found.is_some() && waited <= PAUSE * 21, "{waited:?}");
     }
 
-    #[test]
-    fn a_right_token_is_never_held_against_its_client() {
-        let mut throttle = Throttle::default();
-        for _ in 0..1_000 {
-            assert_eq!(throttle.check(HERE, Duration::ZERO, || true), Ok(true));
+    #[tokio::test(start_paused = true)]
+    async fn a_client_that_disconnects_at_once_guesses_no_faster() {
+        let (throttle, checked) = (Throttle::default(), Cell::new(0));
+        let look = || {
+            checked.set(checked.get() + 1);
+            None::<()>
+        };
+        let began = Instant::now();
+        while began.elapsed() < PAUSE * 20 {
+            let check = throttle.check(HERE, Duration::ZERO, look);
+            let _ = timeout(Duration::from_millis(1), check).await;
         }
-    }
-
-    #[test]
-    fn one_client_is_slowed_and_another_is_not() {
-        let mut throttle = Throttle::default();
-        for _ in 0..=BURST {
-            let _ = wrong(&mut throttle, HERE, 0);
-        }
-        assert!(wrong(&mut throttle, HERE, 0).is_err());
-        assert!(wrong(&mut throttle, "10.0.0.1".parse().unwrap(), 0).is_ok());
+        assert!(checked.get() <= BURST + 21, "{}", checked.get());
     }
 
     #[test]
     fn a_network_of_ipv6_is_one_client() {
-        let mut throttle = Throttle::default();
-        for host in 0..u16::try_from(BURST).unwrap() {
-            let address = format!("2001:db8::{host:x}").parse().unwrap();
-            assert_eq!(wrong(&mut throttle, address, 0), Ok(false));
-        }
-        assert!(wrong(&mut throttle, "2001:db8::ffff".parse().unwrap(), 0).is_err());
-        assert!(wrong(&mut throttle, "2001:db8:0:1::1".parse().unwrap(), 0).is_ok());
-        let mapped = "::ffff:10.0.0.1".parse().unwrap();
-        assert_eq!(client(mapped), "10.0.0.1".parse::<IpAddr>().unwrap());
+        let of = |text: &str| client(text.parse().unwrap());
+        assert_eq!(of("2001:db8::1"), of("2001:db8::ffff"));
+        assert_ne!(of("2001:db8::1"), of("2001:db8:0:1::1"));
+        assert_eq!(of("::ffff:10.0.0.1"), of("10.0.0.1"));
     }
 
     #[test]
-    fn memory_is_bounded_and_those_without_room_share_their_patience() {
-        let mut throttle = Throttle::default();
+    fn many_addresses_fill_neither_the_memory_nor_the_log() {
+        let mut failures = LoginFailures::default();
         for number in 0..20_000_u32 {
-            let _ = wrong(&mut throttle, IpAddr::V4(number.into()), 0);
+            failures.count::<()>(IpAddr::V4(number.into()), Duration::ZERO);
         }
-        assert_eq!(throttle.clients.len(), CLIENTS);
+        assert_eq!(failures.clients.len(), CLIENTS);
+        assert_eq!(failures.not_logged, 20_000 - u64::from(BURST));
         let another = IpAddr::V4(u32::MAX.into());
-        assert!(wrong(&mut throttle, another, 0).is_err());
+        assert!(failures.is_slowed(another, Duration::ZERO));
         // Forgotten clients make room for others.
-        assert!(wrong(&mut throttle, another, 60_000).is_ok());
-        assert_eq!(throttle.clients.len(), 1);
+        assert!(!failures.is_slowed(another, LOG_INTERVAL));
+        failures.count::<()>(another, LOG_INTERVAL);
+        assert_eq!(failures.not_logged, 0, "a minute later, one more is logged");
     }
 }

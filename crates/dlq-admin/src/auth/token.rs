@@ -1,4 +1,4 @@
-//! The admin token, of which only a digest is kept.
+//! The tokens of the admin API, of which only digests are kept.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -7,6 +7,7 @@ use bridge_net::keys::Reloading;
 use ring::digest::{Context, SHA256, digest};
 use subtle::ConstantTimeEq as _;
 
+use super::role::AccessRole;
 use crate::error::{FileError, InvalidToken, MAX_TOKEN_LENGTH, MIN_TOKEN_LENGTH};
 
 /// A token; its text is not kept.
@@ -14,6 +15,17 @@ use crate::error::{FileError, InvalidToken, MAX_TOKEN_LENGTH, MIN_TOKEN_LENGTH};
 pub struct Token {
     digest: [u8; 32],
     fingerprint: [u8; 3],
+}
+
+/// A token of the configuration.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct NamedToken {
+    /// The name of its owner in the log and in the trail.
+    pub name: String,
+    /// What the token allows.
+    pub role: AccessRole,
+    /// Where the token comes from.
+    pub origin: TokenOrigin,
 }
 
 /// Where the token comes from.

@@ -11,8 +11,8 @@ use bridge_core::{
     Backoff, Clock, Name, QoS, Sink, Source, Subscription, SystemClock, TopicTemplate,
 };
 use bridge_dlq_admin::{
-    Admin, AdminOptions, BridgeInfo, LeaseStatus, ManagedBridge, SessionSummary, TlsFiles, Token,
-    TokenOrigin,
+    AccessRole, Admin, AdminOptions, BridgeInfo, LeaseStatus, ManagedBridge, NamedToken,
+    SessionSummary, TlsFiles, Token, TokenOrigin,
 };
 use bridge_runtime::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull,
@@ -38,6 +38,27 @@ pub(crate) const BINDINGS: [&str; 3] = ["one", "two", "three"];
 
 pub(crate) fn name(text: &str) -> Name {
     Name::parse(text).unwrap()
+}
+
+/// The token of a role below `admin`.
+pub(crate) fn token_of(role: AccessRole) -> String {
+    format!("{TOKEN}-{role}")
+}
+
+fn tokens(admin: TokenOrigin) -> Vec<NamedToken> {
+    let text = |role| TokenOrigin::Text(Token::parse(&token_of(role)).unwrap());
+    let tokens = [
+        ("admin", AccessRole::Admin, admin),
+        ("olga", AccessRole::Operator, text(AccessRole::Operator)),
+        ("rita", AccessRole::Reader, text(AccessRole::Reader)),
+        ("vera", AccessRole::Viewer, text(AccessRole::Viewer)),
+    ];
+    let named = |(name, role, origin): (&str, _, _)| NamedToken {
+        name: name.to_owned(),
+        role,
+        origin,
+    };
+    tokens.map(named).into()
 }
 
 /// Everything that all tests of this program log, down to the finest level.
@@ -262,8 +283,7 @@ impl Fixture {
         });
         let options = AdminOptions {
             listen: "127.0.0.1:0".parse().unwrap(),
-            token: setup.token,
-            read_only_token: None,
+            tokens: tokens(setup.token),
             tls: setup.tls,
         };
         let admin = Admin::bind(&options, clock).await.unwrap();
@@ -329,6 +349,27 @@ impl Fixture {
         let mut all = vec![("authorization", bearer.as_str())];
         all.extend_from_slice(headers);
         http::request(self.port, method, path, &all, body)
+            .await
+            .unwrap()
+    }
+
+    /// Sends a request with the token of a role, and a JSON body.
+    pub(crate) async fn ask_as(
+        &self,
+        role: AccessRole,
+        method: &str,
+        path: &str,
+        body: &str,
+    ) -> Response {
+        let bearer = match role {
+            AccessRole::Admin => format!("Bearer {TOKEN}"),
+            role => format!("Bearer {}", token_of(role)),
+        };
+        let headers = [
+            ("authorization", bearer.as_str()),
+            ("content-type", "application/json"),
+        ];
+        http::request(self.port, method, path, &headers, body)
             .await
             .unwrap()
     }

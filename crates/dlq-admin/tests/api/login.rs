@@ -1,6 +1,5 @@
 //! Logins, and how slow guessing is.
 
-use std::sync::Arc;
 use std::time::Instant;
 
 use bridge_dlq_admin::TokenOrigin;
@@ -40,50 +39,31 @@ async fn without_with_a_wrong_and_with_the_right_token() {
 }
 
 #[tokio::test]
-async fn ten_thousand_wrong_tokens_are_slowed_and_the_server_lives() {
-    let fixture = Arc::new(Fixture::start().await);
+async fn case_89_wrong_tokens_are_slowed_and_never_lock_out_the_right_one() {
+    let fixture = Fixture::start().await;
     let began = Instant::now();
     let mut guessing = tokio::task::JoinSet::new();
-    for guesser in 0..10 {
+    for guesser in 0..4 {
         let port = fixture.port;
         guessing.spawn(async move {
-            let mut statuses = [0_u32; 2];
-            for guess in 0..1_000 {
-                let token = format!("guess-{guesser}-{guess}-0123456789");
-                let response = with_bearer(port, &token).await;
-                match response.status {
-                    401 => statuses[0] += 1,
-                    429 => {
-                        let wait = response.header("retry-after").unwrap();
-                        assert!(matches!(wait, "1" | "2"), "{wait}");
-                        statuses[1] += 1;
-                    }
-                    other => panic!("{other}: {}", response.body),
-                }
+            for guess in 0..10 {
+                // One of them is a job that polls with an old token.
+                let token = format!("guess-{}-0123456789", guesser * guess);
+                problem(&with_bearer(port, &token).await, 401, "wrong-token");
             }
-            statuses
         });
     }
-    let all = guessing.join_all().await;
-    let looked_at: u32 = all.iter().map(|statuses| statuses[0]).sum();
-    let slowed: u32 = all.iter().map(|statuses| statuses[1]).sum();
-    assert_eq!(looked_at + slowed, 10_000);
-    // Ten at once, and one more every two seconds, however long this has taken.
-    let most = 11 + began.elapsed().as_secs() / 2;
-    assert!((10..=most).contains(&looked_at.into()), "{looked_at}");
-    // The right token has to wait like the others, but not longer.
-    wait_for("the right token is looked at", TIMEOUT, async || {
-        let response = fixture.ask("GET", ASK).await;
-        match response.status {
-            200 => Some(()),
-            429 => None,
-            other => panic!("{other}: {}", response.body),
-        }
-    })
-    .await;
-    let lines = logged();
-    assert!(!lines.contains("guess-"), "a guess is in the log");
-    assert!(!audited("logins_slowed").is_empty());
+    let login = format!("{{\"token\": \"{TOKEN}\"}}");
+    while !guessing.is_empty() {
+        assert_eq!(fixture.ask("GET", ASK).await.status, 200);
+        assert_eq!(fixture.post("/api/v1/session", &login).await.status, 200);
+        guessing.try_join_next().transpose().unwrap();
+    }
+    // Ten at once, one more every two seconds, and the others at 20 a second.
+    assert!(began.elapsed().as_millis() >= 28 * 50);
+    assert!(!logged().contains("guess-"), "a guess is in the log");
+    assert!(!audited("login_failed").is_empty());
+    fixture.stop().await;
 }
 
 #[tokio::test]
@@ -172,7 +152,6 @@ async fn a_token_file_that_is_renewed_changes_what_opens() {
     let new = path.with_extension("new");
     std::fs::write(&new, "the-second-token-of-all\n").unwrap();
     std::fs::rename(&new, &path).unwrap();
-    // Ask only rarely, because wrong tokens slow the client down.
     wait_for(
         "the first one opens nothing any more",
         TIMEOUT,

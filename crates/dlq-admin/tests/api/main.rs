@@ -16,5 +16,6 @@ mod jobs;
 mod login;
 mod redrive;
 mod requests;
+mod roles;
 mod state;
 mod transfer;

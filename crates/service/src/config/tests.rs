@@ -180,7 +180,7 @@ routes:
     let admin = config.admin.clone().unwrap();
     assert_eq!(admin.listen, "[::1]:8081".parse().unwrap());
     let token = Token::parse("0123456789abcdef").unwrap();
-    assert_eq!(admin.token, TokenOrigin::Text(token));
+    assert_eq!(admin.tokens[0].origin, TokenOrigin::Text(token));
     assert_eq!(admin.tls, None);
     let a = mqtt(&config, "a");
     assert_eq!(a.brokers.to_string(), "mqtt://[fe80::1%eth0]:1884");

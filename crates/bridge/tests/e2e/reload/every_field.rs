@@ -24,7 +24,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("log_level: info", "log_level: debug"),
     (
         "token: ${ADMIN_TOKEN:-only-for-this-sample}",
-        "token: another-token-of-some-length",
+        "token: only-for-this-sample\n  tokens: { bob: { role: viewer, token: another-long-token } }",
     ),
     ("renew_interval: 4s", "renew_interval: 3s"),
     ("step_down_grace: 3s", "step_down_grace: 2s"),
