@@ -13,6 +13,7 @@ mod jobs;
 mod journal;
 mod plan;
 mod queue;
+mod reconnect;
 mod reload;
 mod run;
 mod status;
@@ -92,6 +93,9 @@ enum Command {
     /// List, pause or resume the bindings of a running bridge
     #[command(subcommand)]
     Bindings(bindings::BindingsCommand),
+    /// Let a session that is not connected try again now, without waiting for its back-off
+    #[command(after_help = exit::HELP)]
+    Reconnect(reconnect::ReconnectArgs),
     /// Send a test message to a route of a running bridge
     #[command(after_help = format!("{}\n\n{}", help::INJECT, exit::HELP))]
     Inject(inject::InjectArgs),
@@ -148,6 +152,7 @@ impl Command {
             Self::DeadLetters(command) => dead_letters::run(&command),
             Self::Jobs(command) => jobs::run(&command),
             Self::Bindings(command) => bindings::run(&command),
+            Self::Reconnect(args) => reconnect::run(&args),
             Self::Inject(args) => inject::run(&args),
             Self::Schema => output::print_json(&registry().json_schema()),
             Self::Completions { shell } => {

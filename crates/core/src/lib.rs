@@ -39,7 +39,7 @@ pub use clock::{Clock, ClockJumps, ManualClock, SystemClock, Timestamp, process_
 pub use dead_letter_selector::DeadLetterSelector;
 pub use id::{BindingKey, InvalidMessageId, InvalidName, MessageId, MessageIds, Name, Seq};
 pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
-pub use outage::Outage;
+pub use outage::{Outage, ReconnectOutcome};
 pub use permit::{Permission, Permit};
 pub use reason::{Reason, ReasonCode, Refusal};
 pub use replicas::{ClusterState, PeerReplica, Replicas};

@@ -19,6 +19,20 @@ pub struct Outage {
     pub next_attempt: Option<Timestamp>,
 }
 
+/// The result of a request to connect now. For a session with two connections, the greater result
+/// counts.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ReconnectOutcome {
+    /// There is a connection, and it stays.
+    Connected,
+    /// No delay is running: an attempt is in progress, or the session waits for its lease.
+    NotWaiting,
+    /// The delay has ended, and the next attempt begins.
+    Started,
+    /// The delay continues, because another client seems to use the same client id (I17).
+    Damped,
+}
+
 impl fmt::Display for Outage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self {

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use crate::{
-    AckPacket, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, Refusal, TextTemplate,
+    AckPacket, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, ReconnectOutcome, Refusal,
+    TextTemplate,
 };
 
 /// A session that publishes messages to a broker, or to another system.
@@ -47,7 +48,9 @@ pub trait Sink: Send + Sync + fmt::Debug {
     }
 
     /// Connects immediately if the sink is waiting for its next attempt to connect.
-    fn reconnect_now(&self) {}
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        ReconnectOutcome::NotWaiting
+    }
 
     /// Completes when the link differs from `seen`, and returns the new one.
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState>;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{BoxFuture, Message, Outage, QoS, Timestamp, TopicFilter};
+use crate::{BoxFuture, Message, Outage, QoS, ReconnectOutcome, Timestamp, TopicFilter};
 
 /// A session that receives messages from a broker.
 ///
@@ -44,6 +44,11 @@ pub trait Source: Send + Sync + fmt::Debug {
     /// Why there is no connection, if the transport knows the reason.
     fn outage(&self) -> Option<Outage> {
         None
+    }
+
+    /// Connects immediately if the source is waiting for its next attempt to connect.
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        ReconnectOutcome::NotWaiting
     }
 
     /// The requested filters that the broker does not grant at the moment.

@@ -56,6 +56,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             post(delivery::inject),
         )
         .route(
+            "/api/v1/sessions/{session}/reconnect",
+            Operator,
+            post(delivery::reconnect),
+        )
+        .route(
             "/api/v1/bindings/{route}/{binding}/pause",
             Operator,
             post(delivery::pause),

@@ -24,8 +24,8 @@ use crate::types::{
     BindingView, BridgeView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
     DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse,
     JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse,
-    RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, RouteView,
-    SessionView, TryResponse,
+    ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView,
+    RouteView, SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -167,6 +167,11 @@ pub fn set_paused(key: &BindingKey, paused: bool) -> Call<PauseResponse> {
         format!("bindings/{}/{}/{verb}", key.route, key.binding),
         json!({}),
     )
+}
+
+/// Lets a session try to connect now.
+pub fn reconnect(session: &Name) -> Call<ReconnectResponse> {
+    Call::post(format!("sessions/{session}/reconnect"), json!({}))
 }
 
 /// Sends a test message to a route.

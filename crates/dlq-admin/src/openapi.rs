@@ -47,6 +47,7 @@ use crate::api::{configuration, delivery, events, jobs, login, messages, replica
         delivery::inject,
         delivery::pause,
         delivery::resume,
+        delivery::reconnect,
     ),
     security(("token" = []), ("page" = [])),
     modifiers(&Schemes),

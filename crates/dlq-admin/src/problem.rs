@@ -28,6 +28,7 @@ pub(crate) enum ProblemKind {
     QueueFull,
     BeingSent,
     RestartNeeded,
+    ClientIdInUse,
     TooLarge,
     NotJson,
     Invalid,
@@ -59,6 +60,11 @@ impl ProblemKind {
             Self::QueueFull => (409, "queue-full", "The queue is full"),
             Self::BeingSent => (409, "being-sent", "The message is being sent"),
             Self::RestartNeeded => (409, "restart-needed", "The bridge needs a restart"),
+            Self::ClientIdInUse => (
+                409,
+                "client-id-in-use",
+                "Another client seems to use the client id",
+            ),
             Self::TooLarge => (413, "too-large", "The body is too large"),
             Self::NotJson => (415, "not-json", "The body has the wrong media type"),
             Self::Invalid => (422, "invalid", "The request is not valid"),
@@ -204,9 +210,9 @@ impl From<ControlError> for Problem {
         match error {
             ControlError::Stopping => Self::stopping(),
             ControlError::TooMany { .. } => Self::new(ProblemKind::Invalid, error.to_string()),
-            ControlError::NoSuchRoute | ControlError::NoSuchBinding => {
-                Self::not_found(error.to_string())
-            }
+            ControlError::NoSuchSession
+            | ControlError::NoSuchRoute
+            | ControlError::NoSuchBinding => Self::not_found(error.to_string()),
             ControlError::TopicNotMatched => Self::new(
                 ProblemKind::Invalid,
                 "no topic filter of the route matches it; set `binding`, or use another topic",

@@ -14,6 +14,7 @@ mod moves;
 mod offline;
 mod outcome;
 mod recent;
+mod reconnect;
 mod scan;
 mod waiting;
 
@@ -78,6 +79,9 @@ pub enum ControlError {
         /// How many one call may select.
         most: usize,
     },
+    /// No route of the configuration uses such a session.
+    #[error("no route uses a session with this name")]
+    NoSuchSession,
     /// The configuration has no such route.
     #[error("there is no such route")]
     NoSuchRoute,

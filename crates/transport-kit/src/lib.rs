@@ -23,6 +23,7 @@ mod identity;
 mod inbox;
 mod probe;
 mod provider;
+mod reconnect_delay;
 mod sections;
 mod session;
 mod settings;
@@ -43,6 +44,7 @@ pub use provider::{
     BindingTarget, BridgeContext, ConfiguredSession, RouteContext, SessionSection, SourceUse,
     TransportProvider, accept_template,
 };
+pub use reconnect_delay::ReconnectDelay;
 pub use sections::{ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition};
 pub use session::{Roles, Session, SessionInfo, SessionReader, SessionUse, SessionWriter, Side};
 pub use settings::{SessionSettings, Url};

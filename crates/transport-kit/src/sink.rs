@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, Answer, AnswerFuture, BoxFuture, Clock, ConnectionLimits, LinkState, Outage,
-    Outgoing, Permit, QoS, Sink, Unanswered,
+    Outgoing, Permit, QoS, ReconnectOutcome, Sink, Unanswered,
 };
 use futures_util::stream::{FuturesUnordered, StreamExt as _};
-use tokio::sync::{Notify, mpsc, oneshot, watch};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, shorten, without_panic};
 use crate::{
-    BatchSession, BatchSlot, Batching, LinkFault, Sender, SessionSettings, SessionStats,
-    SessionWriter, Transport,
+    BatchSession, BatchSlot, Batching, LinkFault, ReconnectDelay, Sender, SessionSettings,
+    SessionStats, SessionWriter, Transport,
 };
 
 /// How many admitted messages may wait for their batch, and the largest number in one batch.
@@ -58,7 +58,7 @@ struct SinkDriver {
     /// The link, and while it is up the channel for messages. After a fault the channel is new, so
     /// that no waiting message overtakes an interrupted one.
     link: watch::Sender<(LinkState, Option<mpsc::Sender<SendRequest>>)>,
-    reconnect_now: Notify,
+    delay: ReconnectDelay,
     closing: CancellationToken,
 }
 
@@ -79,7 +79,7 @@ impl BatchSink {
             permit,
             health: Health::new(settings, "writer", clock),
             link: watch::Sender::new((LinkState::Down, None)),
-            reconnect_now: Notify::new(),
+            delay: ReconnectDelay::default(),
             closing: CancellationToken::new(),
         });
         let ended = CancellationToken::new();
@@ -125,8 +125,8 @@ impl Sink for BatchSink {
         self.driver.health.outage().filter(|_| !self.link().is_up())
     }
 
-    fn reconnect_now(&self) {
-        self.driver.reconnect_now.notify_waiters();
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        self.driver.delay.skip()
     }
 
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
@@ -164,9 +164,9 @@ impl SinkDriver {
                     next_attempt
                 }
             };
+            let delay = next_attempt.saturating_duration_since(Instant::now());
             tokio::select! {
-                () = sleep_until(next_attempt) => {}
-                () = self.reconnect_now.notified() => {}
+                () = self.delay.wait(delay) => {}
                 () = self.closing.cancelled() => return,
             }
         }

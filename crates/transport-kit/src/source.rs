@@ -4,16 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    BoxFuture, Clock, Delivery, MarkOwnedError, Outage, Source, SourceState, TopicFilter,
-    UnsettledMessages,
+    BoxFuture, Clock, Delivery, MarkOwnedError, Outage, ReconnectOutcome, Source, SourceState,
+    TopicFilter, UnsettledMessages,
 };
 use tokio::sync::Notify;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::health::{Health, without_panic};
-use crate::{Receiver, SessionReader, SessionSettings, SessionStats, SourceInbox, Transport};
+use crate::{
+    Receiver, ReconnectDelay, SessionReader, SessionSettings, SessionStats, SourceInbox, Transport,
+};
 
 /// How long a close waits for the last acknowledgements.
 const CLOSING: Duration = Duration::from_secs(5);
@@ -27,6 +29,7 @@ pub struct ReceiverSource {
     inbox: SourceInbox,
     filters: Vec<TopicFilter>,
     asked: Arc<Notify>,
+    delay: Arc<ReconnectDelay>,
     ended: CancellationToken,
     task: AbortOnDropHandle<()>,
 }
@@ -42,8 +45,9 @@ impl ReceiverSource {
         let receiver = transport.receiver(settings.clone(), &filters)?;
         let inbox = SourceInbox::new(Health::new(settings, "reader", clock));
         let (asked, ended) = (Arc::new(Notify::new()), CancellationToken::new());
+        let delay = Arc::new(ReconnectDelay::default());
         let (work, guard) = (
-            receive(receiver, inbox.clone(), asked.clone()),
+            receive(receiver, inbox.clone(), asked.clone(), delay.clone()),
             ended.clone().drop_guard(),
         );
         let task = AbortOnDropHandle::new(tokio::spawn(async move {
@@ -54,6 +58,7 @@ impl ReceiverSource {
             inbox,
             filters,
             asked,
+            delay,
             ended,
             task,
         })
@@ -69,15 +74,20 @@ impl SessionReader for ReceiverSource {
     }
 }
 
-async fn receive(mut receiver: Box<dyn Receiver>, inbox: SourceInbox, asked: Arc<Notify>) {
+async fn receive(
+    mut receiver: Box<dyn Receiver>,
+    inbox: SourceInbox,
+    asked: Arc<Notify>,
+    delay: Arc<ReconnectDelay>,
+) {
     let closed = &inbox.0.closed;
     closed.run_until_cancelled(asked.notified()).await;
     while !inbox.is_closed()
         && let Err(fault) = without_panic(receiver.run(&inbox)).await
     {
         // A receiver connects anew after every fault, also after an overload.
-        let delay = inbox.0.health.failed(&crate::LinkFault::unavailable(fault));
-        closed.run_until_cancelled(sleep(delay)).await;
+        let backoff = inbox.0.health.failed(&crate::LinkFault::unavailable(fault));
+        closed.run_until_cancelled(delay.wait(backoff)).await;
     }
 }
 
@@ -119,6 +129,10 @@ impl Source for ReceiverSource {
             .health
             .outage()
             .filter(|_| !self.stats().connected)
+    }
+
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        self.delay.skip()
     }
 
     fn refused(&self) -> Vec<TopicFilter> {

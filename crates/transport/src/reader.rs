@@ -19,8 +19,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BoxFuture, Clock, Delivery, Outage, Permit, Source, SourceState, TopicFilter,
-    UnsettledMessages,
+    Backoff, BoxFuture, Clock, Delivery, Outage, Permit, ReconnectOutcome, Source, SourceState,
+    TopicFilter, UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::DesiredSubscriptions;
@@ -257,6 +257,10 @@ impl Source for MqttReader {
 
     fn outage(&self) -> Option<Outage> {
         self.shared.counters.outage()
+    }
+
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        self.shared.acks.line.delay.skip()
     }
 
     fn refused(&self) -> Vec<TopicFilter> {

@@ -25,7 +25,7 @@ use std::time::Duration;
 use bridge_core::{Clock, ConnectionLimits, Permit, ReasonCode};
 use bridge_mqtt::ConnAck;
 use tokio::sync::Semaphore;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use self::connector::{BrokerConnector, ReconnectCause};
@@ -197,11 +197,12 @@ impl MqttSession {
                     self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }
             };
+            let is_collision = !has_failed && self.lifecycle.was_replaced();
             tokio::select! {
                 biased;
                 () = side.finished(&cancel) => return,
-                () = self.line.reconnect_now.notified(), if has_failed => {}
-                () = sleep(delay) => {}
+                () = self.line.delay.wait_damped(delay), if is_collision => {}
+                () = self.line.delay.wait(delay), if !is_collision => {}
             }
         }
     }

@@ -13,7 +13,8 @@ mod publish_handle;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{
-    AdmissionError, AnswerFuture, BoxFuture, Clock, LinkState, Outage, Outgoing, Permit, Sink,
+    AdmissionError, AnswerFuture, BoxFuture, Clock, LinkState, Outage, Outgoing, Permit,
+    ReconnectOutcome, Sink,
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use std::task::Context;
@@ -152,8 +153,8 @@ impl Sink for MqttWriter {
         self.shared.counters.outage()
     }
 
-    fn reconnect_now(&self) {
-        self.shared.line.reconnect_now.notify_waiters();
+    fn reconnect_now(&self) -> ReconnectOutcome {
+        self.shared.line.delay.skip()
     }
 
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {

@@ -1,6 +1,7 @@
 //! Commands that ask a running bridge.
 
 mod messages;
+mod reconnect;
 mod site;
 mod transfer;
 

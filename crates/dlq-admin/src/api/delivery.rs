@@ -1,4 +1,4 @@
-//! Pauses bindings, and sends test messages.
+//! Pauses bindings, reconnects sessions, and sends test messages.
 
 use std::sync::Arc;
 
@@ -6,8 +6,8 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_core::{BindingKey, Message, PayloadFormat, Properties, QoS, Topic};
-use bridge_runtime::{InjectTarget, RedriveVerdict};
+use bridge_core::{BindingKey, Message, PayloadFormat, Properties, QoS, ReconnectOutcome, Topic};
+use bridge_runtime::{ControlError, InjectTarget, RedriveVerdict};
 
 use super::replicas;
 use crate::app::AppState;
@@ -15,7 +15,9 @@ use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query, batch_status, name};
-use crate::types::{InjectRequest, InjectResponse, InjectResult, PauseResponse, PropertiesInput};
+use crate::types::{
+    InjectRequest, InjectResponse, InjectResult, PauseResponse, PropertiesInput, ReconnectResponse,
+};
 
 /// Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the
 /// bridge stops. If replicas share their queue, it holds in all of them, and only a resume ends it.
@@ -83,6 +85,54 @@ fn set(
         binding: key.binding.to_string(),
         paused,
         changed,
+    }))
+}
+
+/// Let a session that is not connected try again now, without waiting for the end of its back-off.
+///
+/// The call does not wait for the result of the attempt, and never closes a connection. The status
+/// is 409 while the session waits because another client seems to use its client id.
+#[utoipa::path(
+    post, path = "/api/v1/sessions/{session}/reconnect", tag = "delivery",
+    operation_id = "reconnect",
+    params(("session" = String, Path)),
+    responses(
+        (status = 200, description = "What the session does now", body = ReconnectResponse),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn reconnect(
+    State(app): State<Arc<AppState>>,
+    who: Principal,
+    Path(session): Path<String>,
+    query: Query,
+) -> Result<Json<ReconnectResponse>, Problem> {
+    query.end()?;
+    let session = name(&session).map_err(|_| ControlError::NoSuchSession)?;
+    let mut act = AuditRecord::new(&who, "reconnect", &session).begin();
+    let outcome = app.control.reconnect(&session);
+    let (outcome, state) = match outcome.inspect_err(|error| act.ended(error))? {
+        ReconnectOutcome::Started => ("started", "tries to connect now"),
+        ReconnectOutcome::Connected => ("connected", "is already connected"),
+        ReconnectOutcome::NotWaiting => (
+            "not_waiting",
+            "is already trying to connect, or waits for its lease",
+        ),
+        ReconnectOutcome::Damped => {
+            act.ended("refused: the client id is in use");
+            let detail = format!(
+                "session {session} keeps waiting, because it would disconnect another client that \
+                 seems to use the same client id; give each client its own client_id"
+            );
+            return Err(Problem::new(ProblemKind::ClientIdInUse, detail));
+        }
+    };
+    act.ended(outcome);
+    Ok(Json(ReconnectResponse {
+        session: session.to_string(),
+        outcome: outcome.to_owned(),
+        summary: format!("session {session} {state}"),
     }))
 }
 

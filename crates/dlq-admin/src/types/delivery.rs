@@ -1,4 +1,4 @@
-//! Paused bindings and test messages.
+//! Paused bindings, reconnects and test messages.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -14,6 +14,19 @@ pub struct PauseResponse {
     pub paused: bool,
     /// Whether this call has changed it.
     pub changed: bool,
+}
+
+/// What a session does after a request to reconnect.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ReconnectResponse {
+    /// The name of the session.
+    pub session: String,
+    /// `started`: an attempt begins now. `connected`: no connection is missing. `not_waiting`: an
+    /// attempt is in progress, or the session waits for its lease.
+    pub outcome: String,
+    /// The outcome in one sentence.
+    #[schema(example = "session cloud tries to connect now")]
+    pub summary: String,
 }
 
 /// A test message for all bindings of a route, or for one of them.

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Subscription};
 use bridge_mqtt::{Ack, AckKind, Client, PublishResult, SubAck, Timeouts};
+use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
@@ -26,8 +27,8 @@ pub(crate) struct SharedClient {
     pub(super) io_waker: AtomicWaker,
     /// Notified when an acknowledgement was given or a QoS 2 message was released.
     pub(super) progress: Notify,
-    /// Notified when the session should connect immediately.
-    pub(crate) reconnect_now: Notify,
+    /// The wait before the next attempt to connect.
+    pub(crate) delay: ReconnectDelay,
     /// How many messages have arrived.
     pub(super) received_count: AtomicU64,
     /// How many reads have brought only a part of a packet.
@@ -88,7 +89,7 @@ impl SharedClient {
             clock,
             io_waker: AtomicWaker::new(),
             progress: Notify::new(),
-            reconnect_now: Notify::new(),
+            delay: ReconnectDelay::default(),
             received_count: AtomicU64::new(0),
             fragments: AtomicU64::new(0),
             activity: Notify::new(),

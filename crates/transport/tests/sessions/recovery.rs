@@ -23,7 +23,7 @@ fn with_long_backoff(mut config: SessionConfig) -> SessionConfig {
 }
 
 #[tokio::test]
-async fn hurry_connects_without_waiting_for_the_next_attempt() {
+async fn reconnect_now_connects_without_waiting_for_the_next_attempt() {
     let mut broker = Mosquitto::start().await;
     broker.stop().await;
     let mut config = config(broker.port(), "w");

@@ -5,7 +5,7 @@ use std::num::NonZeroU16;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Answer, Backoff, QoS, ReasonCode, Sink, Source};
+use bridge_core::{Answer, Backoff, QoS, ReasonCode, ReconnectOutcome, Sink, Source};
 use bridge_testkit::{
     Behaviour, Mosquitto, PublishReply, RawClient, RawPacket, RawPublish, ScriptedBroker,
     ScriptedPermit, wait_for, wait_until,
@@ -92,6 +92,29 @@ async fn i17_two_sessions_with_one_client_id_both_go_on_and_give_way_more_and_mo
     up(&other, 0).await;
     assert!(began.elapsed() < Duration::from_secs(20));
     publish(&other, message("t", "x", QoS::AtLeastOnce)).await;
+}
+
+#[tokio::test]
+async fn i17_reconnect_now_does_not_shorten_the_wait_after_takeovers() {
+    let broker = ScriptedBroker::behaving(Behaviour::new().takeover()).await;
+    let mut settings = config(broker.port(), "r");
+    let hour = Duration::from_secs(3_600);
+    settings.backoff = Backoff::try_new(hour, hour).unwrap();
+    let reader = reader(settings, "t");
+    let mut others = Vec::new();
+    for takeovers in 1..=2 {
+        subscribed(&reader).await;
+        others.push(RawClient::connect(broker.port(), "r").await.unwrap());
+        wait_until("the takeover is counted", DEADLINE, || {
+            reader.stats().takeovers == takeovers
+        })
+        .await;
+    }
+    wait_until("the request is refused", DEADLINE, || {
+        reader.reconnect_now() == ReconnectOutcome::Damped
+    })
+    .await;
+    assert_eq!(reader.stats().connects, 2);
 }
 
 #[tokio::test]
