@@ -10,9 +10,6 @@ pub trait Replicas: Send + Sync + fmt::Debug {
     /// The name of this replica: `bridge.instance_id`.
     fn instance(&self) -> &str;
 
-    /// Why the shared store cannot be used, in one sentence; `None` while it works.
-    fn problem(&self) -> Option<String>;
-
     /// Shows the JSON text `shown` to the others, and returns what they show.
     fn exchange_state<'a>(
         &'a self,

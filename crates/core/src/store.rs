@@ -411,7 +411,7 @@ pub struct Quantity {
 pub enum StoreError {
     /// The disk is full. The bridge stops reading from the sources until there is space again
     /// (I14).
-    #[error("the disk under {place} is full; free some space, nothing is lost")]
+    #[error("the disk under {place} is full; free some space")]
     Full {
         /// The data folder.
         place: String,

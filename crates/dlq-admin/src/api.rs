@@ -30,6 +30,7 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
     offline()
         .route(SESSION, Viewer, get(login::show).delete(login::close))
         .route("/api/v1/bridge", Viewer, get(state::bridge))
+        .route("/api/v1/conditions", Viewer, get(state::conditions))
         .route("/api/v1/config/reload", Admin, post(configuration::reload))
         .route("/api/v1/config/plan", Admin, post(configuration::plan))
         .route("/api/v1/sessions", Viewer, get(state::sessions))

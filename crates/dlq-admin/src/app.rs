@@ -15,7 +15,7 @@ use crate::bridge::ManagedBridge;
 use crate::history::History;
 use crate::problem::Problem;
 use crate::rates::RateWindow;
-use crate::types::ReplicaView;
+use crate::types::{ConditionView, ReplicaView};
 
 /// How often the counters, and the files of tokens and certificates, are read again.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -85,7 +85,7 @@ impl AppState {
 /// What this replica knows about the others.
 #[derive(Debug, Default)]
 pub(crate) struct ReplicaState {
-    latest: Mutex<Vec<ReplicaView>>,
+    latest: Mutex<OtherReplicas>,
     /// What an operator has asked of this replica, and the others do not know yet: whether a binding
     /// is paused.
     news: Mutex<BTreeMap<BindingKey, bool>>,
@@ -93,8 +93,15 @@ pub(crate) struct ReplicaState {
     pub(crate) wake: Notify,
 }
 
+/// What the other replicas have shown last.
+#[derive(Debug, Default)]
+pub(crate) struct OtherReplicas {
+    pub(crate) views: Vec<ReplicaView>,
+    pub(crate) conditions: Vec<ConditionView>,
+}
+
 impl ReplicaState {
-    pub(crate) fn latest(&self) -> MutexGuard<'_, Vec<ReplicaView>> {
+    pub(crate) fn latest(&self) -> MutexGuard<'_, OtherReplicas> {
         self.latest.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -25,8 +25,8 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
         None
     }
-    /// Whether the configuration file is in use. `None` without a file.
-    fn configuration(&self) -> Option<ConfigStatus> {
+    /// When the configuration that is in use was read. `None` without a file.
+    fn configured(&self) -> Option<Timestamp> {
         None
     }
     /// The tokens of the configuration that is in use; `None` if they never change.
@@ -66,15 +66,6 @@ pub struct LogEvent {
     pub event: String,
     /// The message and the other fields.
     pub text: String,
-}
-
-/// Whether the configuration file is in use.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct ConfigStatus {
-    /// When the configuration that is in use was read.
-    pub since: Timestamp,
-    /// Why the current file is not in use, one line for each reason. Empty while it is in use.
-    pub problems: Vec<String>,
 }
 
 /// Why a reload has changed nothing.

@@ -21,7 +21,7 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::types::{
-    BindingView, BridgeView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
+    BindingView, BridgeView, ConditionView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
     DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse,
     JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse,
     ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView,
@@ -133,6 +133,11 @@ pub fn bridge() -> Call<BridgeView> {
 /// Lists the sessions.
 pub fn sessions() -> Call<List<SessionView>> {
     Call::get("sessions")
+}
+
+/// Lists what is wrong now.
+pub fn conditions() -> Call<List<ConditionView>> {
+    Call::get("conditions")
 }
 
 /// Lists the routes.

@@ -46,8 +46,7 @@ pub mod types;
 pub use admin::{Admin, AdminOptions};
 pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};
 pub use bridge::{
-    BridgeInfo, ConfigStatus, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError,
-    SessionSummary,
+    BridgeInfo, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError, SessionSummary,
 };
 pub use error::{FileError, InvalidToken, StartError};
 pub use listener::TlsFiles;

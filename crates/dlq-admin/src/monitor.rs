@@ -10,9 +10,8 @@ use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use bridge_core::{LinkState, Outage, SourceState};
 use bridge_net::http::ServerLimits;
-use bridge_runtime::RuntimeStatus;
+use bridge_runtime::{Condition, ConditionType, Severity};
 use prometheus::{Encoder, TextEncoder};
 use tokio::net::TcpListener;
 use tokio::runtime::Handle;
@@ -100,7 +99,7 @@ enum Level {
     Connected,
     /// Every source has granted its subscriptions.
     Subscribed,
-    /// Every destination is connected as well, and no queue is blocked.
+    /// No condition is critical.
     Full,
 }
 
@@ -128,77 +127,33 @@ impl Level {
         }
         Ok(level)
     }
+
+    /// Whether a bridge with this condition is not ready.
+    fn fails_on(self, condition: &Condition) -> bool {
+        let needed = match condition.kind {
+            ConditionType::SourceDown => Self::Connected,
+            ConditionType::SourceNotSubscribed | ConditionType::FilterDenied => Self::Subscribed,
+            _ => Self::Full,
+        };
+        condition.severity == Severity::Critical && self >= needed
+    }
 }
 
-/// Keeps a text from a broker on one line.
-fn on_one_line(text: &str) -> String {
-    text.replace(char::is_control, " ")
-}
-
-fn why(outage: Option<&Outage>) -> String {
-    outage.map_or_else(String::new, |outage| on_one_line(&format!(" {outage}")))
-}
-
-/// Why `status` does not reach `level`, one line for each reason. Empty if the bridge is ready.
-fn missing(status: &RuntimeStatus, level: Level) -> String {
-    let mut lines = String::new();
+/// Whether the bridge is ready, and the text of the answer: `ready` or `not ready`, the role, and
+/// one line for each condition, also for those that do not matter at this level.
+fn readiness(conditions: &[Condition], level: Level, role: Option<&str>) -> (bool, String) {
+    let ready = !conditions.iter().any(|condition| level.fails_on(condition));
+    let mut text = if ready { "ready\n" } else { "not ready\n" }.to_owned();
     // Writing into a String cannot fail.
-    if level >= Level::Connected {
-        for (session, state) in &status.sources {
-            if *state == SourceState::Down {
-                let why = why(status.source_outages.get(session));
-                let _ = writeln!(lines, "session {session}: source not connected{why}");
-            } else if level >= Level::Subscribed && *state == SourceState::Connected {
-                let _ = writeln!(lines, "session {session}: source not subscribed");
-            }
-        }
-    }
-    if level >= Level::Subscribed {
-        for (route, filters) in &status.refused {
-            for filter in filters {
-                let _ = writeln!(
-                    lines,
-                    "route {route}: degraded, the broker refuses its topic filter {filter}"
-                );
-            }
-        }
-    }
-    if level >= Level::Full {
-        for (session, link) in &status.sinks {
-            if !link.is_up() {
-                let state = if *link == LinkState::Overloaded {
-                    "overloaded"
-                } else {
-                    "not connected"
-                };
-                let why = why(status.sink_outages.get(session));
-                let _ = writeln!(lines, "session {session}: destination {state}{why}");
-            }
-        }
-        for binding in status.bindings.iter().filter(|binding| binding.blocked) {
-            let depth = binding.usage.queue.entries;
-            let obstacle = binding.obstacle.as_ref();
-            let why = obstacle.map_or_else(String::new, |o| on_one_line(&format!("; {o}")));
-            let _ = writeln!(
-                lines,
-                "binding {}: blocked, {depth} queued{why}",
-                binding.key
-            );
-        }
-    }
-    lines
-}
-
-/// Whether the bridge is ready, and the text of the answer. An error in the configuration file does
-/// not matter for this, because the bridge continues with the configuration that it has.
-fn readiness(missing: &str, role: Option<&str>, configuration: &[String]) -> (bool, String) {
-    let ready = missing.is_empty();
-    let mut text = if ready { "ready\n" } else { missing }.to_owned();
     if let Some(role) = role {
         let _ = writeln!(text, "role: {role}");
     }
-    for problem in configuration {
-        let _ = writeln!(text, "configuration not applied: {problem}");
+    for condition in conditions
+        .iter()
+        .filter(|one| one.severity != Severity::Info)
+    {
+        let line = condition.to_string().replace(char::is_control, " ");
+        let _ = writeln!(text, "{}: {line}", condition.severity.as_str());
     }
     (ready, text)
 }
@@ -215,10 +170,7 @@ async fn readyz(
         return (StatusCode::SERVICE_UNAVAILABLE, "stopping\n").into_response();
     };
     let role = bridge.lease().as_ref().map(LeaseStatus::role);
-    let configuration = bridge.configuration();
-    let problems = configuration.map(|facts| facts.problems);
-    let missing = missing(&status, level);
-    let (ready, text) = readiness(&missing, role, &problems.unwrap_or_default());
+    let (ready, text) = readiness(&status.conditions, level, role);
     let code = if ready {
         StatusCode::OK
     } else {
@@ -246,77 +198,51 @@ async fn metrics(State(bridge): State<Arc<dyn ManagedBridge>>) -> Response {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
-
-    use bridge_core::{Name, TopicFilter};
+    use bridge_core::Timestamp;
 
     use super::*;
 
-    fn status(source: SourceState, connected: bool) -> RuntimeStatus {
-        let sink = if connected {
-            bridge_core::Sink::link(&bridge_testkit::SteadySink::default())
-        } else {
-            LinkState::Down
-        };
-        RuntimeStatus {
-            sources: BTreeMap::from([(Name::parse("plant").unwrap(), source)]),
-            sinks: BTreeMap::from([(Name::parse("cloud").unwrap(), sink)]),
-            ..RuntimeStatus::default()
+    fn condition(kind: ConditionType) -> Condition {
+        Condition {
+            kind,
+            severity: kind.severity(),
+            since: Timestamp::default(),
+            summary: kind.to_string(),
+            cause: Some("a\nb".to_owned()),
+            next_attempt: None,
+            sessions: [].into(),
+            bindings: [].into(),
         }
     }
 
     #[test]
     fn readiness_has_levels() {
-        use SourceState::{Connected, Down, Subscribed};
-        for (source, sink, ready) in [
-            (Down, false, [true, false, false, false]),
-            (Connected, false, [true, true, false, false]),
-            (Subscribed, false, [true, true, true, false]),
-            (Subscribed, true, [true, true, true, true]),
+        for (kind, ready) in [
+            (ConditionType::SourceDown, [true, false, false, false]),
+            (
+                ConditionType::SourceNotSubscribed,
+                [true, true, false, false],
+            ),
+            (ConditionType::FilterDenied, [true, true, false, false]),
+            (ConditionType::DestinationDown, [true, true, true, false]),
+            (ConditionType::DiskFull, [true, true, true, false]),
+            (ConditionType::ReloadRejected, [true, true, true, true]),
         ] {
-            for (level, expected) in ["live", "connected", "subscribed", "full"]
-                .into_iter()
-                .zip(ready)
-            {
+            let levels = ["live", "connected", "subscribed", "full"].map(|level| {
                 let level = Level::of(Some(&format!("level={level}"))).unwrap();
-                let missing = missing(&status(source, sink), level);
-                assert_eq!(missing.is_empty(), expected, "{source:?} {sink} {level:?}");
-            }
+                readiness(&[condition(kind)], level, None).0
+            });
+            assert_eq!(levels, ready, "{kind}");
         }
     }
 
     #[test]
-    fn case_20_a_route_whose_filter_is_refused_says_so() {
-        let mut status = status(SourceState::Connected, true);
-        let filters = ["a/#", "b"].map(|filter| TopicFilter::parse(filter).unwrap());
-        let route = Name::parse("telemetry").unwrap();
-        status.refused.insert(route, filters.to_vec());
+    fn the_answer_has_the_role_and_one_line_for_each_condition() {
+        assert_eq!(readiness(&[], Level::Full, None).1, "ready\n");
+        let conditions = [condition(ConditionType::DiskFull)];
         assert_eq!(
-            missing(&status, Level::Subscribed),
-            "session plant: source not subscribed\n\
-             route telemetry: degraded, the broker refuses its topic filter a/#\n\
-             route telemetry: degraded, the broker refuses its topic filter b\n"
-        );
-        assert_eq!(missing(&status, Level::Connected), "");
-    }
-
-    #[test]
-    fn the_role_is_shown_if_there_is_one_ready_or_not() {
-        assert_eq!(readiness("", None, &[]), (true, "ready\n".to_owned()));
-        assert_eq!(
-            readiness("", Some("standby"), &[]),
-            (true, "ready\nrole: standby\n".to_owned())
-        );
-        let (ready, text) = readiness(
-            "session plant: source not connected\n",
-            Some("active"),
-            &["bridge.yaml:3:1: no".to_owned()],
-        );
-        assert!(!ready);
-        assert_eq!(
-            text,
-            "session plant: source not connected\nrole: active\n\
-             configuration not applied: bridge.yaml:3:1: no\n"
+            readiness(&conditions, Level::Full, Some("active")).1,
+            "not ready\nrole: active\ncritical: disk_full: a b; since 1970-01-01T00:00:00.000Z\n"
         );
     }
 

@@ -21,6 +21,7 @@ use crate::api::{configuration, delivery, events, jobs, login, messages, replica
         login::open,
         login::close,
         state::bridge,
+        state::conditions,
         configuration::reload,
         configuration::plan,
         state::sessions,

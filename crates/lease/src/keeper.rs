@@ -55,6 +55,7 @@ struct KeeperStatus {
     permission: Permission,
     role: Role,
     stats: LeaseStats,
+    failure: Option<LeaseStoreError>,
 }
 
 /// Acquires a lease as soon as it is free, renews it in time, and tells the sessions what they may
@@ -146,6 +147,11 @@ impl LeaseKeeper {
         role
     }
 
+    /// The error of the store at the latest request, if there was one.
+    pub fn failure(&self) -> Option<LeaseStoreError> {
+        self.status.borrow().failure.clone()
+    }
+
     /// The counters.
     pub fn stats(&self) -> LeaseStats {
         self.status.borrow().stats
@@ -213,6 +219,7 @@ fn status_of(state: &LeaseState) -> KeeperStatus {
         permission: state.permission(),
         role: state.role(),
         stats: state.stats(),
+        failure: state.failure(),
     }
 }
 

@@ -147,6 +147,11 @@ impl LeaseSettings {
         self.renew_interval
     }
 
+    /// Whether the holder should have renewed its lease more than a second ago. It has probably ended.
+    pub fn is_overdue(&self, holder: &crate::store::CurrentHolder) -> bool {
+        holder.remaining + self.renew_interval() + Duration::from_secs(1) < self.lease_ttl()
+    }
+
     /// How long before the end of the lease the sessions begin to close.
     pub const fn step_down_grace(self) -> Duration {
         self.step_down_grace

@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use bridge_core::Permission;
 
-use crate::store::{AcquireError, CurrentHolder, FencingToken, RenewError};
+use crate::store::{AcquireError, CurrentHolder, FencingToken, LeaseStoreError, RenewError};
 use crate::{LeaseSettings, LeaseStats, Role};
 
 /// A request to the store.
@@ -64,6 +64,8 @@ pub(crate) struct LeaseState {
     /// When the unanswered request was sent, if there is one.
     in_flight: Option<Duration>,
     holder: Option<CurrentHolder>,
+    /// The error of the store at the latest request.
+    failure: Option<LeaseStoreError>,
     stats: LeaseStats,
 }
 
@@ -75,6 +77,7 @@ impl LeaseState {
             phase: LeasePhase::Standby { try_at: now },
             in_flight: None,
             holder: None,
+            failure: None,
             stats: LeaseStats::default(),
         }
     }
@@ -131,6 +134,11 @@ impl LeaseState {
         self.advance(now);
         let Some(sent) = self.in_flight.take() else {
             return;
+        };
+        self.failure = match &outcome {
+            LeaseResponse::Acquired(Err(AcquireError::Store(failure)))
+            | LeaseResponse::Renewed(Err(RenewError::Store(failure))) => Some(failure.clone()),
+            _ => None,
         };
         match outcome {
             LeaseResponse::Acquired(result) => self.acquired(result, sent, now, spread),
@@ -204,6 +212,10 @@ impl LeaseState {
             // The answer came too late: the sessions are closing, or have closed.
             (LeasePhase::SteppingDown { .. } | LeasePhase::Standby { .. }, _) => {}
         }
+    }
+
+    pub(crate) fn failure(&self) -> Option<LeaseStoreError> {
+        self.failure.clone()
     }
 
     /// When the next step is due, unless an answer arrives earlier.

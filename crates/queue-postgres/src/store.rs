@@ -126,9 +126,9 @@ impl SharedStore {
         matches!(*self.shared.ownership.borrow(), Ownership::Owned)
     }
 
-    /// Why the database cannot be used, in one sentence; `None` while it works.
-    pub fn problem(&self) -> Option<String> {
-        self.shared.problem()
+    /// Since when the database cannot be used, and why; `None` while it works.
+    pub fn outage(&self) -> Option<(Timestamp, StoreError)> {
+        self.shared.outage()
     }
 
     /// Waits until the queues belong to this process.

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use bridge_core::{StoreError, Timestamp};
 use tokio::time::timeout;
-use tracing::{error, info};
 
 use crate::store::{COUNT_INTERVAL, Ownership, StoreShared};
 
-/// If nothing is written after a failure, successful reads end it after this time. Until then, a
+/// If nothing is written after a failed write, successful reads end it after this time. Until then, a
 /// message that could not be written is tried again.
-const RECOVERED_AFTER: Duration = Duration::from_secs(60);
+const RECOVERED_AFTER: Duration = Duration::from_secs(15);
 
 /// An outage of the database.
 #[derive(Debug, Clone)]
 pub(crate) struct DatabaseOutage {
-    latest: Duration,
+    /// From when a successful read ends it, on the monotonic clock.
+    read_ends_at: Duration,
     since: Timestamp,
     failure: StoreError,
 }
@@ -68,7 +68,7 @@ impl StoreShared {
     fn record_result(&self, answer: Result<(), StoreError>) {
         match answer {
             Ok(()) => self.record_read(),
-            Err(failure) => self.record_failure(&failure),
+            Err(failure) => self.set_outage(&failure, Duration::ZERO),
         }
     }
 
@@ -76,39 +76,33 @@ impl StoreShared {
         self.failing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn problem(&self) -> Option<String> {
+    pub(crate) fn outage(&self) -> Option<(Timestamp, StoreError)> {
         let failing = self.failing();
-        let DatabaseOutage { since, failure, .. } = failing.as_ref()?;
-        Some(format!(
-            "the queue in the database cannot be used since {since}: {failure}"
-        ))
+        failing
+            .as_ref()
+            .map(|outage| (outage.since, outage.failure.clone()))
     }
 
     /// The database did not answer, or could not do what was asked.
     pub(crate) fn record_failure(&self, failure: &StoreError) {
+        self.set_outage(failure, self.clock.monotonic() + RECOVERED_AFTER);
+    }
+
+    fn set_outage(&self, failure: &StoreError, read_ends_at: Duration) {
         let mut failing = self.failing();
         let since = failing.as_ref().map(|failing| failing.since);
         *failing = Some(DatabaseOutage {
-            latest: self.clock.monotonic(),
+            read_ends_at,
             since: since.unwrap_or_else(|| self.clock.wall()),
             failure: failure.clone(),
         });
-        drop(failing);
-        if since.is_none() {
-            error!(
-                event = "database_failed",
-                error = %failure,
-                "the queue in the database cannot be used: messages that have to wait stay at their \
-                 source brokers"
-            );
-        }
     }
 
     /// The database has answered a query. This does not mean that it also accepts writes.
     pub(crate) fn record_read(&self) {
         let now = self.clock.monotonic();
-        let latest = self.failing().as_ref().map(|failing| failing.latest);
-        if latest.is_some_and(|at| now.saturating_sub(at) >= RECOVERED_AFTER) {
+        let ends_at = self.failing().as_ref().map(|outage| outage.read_ends_at);
+        if ends_at.is_some_and(|at| at <= now) {
             self.record_write();
         }
     }
@@ -120,11 +114,6 @@ impl StoreShared {
         if owned && !self.may_send() {
             return;
         }
-        if self.failing().take().is_some() {
-            info!(
-                event = "database_recovered",
-                "the queue in the database can be used again"
-            );
-        }
+        *self.failing() = None;
     }
 }

@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use bridge_core::{ClockJumps, Timestamp};
+use bridge_core::{Clock, ClockJumps, Timestamp};
 
 /// If both clocks differ by no more than this, the wall clock has not jumped: the two clocks are
 /// not read at exactly the same time.
@@ -27,6 +27,15 @@ pub(crate) struct ClockReading {
     pub(crate) wall: Timestamp,
     /// The monotonic clock, for measuring how long something takes.
     pub(crate) monotonic: Duration,
+}
+
+impl ClockReading {
+    pub(crate) fn of(clock: &dyn Clock) -> Self {
+        Self {
+            wall: clock.wall(),
+            monotonic: clock.monotonic(),
+        }
+    }
 }
 
 /// A period in which nobody set the wall clock.

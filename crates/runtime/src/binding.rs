@@ -67,7 +67,7 @@ impl RunningBinding {
     ) -> Self {
         let usage = store.usage(&config.key);
         config.metrics.set_carried_over(&usage);
-        let mut time = AgeTracker::new(now(&*clock));
+        let mut time = AgeTracker::new(ClockReading::of(&*clock));
         time.inherit(clock.jumps());
         Self {
             key: config.key.clone(),
@@ -89,7 +89,7 @@ impl RunningBinding {
 
     /// Locks the lane after updating its time.
     pub(crate) fn lane(&self) -> MutexGuard<'_, Lane> {
-        let now = now(&*self.clock);
+        let now = ClockReading::of(&*self.clock);
         let mut lane = self.lock();
         if lane.advance_time(now) {
             lane.inherit(self.clock.jumps());
@@ -107,16 +107,15 @@ impl RunningBinding {
     }
 
     pub(crate) fn status(&self) -> LaneStatus {
-        self.lane().status()
+        self.lane().status(&|| self.usage())
     }
 
     /// Updates the gauges of the binding. A binding whose worker has ended has no gauges.
     pub(crate) fn refresh_metrics(&self, now: Timestamp, on_standby: &dyn Fn(&Name) -> bool) {
         let (usage, lane) = (self.usage(), self.lock());
         if !self.has_ended() {
-            let status = lane.status();
-            let blocked = crate::runtime::is_blocked(&usage, &status)
-                && !on_standby(&lane.config().spec.sink);
+            let status = lane.status(&|| usage);
+            let blocked = status.is_blocked(&usage) && !on_standby(&lane.config().spec.sink);
             let age = usage.oldest_age(now).as_secs();
             let metrics = &lane.config().metrics;
             metrics.set_usage(&usage, age, blocked, &status);
@@ -145,13 +144,6 @@ impl RunningBinding {
     /// Returns the puts since the last call, in their order.
     pub(crate) fn take_puts(&self) -> Vec<(EntryHandle, StoreFuture<Seq>)> {
         std::mem::take(&mut *self.puts.lock().unwrap_or_else(PoisonError::into_inner))
-    }
-}
-
-fn now(clock: &dyn Clock) -> ClockReading {
-    ClockReading {
-        wall: clock.wall(),
-        monotonic: clock.monotonic(),
     }
 }
 

@@ -47,7 +47,7 @@ pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
 use crate::metrics::RuntimeMetrics;
 use crate::tap::Taps;
 use crate::topology::SharedTopology;
-use crate::{TapFilter, TapReceiver};
+use crate::{StatusReader, TapFilter, TapReceiver};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
@@ -125,6 +125,8 @@ pub(crate) struct ControlShared {
     pub(crate) trail: Trail,
     /// The open taps, which show messages as they pass.
     pub(crate) taps: Taps,
+    /// Reads the conditions, which say why a message waits.
+    pub(crate) status: StatusReader,
     moves: Mutex<MoveTracker>,
     selection_permits: Arc<Semaphore>,
     /// Limits the number of test messages that have not settled.
@@ -154,6 +156,13 @@ impl ControlShared {
         delivering: bool,
     ) -> Arc<Self> {
         Arc::new(Self {
+            status: StatusReader::new(
+                topology.clone(),
+                store.clone(),
+                clock.clone(),
+                metrics.clone(),
+                trail.clone(),
+            ),
             topology,
             store,
             clock,

@@ -76,9 +76,7 @@ impl Router {
         bindings: &BTreeMap<BindingKey, Arc<RunningBinding>>,
     ) {
         let routes = routes.into_iter().map(|route| {
-            let key = |name: &Name| BindingKey::new(route.name.clone(), name.clone());
-            let of_route = route.bindings.iter();
-            let of_route = of_route.filter_map(|spec| bindings.get(&key(&spec.name)).cloned());
+            let of_route = route.keys().filter_map(|key| bindings.get(&key).cloned());
             let mut of_route: Vec<_> = of_route.collect();
             in_one_order(&mut of_route);
             (route.clone(), of_route)
@@ -285,6 +283,7 @@ mod tests {
             source: Name::parse("s").unwrap(),
             subscriptions: subscriptions.collect(),
             except: Vec::new(),
+            expect_every: None,
             mode: DeliveryMode::StoreAndForward,
             bindings: Vec::new(),
         }

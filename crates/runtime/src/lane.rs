@@ -205,7 +205,7 @@ impl Lane {
         mut token: SettlementToken,
         usage: UsageFn<'_>,
     ) -> (EntryHandle, bool) {
-        self.config.metrics.received.inc();
+        self.reporter.arrived(&self.time);
         let number = self.entries.next_number();
         if token.source_waits() {
             self.writer.write_through(number);

@@ -12,9 +12,8 @@
 
 mod ages;
 mod binding;
-mod block_reason;
+mod condition;
 mod control;
-mod head_refusals;
 mod intake;
 mod lane;
 mod mapping;
@@ -22,17 +21,19 @@ mod metrics;
 mod poison;
 mod pressure;
 mod refusal_log;
+mod refusals;
 mod runtime;
 mod session;
 mod settings;
 mod settlement;
 mod spec;
+mod status;
 mod tap;
 mod topology;
 mod worker;
 
-pub use block_reason::BlockReason;
 pub use bridge_trail::{MessageOutcome, Trail, TrailGap, TrailQuery};
+pub use condition::{Condition, ConditionType, Severity, Symptom};
 pub use control::{
     Control, ControlError, DeadLetter, DeadLetterExport, DeadLetterFilter, DeadLetterImport,
     DeadLetterSummary, EntryId, EntryOutcome, EntryResult, Exported, FindCursor, FoundMessage,
@@ -41,15 +42,14 @@ pub use control::{
     MessageFilter, MessageLocation, MessageState, OfflineRuntime, RedriveOptions, RedriveVerdict,
     Selection,
 };
-pub use head_refusals::HeadRefusals;
 pub use intake::subscriptions_of;
 pub use runtime::{
-    Annotate, BindingStatus, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError,
-    RuntimeStatus, ShutdownReport, StatusReader,
+    Annotate, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
 };
 pub use settings::{BindingSection, RouteSection, SourceSection};
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,
 };
+pub use status::{BindingStatus, RuntimeStatus, ServiceFacts, StatusReader};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

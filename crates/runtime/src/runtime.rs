@@ -7,25 +7,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, LinkState, Name, Outage, Sink, Source, SourceState, Store,
-    StoreError, StoreUsage, StoredMessage, TopicFilter,
+    Backoff, BindingKey, Clock, Name, Sink, Source, Store, StoreError, StoredMessage, process_task,
 };
 use bridge_trail::Trail;
-use futures_util::future::join_all;
+use futures_util::future::{FutureExt as _, join_all};
 use prometheus::Registry;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
-use crate::binding::RunningBinding;
 use crate::control::ControlShared;
-use crate::intake::{IntakeStop, Router, UNSETTLED_KIB};
-use crate::lane::LaneStatus;
+use crate::intake::{IntakeStop, Router};
 use crate::metrics::RuntimeMetrics;
 use crate::session::SinkSession;
-use crate::topology::{SharedTopology, Topology};
-use crate::{BlockReason, Control, HeadRefusals, RouteSpec};
+use crate::topology::SharedTopology;
+use crate::{Control, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -92,15 +89,6 @@ pub enum RuntimeFailure {
     Task(#[source] tokio::task::JoinError),
 }
 
-/// Reads the status of running routes. It may be kept while they change and stop.
-#[derive(Debug, Clone)]
-pub struct StatusReader {
-    topology: SharedTopology,
-    store: Arc<dyn Store>,
-    clock: Arc<dyn Clock>,
-    metrics: RuntimeMetrics,
-}
-
 /// Running routes.
 #[derive(Debug)]
 pub struct Runtime {
@@ -128,52 +116,6 @@ struct IntakeHandle {
     ended: CancellationToken,
 }
 
-/// The status of the bridge, for health checks and the API. The default describes a bridge without
-/// sessions and bindings.
-#[derive(Debug, Clone, Default)]
-pub struct RuntimeStatus {
-    /// The source sessions.
-    pub sources: BTreeMap<Name, SourceState>,
-    /// The topic filters of each route that the source refuses, if there are any. Such a route is
-    /// degraded. Other routes of the same session run.
-    pub refused: BTreeMap<Name, Vec<TopicFilter>>,
-    /// The link of each destination session.
-    pub sinks: BTreeMap<Name, LinkState>,
-    /// Why source sessions have no connection.
-    pub source_outages: BTreeMap<Name, Outage>,
-    /// Why destination sessions have no connection.
-    pub sink_outages: BTreeMap<Name, Outage>,
-    /// Every binding.
-    pub bindings: Vec<BindingStatus>,
-    /// Bindings that are not in the configuration any more, with the number of messages that wait
-    /// there.
-    pub removed: BTreeMap<BindingKey, u64>,
-}
-
-/// The status of one binding.
-#[derive(Debug, Clone)]
-pub struct BindingStatus {
-    /// The binding.
-    pub key: BindingKey,
-    /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`.
-    pub state: &'static str,
-    /// Whether the first message of its queue could not be published at the latest attempt (I12).
-    pub blocked: bool,
-    /// The refusals, if the latest attempt ended with a refusal.
-    pub held: Option<Arc<HeadRefusals>>,
-    /// What prevents the binding from sending, or slows it down.
-    pub obstacle: Option<BlockReason>,
-    /// The messages that wait there, and their size.
-    pub usage: StoreUsage,
-    /// Messages that are being sent, or have not settled.
-    pub open: u64,
-    /// Messages that were given up and wait until they can be stored as dead letters.
-    pub held_dead_letters: u64,
-    /// Whether an operator has paused the binding. Messages that are being sent still settle.
-    /// Nothing more is sent until the binding is resumed or the bridge restarts.
-    pub paused: bool,
-}
-
 /// How a runtime ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ShutdownReport {
@@ -182,121 +124,6 @@ pub struct ShutdownReport {
     pub unsettled: u64,
     /// Messages that stay in the queues for the next start.
     pub queued: u64,
-}
-
-impl StatusReader {
-    /// The current status.
-    pub fn status(&self) -> RuntimeStatus {
-        let topology = self.topology.current();
-        let bindings = topology
-            .in_order()
-            .map(|binding| binding_status(&topology, binding));
-        RuntimeStatus {
-            bindings: bindings.collect(),
-            removed: removed(&topology, &*self.store),
-            sources: topology
-                .sources
-                .iter()
-                .map(|(name, (source, _))| (name.clone(), source.state()))
-                .collect(),
-            refused: refused(&topology),
-            sinks: topology
-                .sinks
-                .iter()
-                .map(|(name, sink)| (name.clone(), sink.link()))
-                .collect(),
-            source_outages: topology
-                .sources
-                .iter()
-                .filter(|(_, (source, _))| source.state() == SourceState::Down)
-                .filter_map(|(name, (source, _))| Some((name.clone(), source.outage()?)))
-                .collect(),
-            sink_outages: topology
-                .sinks
-                .iter()
-                .filter(|(_, sink)| !sink.link().is_up())
-                .filter_map(|(name, sink)| Some((name.clone(), sink.outage()?)))
-                .collect(),
-        }
-    }
-
-    /// Counts messages that bindings have got from other replicas, minus those that other replicas
-    /// have taken.
-    pub fn carry_over(&self, messages: &BTreeMap<BindingKey, i64>) {
-        let topology = self.topology.current();
-        for (key, more) in messages {
-            if let Some(binding) = topology.bindings.get(key) {
-                binding.config().metrics.add_carried_over(*more);
-            }
-        }
-    }
-
-    /// Updates the gauges. Call this before the metrics are read. `on_standby` says whether a
-    /// session waits for its lease: then its queues are not blocked.
-    pub fn refresh_metrics(&self, on_standby: &dyn Fn(&Name) -> bool) {
-        let (topology, now) = (self.topology.current(), self.clock.wall());
-        for binding in topology.bindings.values().chain(&topology.removed) {
-            binding.refresh_metrics(now, on_standby);
-        }
-        for (session, (_, unsettled)) in &topology.sources {
-            let held =
-                u64::from(UNSETTLED_KIB).saturating_sub(unsettled.available_permits() as u64);
-            self.metrics.set_unsettled(session, held * 1024);
-        }
-    }
-}
-
-fn removed(topology: &Topology, store: &dyn Store) -> BTreeMap<BindingKey, u64> {
-    let mut keys = store.bindings();
-    keys.retain(|key| !topology.bindings.contains_key(key));
-    let waiting = keys.into_iter().map(|key| {
-        let usage = store.usage(&key);
-        (key, usage.queue.entries + usage.deferred.entries)
-    });
-    waiting.filter(|(_, waiting)| *waiting > 0).collect()
-}
-
-fn binding_status(topology: &Topology, binding: &RunningBinding) -> BindingStatus {
-    let (usage, status) = (binding.usage(), binding.status());
-    let obstacle = BlockReason::of(topology, binding, &usage, &status);
-    let blocked = is_blocked(&usage, &status);
-    BindingStatus {
-        key: binding.key.clone(),
-        state: status.phase.as_str(),
-        blocked,
-        held: status.held.filter(|_| blocked),
-        obstacle,
-        usage,
-        open: status.open,
-        held_dead_letters: status.held_dead_letters,
-        paused: status.paused.is_some(),
-    }
-}
-
-/// Whether the first message of a queue could not be published (I12).
-pub(crate) const fn is_blocked(usage: &StoreUsage, status: &LaneStatus) -> bool {
-    usage.queue.entries > 0 && status.head_failed && status.paused.is_none()
-}
-
-/// The filters of each route that its source refuses. One filter of the subscription may cover
-/// narrower filters of several routes.
-fn refused(topology: &Topology) -> BTreeMap<Name, Vec<TopicFilter>> {
-    let sources = topology.sources.iter();
-    let by_source: BTreeMap<&Name, Vec<TopicFilter>> = sources
-        .map(|(name, (source, _))| (name, source.refused()))
-        .collect();
-    let routes = topology.routes.iter().filter_map(|route| {
-        let refused = by_source.get(&route.source)?;
-        let filters = route.subscriptions.iter().map(|asked| &asked.filter);
-        let of_this = filters.filter(|filter| {
-            refused.iter().any(|refused| {
-                refused.share_group() == filter.share_group() && refused.covers(filter)
-            })
-        });
-        let of_this: Vec<_> = of_this.cloned().collect();
-        (!of_this.is_empty()).then(|| (route.name.clone(), of_this))
-    });
-    routes.collect()
 }
 
 impl Runtime {
@@ -309,22 +136,16 @@ impl Runtime {
     /// runtime.
     pub fn start(parts: RuntimeParts) -> Result<Self, RuntimeStartError> {
         let metrics = RuntimeMetrics::register(&parts.registry)?;
-        let topology = SharedTopology::default();
         let control = ControlShared::new(
-            topology.clone(),
+            SharedTopology::default(),
             parts.store.clone(),
             parts.clock.clone(),
-            metrics.clone(),
+            metrics,
             parts.trail,
             true,
         );
         let mut runtime = Self {
-            overview: StatusReader {
-                topology,
-                store: parts.store.clone(),
-                clock: parts.clock,
-                metrics,
-            },
+            overview: control.status.clone(),
             control,
             store: parts.store,
             backoff: parts.backoff,
@@ -338,6 +159,15 @@ impl Runtime {
             stop_workers: CancellationToken::new(),
         };
         runtime.change(parts.routes, &parts.sources, parts.sinks)?;
+        let watching = runtime.overview().watch();
+        let watching = runtime
+            .stop_intake
+            .begun
+            .clone()
+            .run_until_cancelled_owned(watching);
+        runtime
+            .workers
+            .spawn(process_task(parts.clock, watching.map(drop)));
         Ok(runtime)
     }
 

@@ -31,6 +31,10 @@ pub struct RouteSection {
     /// an ephemeral session are held without a limit.
     #[schemars(transform = duration("1s", "1d"), extend("default" = "60s"))]
     send_retry_budget: Duration,
+    /// The longest usual time between two messages; if the route receives nothing for longer, the
+    /// bridge reports the condition `route_silent`; no check if left out.
+    #[schemars(transform = duration("1s", "365d"))]
+    pub expect_every: Option<Duration>,
     /// Where the messages go.
     pub bindings: Sections,
 }

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
 use bridge_core::{
-    Envelope, Message, Name, QoS, Quantity, Subscription, Topic, TopicFilter, TopicTemplate,
+    BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Topic, TopicFilter,
+    TopicTemplate,
 };
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -24,11 +25,19 @@ pub struct RouteSpec {
     pub except: Vec<TopicFilter>,
     /// When the source is acknowledged.
     pub mode: DeliveryMode,
+    /// The route is silent, which is a condition, if it receives nothing for this long.
+    pub expect_every: Option<Duration>,
     /// The destinations; at least one.
     pub bindings: Vec<BindingSpec>,
 }
 
 impl RouteSpec {
+    /// The keys of its bindings, in their order.
+    pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
+        let bindings = self.bindings.iter();
+        bindings.map(|binding| BindingKey::new(self.name.clone(), binding.name.clone()))
+    }
+
     /// Whether the route takes messages of this topic.
     pub fn matches(&self, topic: &Topic) -> bool {
         let mut wanted = self.subscriptions.iter();

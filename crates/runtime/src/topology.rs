@@ -6,8 +6,8 @@ use std::sync::{Arc, PoisonError, RwLock};
 use bridge_core::{BindingKey, Name, Sink, Source};
 use tokio::sync::Semaphore;
 
-use crate::RouteSpec;
 use crate::binding::RunningBinding;
+use crate::{BindingSpec, RouteSpec};
 
 /// The routes, sessions and bindings at one moment.
 #[derive(Debug, Default, Clone)]
@@ -25,14 +25,15 @@ pub(crate) struct Topology {
 impl Topology {
     /// The bindings, sorted by the names of their routes, and within a route as in the
     /// configuration.
-    pub(crate) fn in_order(&self) -> impl Iterator<Item = &Arc<RunningBinding>> {
+    pub(crate) fn in_order(
+        &self,
+    ) -> impl Iterator<Item = (&RouteSpec, &BindingSpec, &Arc<RunningBinding>)> {
         let mut routes: Vec<&RouteSpec> = self.routes.iter().collect();
         routes.sort_by_key(|route| &route.name);
-        let keys = routes.into_iter().flat_map(|route| {
-            let key = |name: &Name| BindingKey::new(route.name.clone(), name.clone());
-            route.bindings.iter().map(move |spec| key(&spec.name))
-        });
-        keys.filter_map(|key| self.bindings.get(&key))
+        routes.into_iter().flat_map(move |route| {
+            let bindings = route.bindings.iter().zip(route.keys());
+            bindings.filter_map(move |(spec, key)| Some((route, spec, self.bindings.get(&key)?)))
+        })
     }
 
     /// The binding with this key if it still sends, even if it is not in the configuration any

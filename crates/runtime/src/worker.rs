@@ -251,7 +251,7 @@ impl BindingWorker<'_> {
             }
         }
         self.store.puts.extend(binding.take_puts());
-        lane.log_phase(usage);
+        lane.log_phase();
         (!lane.has_ended()).then(|| lane.wakes_at().saturating_sub(binding.clock.monotonic()))
     }
 

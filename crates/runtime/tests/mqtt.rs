@@ -117,6 +117,7 @@ impl Line {
                 source: name("source"),
                 subscriptions: vec![subscription()],
                 except: Vec::new(),
+                expect_every: None,
                 mode: DeliveryMode::StoreAndForward,
                 bindings: vec![binding()],
             }],

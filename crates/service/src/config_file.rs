@@ -12,8 +12,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_config::{ConfigErrors, Warning};
-use bridge_core::{Clock as _, SystemClock};
-use bridge_dlq_admin::{ConfigStatus, ReloadError};
+use bridge_core::{Clock as _, SystemClock, Timestamp};
+use bridge_dlq_admin::ReloadError;
+use bridge_runtime::{ConditionType, Symptom};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep;
 use tracing::{error, info, warn};
@@ -47,6 +48,15 @@ pub struct ConfigFile {
     status: Arc<Mutex<ConfigStatus>>,
     /// The content of the file when it was last read.
     read: Arc<Mutex<Option<FileContent>>>,
+}
+
+/// Whether the file is in use.
+#[derive(Debug)]
+struct ConfigStatus {
+    /// When the configuration that is in use was read.
+    since: Timestamp,
+    /// Why the current file is not in use, one line for each reason. Empty while it is in use.
+    problems: Vec<String>,
 }
 
 impl ConfigFile {
@@ -142,9 +152,21 @@ impl ConfigFile {
         self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether the file is in use, and why not.
-    pub(crate) fn status(&self) -> ConfigStatus {
-        self.lock().clone()
+    /// When the configuration that is in use was read.
+    pub(crate) fn applied_at(&self) -> Timestamp {
+        self.lock().since
+    }
+
+    /// Why the file is not in use.
+    pub(crate) fn symptom(&self) -> Option<Symptom> {
+        let status = self.lock();
+        let (first, others) = status.problems.split_first()?;
+        let summary = "the changed configuration file is not in use";
+        let symptom = Symptom::new(ConditionType::ReloadRejected, summary);
+        Some(match others.len() {
+            0 => symptom.because(first),
+            more => symptom.because(format!("{first} (and {more} more)")),
+        })
     }
 
     /// Checks a text as if it were the content of the configuration file.

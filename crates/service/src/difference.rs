@@ -258,6 +258,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         subscriptions,
         except,
         mode,
+        expect_every,
         bindings: _,
     } = old_route;
     let BindingSpec {
@@ -282,6 +283,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("from.topics", *subscriptions != new_route.subscriptions),
         ("from.except", *except != new_route.except),
         ("delivery", *mode != new_route.mode),
+        ("expect_every", *expect_every != new_route.expect_every),
         ("session", *sink != new.sink),
         ("topic", *topic != new.topic),
         ("qos", *qos != new.qos),

@@ -10,6 +10,7 @@ use bridge_lease::{
     FileLease, InvalidOwner, LeaseKeeper, LeaseLocation, LeaseOwner, LeaseSettings, LeaseStats,
     LeaseStore, PostgresLease, Role,
 };
+use bridge_runtime::{ConditionType, ServiceFacts, Symptom};
 use tracing::info;
 
 use crate::config::Config;
@@ -90,6 +91,29 @@ impl Lease {
     /// expected to be connected.
     pub(crate) fn is_on_standby(&self, session: &Name) -> bool {
         self.sessions().contains(session) && !self.is_active()
+    }
+
+    /// Adds the sessions on standby, and says if no other replica is known to serve them.
+    pub(crate) fn add_facts(&self, facts: &mut ServiceFacts) {
+        let Role::Standby { holder } = self.keeper().role() else {
+            return;
+        };
+        facts.standby = self.sessions().clone();
+        let cause = match (holder, self.keeper().failure()) {
+            (Some(holder), _) if !self.settings.is_overdue(&holder) => return,
+            (Some(holder), _) => format!("{} has not renewed the lease", holder.owner.instance()),
+            (None, Some(failure)) => failure.to_string(),
+            (None, None) => format!("{} has not answered yet", self.store),
+        };
+        let symptom = Symptom::new(
+            ConditionType::NoActiveReplica,
+            "no replica is known to be active",
+        );
+        let symptom = facts
+            .standby
+            .iter()
+            .fold(symptom.because(cause), Symptom::of_session);
+        facts.symptoms.push(symptom);
     }
 
     /// The state of the lease for the monitor and the admin API.

@@ -19,11 +19,13 @@ mod lease;
 mod listener;
 mod metrics;
 mod observer;
+mod polled;
 mod registry;
 mod run;
 mod service;
 mod sessions;
 mod storage;
+mod symptoms;
 
 pub use bridge_transport::Mqtt;
 #[cfg(feature = "http")]

@@ -6,6 +6,7 @@ pub(crate) mod process;
 use std::collections::BTreeMap;
 
 use bridge_core::Name;
+use bridge_runtime::{Condition, ConditionType};
 use bridge_transport_kit::SessionStats;
 use prometheus::proto::{self, LabelPair, MetricFamily, MetricType};
 
@@ -71,6 +72,22 @@ impl Samples {
             family
         });
         family.mut_metric().push(metric);
+    }
+
+    /// Adds the number of conditions of each type. A type that does not occur has the value 0.
+    pub(crate) fn conditions(&mut self, conditions: &[Condition]) {
+        let all = ConditionType::ALL.iter();
+        let mut counts: BTreeMap<_, u64> = all.map(|kind| ((*kind, kind.severity()), 0)).collect();
+        for condition in conditions {
+            *counts
+                .entry((condition.kind, condition.severity))
+                .or_default() += 1;
+        }
+        for ((kind, severity), count) in counts {
+            let labels = [("severity", severity.as_str()), ("type", kind.as_str())];
+            let help = "Conditions of this type: things that are wrong now.";
+            self.gauge("bridge_conditions", help, &labels, count);
+        }
     }
 
     /// Adds the metrics of one connection of a session.

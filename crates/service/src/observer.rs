@@ -5,12 +5,12 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
-use bridge_core::{BoxFuture, Name, Replicas, Timestamp};
+use bridge_core::{BoxFuture, Clock, Name, Replicas, Timestamp};
 use bridge_dlq_admin::{
-    BridgeInfo, ConfigStatus, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError,
+    BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError,
     ReloadPlan, SessionSummary,
 };
-use bridge_runtime::{BlockReason, RuntimeStatus, StatusReader};
+use bridge_runtime::{RuntimeStatus, ServiceFacts, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};
 use prometheus::proto::MetricFamily;
 
@@ -22,12 +22,14 @@ use crate::lease::Lease;
 use crate::metrics::{Samples, process};
 use crate::sessions::{Sessions, roles};
 use crate::storage::OpenStore;
+use crate::symptoms;
 
 /// Reads the status and the metrics of a service.
 pub struct Observer {
     overview: StatusReader,
     /// The metrics of the routes.
     metrics: prometheus::Registry,
+    clock: Arc<dyn Clock>,
     storage: Arc<dyn OpenStore>,
     lease: Option<Arc<Lease>>,
     file: Option<ConfigFile>,
@@ -45,21 +47,15 @@ pub struct Observer {
 struct Applied {
     config: Arc<Config>,
     described: Arc<BridgeInfo>,
-    /// The source session of each route.
-    sources: BTreeMap<Name, Name>,
     readers: BTreeMap<Name, Arc<dyn SessionReader>>,
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
 }
 
 impl Applied {
     fn new(config: &Config, sessions: &Sessions) -> Arc<Self> {
-        let routes = config.routes.iter();
         Arc::new(Self {
             config: Arc::new(config.clone()),
             described: Arc::new(describe(config)),
-            sources: routes
-                .map(|route| (route.name.clone(), route.source.clone()))
-                .collect(),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
         })
@@ -73,9 +69,9 @@ impl Observer {
         metrics: prometheus::Registry,
         (storage, lease): (Arc<dyn OpenStore>, Option<Arc<Lease>>),
         (config, sessions): (&Config, &Sessions),
-        now: Timestamp,
-    ) -> Self {
-        Self {
+        clock: Arc<dyn Clock>,
+    ) -> Arc<Self> {
+        let observer = Arc::new(Self {
             overview,
             metrics,
             storage,
@@ -83,10 +79,47 @@ impl Observer {
             file: environment.file.clone(),
             log: environment.log.clone(),
             applied: RwLock::new(Applied::new(config, sessions)),
-            start_time: process::start_time(now),
+            start_time: process::start_time(clock.wall()),
+            clock,
             stopping: AtomicBool::new(false),
             scraping: Mutex::new(()),
+        });
+        let weak = Arc::downgrade(&observer);
+        let facts = move || {
+            weak.upgrade()
+                .map(|observer| observer.facts())
+                .unwrap_or_default()
+        };
+        observer.overview.add_service(facts);
+        observer
+    }
+
+    /// What the routes cannot know of the conditions.
+    fn facts(&self) -> ServiceFacts {
+        let (mut facts, applied) = (ServiceFacts::default(), self.applied());
+        self.storage.add_facts(&mut facts);
+        if let Some(lease) = &self.lease {
+            lease.add_facts(&mut facts);
         }
+        let found = &mut facts.symptoms;
+        found.extend(self.file.as_ref().and_then(ConfigFile::symptom));
+        let readers = applied
+            .readers
+            .iter()
+            .map(|(name, reader)| (name, reader.stats()));
+        let writers = applied
+            .writers
+            .iter()
+            .map(|(name, writer)| (name, writer.stats()));
+        for (session, stats) in readers.chain(writers) {
+            found.extend(symptoms::losses(session, &stats));
+            found.extend(symptoms::collisions(session, &stats));
+            let certificate = stats.certificate_expiry.and_then(|expiry| {
+                symptoms::certificate(&format!("session {session}"), expiry, self.clock.wall())
+            });
+            found.extend(certificate.map(|symptom| symptom.of_session(session)));
+        }
+        facts
     }
 
     /// The configuration that is in use.
@@ -94,7 +127,7 @@ impl Observer {
         self.applied().config.clone()
     }
 
-    /// The state of all sessions and bindings, also on standby and during a stop.
+    /// The conditions, and the state of the sessions and bindings, also during a stop.
     pub fn snapshot(&self) -> RuntimeStatus {
         self.overview.status()
     }
@@ -119,13 +152,7 @@ impl Observer {
         }
         samples.process(&applied.config.bridge_id, self.start_time);
         self.storage.metrics(&mut samples);
-        let problem = self.storage.replicas().and_then(|shared| shared.problem());
-        samples.gauge(
-            "bridge_database_failed",
-            "1 while the database with the queue does not answer, or cannot be used.",
-            &[],
-            problem.is_some().into(),
-        );
+        samples.conditions(&self.overview.status().conditions);
         if let Some(lease) = &self.lease {
             lease.metrics(&mut samples);
         }
@@ -176,28 +203,7 @@ impl fmt::Debug for Observer {
 
 impl ManagedBridge for Observer {
     fn status(&self) -> Option<RuntimeStatus> {
-        if self.stopping.load(Ordering::SeqCst) {
-            return None;
-        }
-        let mut status = self.overview.status();
-        if let Some(lease) = &self.lease {
-            let expected = |session: &Name| !lease.is_on_standby(session);
-            status.sources.retain(|session, _| expected(session));
-            status.sinks.retain(|session, _| expected(session));
-            for binding in &mut status.bindings {
-                if let Some(BlockReason::NotConnected { session, .. }) = &binding.obstacle
-                    && !expected(session)
-                {
-                    (binding.obstacle, binding.blocked, binding.held) = (None, false, None);
-                }
-            }
-            let applied = self.applied();
-            let source = |route: &Name| applied.sources.get(route);
-            status
-                .refused
-                .retain(|route, _| source(route).is_none_or(expected));
-        }
-        Some(status)
+        (!self.stopping.load(Ordering::SeqCst)).then(|| self.overview.status())
     }
 
     fn metrics(&self) -> Vec<MetricFamily> {
@@ -225,8 +231,8 @@ impl ManagedBridge for Observer {
         log.map(|log| log.latest_events()).unwrap_or_default()
     }
 
-    fn configuration(&self) -> Option<ConfigStatus> {
-        self.file.as_ref().map(ConfigFile::status)
+    fn configured(&self) -> Option<Timestamp> {
+        self.file.as_ref().map(ConfigFile::applied_at)
     }
 
     fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {

@@ -1,7 +1,6 @@
 //! Puts the bridge together: the store, the sessions, the routes and the listeners of one
 //! configuration.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
@@ -173,7 +172,6 @@ impl Service {
         let traces = environment.traces.as_ref();
         let traces = traces
             .map(|traces| traces.start(&config.bridge_id, &runtime.control(), &metrics, &handle));
-        warn_of_orphans(config, &*storage.store());
         storage.begin();
         let observer = Observer::new(
             &environment,
@@ -181,14 +179,14 @@ impl Service {
             metrics,
             (storage.clone(), lease.clone()),
             (config, &sessions),
-            clock.wall(),
+            clock.clone(),
         );
         let mut service = Self {
             environment,
             clock,
             sessions,
             runtime,
-            observer: Arc::new(observer),
+            observer,
             storage,
             lease,
             listeners: Vec::new(),
@@ -296,7 +294,6 @@ impl Service {
             }
             self.storage
                 .notify_new_messages(&|| self.runtime.read_again());
-            warn_of_orphans(&self.observer.config(), &*self.storage.store());
         }
     }
 
@@ -437,30 +434,6 @@ async fn open_trail(config: &Config, clock: &Arc<dyn Clock>) -> (Trail, Option<T
                  the next start"
             );
             (Trail::default(), None)
-        }
-    }
-}
-
-/// Logs the bindings that are in the store, but not in the configuration. Their messages are kept
-/// and not sent.
-fn warn_of_orphans(config: &Config, store: &dyn Store) {
-    let named: BTreeSet<_> = config
-        .routes
-        .iter()
-        .flat_map(|route| route.bindings.iter().map(|b| (&route.name, &b.name)))
-        .collect();
-    for key in store.bindings() {
-        if !named.contains(&(&key.route, &key.binding)) {
-            let usage = store.usage(&key);
-            warn!(
-                event = "orphaned_binding",
-                binding = %key,
-                queued = usage.queue.entries,
-                deferred = usage.deferred.entries,
-                dead_letters = usage.dead_letters.entries,
-                "the configuration does not have this binding: its messages are kept, and sent when \
-                 the binding is in the configuration again"
-            );
         }
     }
 }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BindingKey, BoxFuture, Clock, Permit, Replicas, Store};
+use bridge_runtime::ServiceFacts;
 
 use crate::config::Config;
 use crate::config::store::StoreSettings;
@@ -107,6 +108,12 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
     /// Adds the metrics of the store. This must not wait for a disk or a server.
     fn metrics(&self, samples: &mut Samples) {
         let _ = samples;
+    }
+
+    /// Adds what is wrong with the store. The bindings report failed requests themselves. This must
+    /// not wait for a disk or a server.
+    fn add_facts(&self, facts: &mut ServiceFacts) {
+        let _ = facts;
     }
 
     /// Lets other replicas take over what waits. Called after the last flush, before the lease is

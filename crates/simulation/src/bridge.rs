@@ -3,19 +3,20 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_core::{
     BindingKey, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate, process_task,
 };
+use bridge_dlq_admin::ManagedBridge as _;
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
 use bridge_queue::{Journal, JournalOptions};
 use bridge_runtime::{
-    BindingSpec, CatchUp, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec, JobKind,
-    OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
+    BindingSpec, CatchUp, Condition, Control, DeadLetterBounds, DeadLetterFilter, DeferralSpec,
+    JobKind, OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
 use bridge_service::{
     Config, Environment, Identity, Interruption, JournalSettings, LogLevel, Mode, Observer,
@@ -25,7 +26,8 @@ use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
 use prometheus::TextEncoder;
 use tokio::task::AbortHandle;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use tokio_util::task::AbortOnDropHandle;
 
 use crate::clock::{ProcessClock, SimClock};
 use crate::database::{DatabaseLine, SimDatabase};
@@ -81,6 +83,9 @@ pub struct Bridge {
     longest_sync: Duration,
     /// The metrics at some moments.
     samples: Vec<(Instant, ScrapedMetrics)>,
+    /// The conditions at each whole second of the world in which a process ran.
+    conditions: Arc<Mutex<BTreeMap<Instant, Vec<Condition>>>>,
+    created: Instant,
     /// The writes that [`Self::writes`] does not count.
     earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
@@ -102,6 +107,8 @@ struct RunningProcess {
     uplink: Arc<Uplink>,
     /// The task that does the work of the journal's threads.
     journal: Option<AbortHandle>,
+    /// The task that asks for the conditions.
+    _asking: AbortOnDropHandle<()>,
 }
 
 fn name(text: &str) -> Name {
@@ -197,6 +204,7 @@ impl Bridge {
                 source: name(READER),
                 subscriptions: subscriptions.to_vec(),
                 except: Vec::new(),
+                expect_every: None,
                 mode: plan.mode,
                 bindings: bindings.map(spec).collect(),
             }
@@ -240,6 +248,8 @@ impl Bridge {
             routes: routes.filter(|route| !route.bindings.is_empty()).collect(),
             longest_sync: plan.longest_sync,
             samples: Vec::new(),
+            conditions: Arc::default(),
+            created: Instant::now(),
             earlier_writes: 0,
             sessions,
             life: instance * LIVES,
@@ -287,12 +297,39 @@ impl Bridge {
             ..Environment::default()
         };
         let service = Service::start(self.config(&uplink), environment).await;
+        let service = service.unwrap();
         self.running = Some(RunningProcess {
-            service: service.unwrap(),
+            _asking: self.ask_for_conditions(&service, clock.clone()),
+            service,
             clock,
             uplink,
             journal,
         });
+    }
+
+    /// Asks once a second, as the operator's page does. A halted process does not answer.
+    fn ask_for_conditions(
+        &self,
+        service: &Service,
+        clock: Arc<ProcessClock>,
+    ) -> AbortOnDropHandle<()> {
+        let (observer, seen) = (Arc::downgrade(&service.observer()), self.conditions.clone());
+        let mut at = self.created + Duration::from_secs(self.created.elapsed().as_secs());
+        AbortOnDropHandle::new(tokio::spawn(async move {
+            loop {
+                at += Duration::from_secs(1);
+                sleep_until(at).await;
+                let observer = observer.upgrade().filter(|_| !clock.is_halted());
+                if let Some(status) = observer.and_then(|observer| observer.status()) {
+                    seen.lock().unwrap().insert(at, status.conditions);
+                }
+            }
+        }))
+    }
+
+    /// The conditions that the processes have shown, by time.
+    pub fn conditions(&self) -> BTreeMap<Instant, Vec<Condition>> {
+        self.conditions.lock().unwrap().clone()
     }
 
     fn instance_id(&self) -> String {

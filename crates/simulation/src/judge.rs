@@ -4,6 +4,7 @@
 //! both directions, what has to happen and what must not happen. Where a fault makes the answer
 //! uncertain, the check names that fault and is skipped.
 
+mod conditions;
 mod connections;
 mod history;
 mod load;
@@ -98,6 +99,8 @@ pub async fn judge(
     findings.extend(
         source.with_record(|record| load::the_source_never_waits(plan, record, times.begun)),
     );
+    let shown = conditions::shown_by(std::slice::from_ref(bridge));
+    findings.extend(conditions::every_condition_has_a_cause(plan, &shown, times));
     for binding in &plan.bindings {
         let places = places(bridge, around, binding).await;
         let mut judge = Judge::new(plan, around, binding, places, times, &mut findings);
@@ -116,6 +119,7 @@ pub async fn judge(
         judge.nothing_is_stored_twice();
         judge.every_verdict_is_followed(bridge);
         judge.gauges_are_true(bridge);
+        judge.every_standstill_has_a_condition(&shown);
         judge.the_bottleneck_costs_no_more_than_it_must(bridge);
     }
     findings

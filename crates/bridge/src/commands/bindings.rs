@@ -51,10 +51,15 @@ pub(super) fn run(command: &BindingsCommand) -> anyhow::Result<ExitCode> {
     match command {
         BindingsCommand::List(args) => remote::connect(&args.connection, async |client| {
             let bindings = client.call(api::bindings()).await?.items;
+            let mut conditions = client.call(api::conditions()).await?.items;
+            conditions.retain(|condition| !condition.bindings.is_empty());
             if args.json {
-                return output::print_json(&json!({ "bindings": bindings }));
+                return output::print_json(
+                    &json!({ "conditions": conditions, "bindings": bindings }),
+                );
             }
             let mut text = Text::default();
+            text.conditions(&conditions);
             add_table(&mut text, &bindings);
             output::print(text)
         }),
@@ -63,7 +68,7 @@ pub(super) fn run(command: &BindingsCommand) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// Adds the table of the bindings. The lines below it say why some bindings do not send.
+/// Adds the table of the bindings.
 pub(super) fn add_table(text: &mut Text, bindings: &[BindingView]) {
     let columns = [
         Column::Left("binding"),
@@ -75,11 +80,6 @@ pub(super) fn add_table(text: &mut Text, bindings: &[BindingView]) {
         Column::Right("delivered/s"),
     ];
     text.table(columns, bindings.iter().map(row));
-    for view in bindings {
-        if let Some(why) = &view.why {
-            text.line(format!("  {}/{}: {why}", view.route, view.binding));
-        }
-    }
 }
 
 fn row(view: &BindingView) -> [String; 7] {

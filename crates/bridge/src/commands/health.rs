@@ -42,7 +42,7 @@ enum ReadinessLevel {
     Connected,
     /// Every source has granted every subscription
     Subscribed,
-    /// Every destination is connected as well, and no queue is blocked
+    /// No condition is critical: every destination is connected, and nothing holds messages up
     Full,
 }
 
@@ -62,7 +62,10 @@ pub(crate) fn run(args: &HealthArgs) -> anyhow::Result<ExitCode> {
     if status == 404 {
         bail!("{monitor} is not the monitor of a bridge: it does not know /readyz");
     }
-    output::print(format!("not ready (HTTP {status}): {body}\n"))?;
+    output::print(match status {
+        503 if body.starts_with("not ready") => format!("{body}\n"),
+        _ => format!("not ready (HTTP {status}): {body}\n"),
+    })?;
     Ok(ExitCode::FAILURE)
 }
 

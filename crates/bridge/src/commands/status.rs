@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use bridge_dlq_admin::client as api;
-use bridge_dlq_admin::types::{BridgeView, ConnectionView, SessionView};
+use bridge_dlq_admin::types::{BridgeView, ConnectionView, RouteView, SessionView};
 use clap::Args;
 use serde_json::json;
 
@@ -27,7 +27,7 @@ pub(crate) struct StatusArgs {
     watch: bool,
 }
 
-/// Shows the configuration, the sessions and the bindings.
+/// Shows the conditions, the sessions, the routes and the bindings.
 pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
     remote::connect(&args.remote.connection, async |client| {
         if !args.watch {
@@ -58,17 +58,17 @@ pub(super) fn run(args: &StatusArgs) -> anyhow::Result<ExitCode> {
 /// Asks for the state and prints it. `clear` is printed before the text.
 async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::Result<ExitCode> {
     let bridge = client.call(api::bridge()).await?;
+    let conditions = client.call(api::conditions()).await?.items;
+    let routes = client.call(api::routes()).await?.items;
     let sessions = client.call(api::sessions()).await?.items;
     let bindings = client.call(api::bindings()).await?.items;
-    let replicas = match client.call(api::replicas()).await {
-        // A bridge of an older version does not know this call.
-        Err(failure) if failure.status() == Some(404) => Vec::new(),
-        replicas => replicas?.items,
-    };
+    let replicas = client.call(api::replicas()).await?.items;
     if json {
         return output::print_json(&json!({
             "bridge": bridge,
+            "conditions": conditions,
             "sessions": sessions,
+            "routes": routes,
             "bindings": bindings,
             "replicas": replicas,
         }));
@@ -76,15 +76,10 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
     let mut text = Text::default();
     text.raw(clear);
     add_bridge(&mut text, &bridge);
+    text.conditions(&conditions);
     add_sessions(&mut text, &sessions);
-    for route in client.call(api::routes()).await?.items {
-        if !route.refused_topics.is_empty() {
-            let (name, topics) = (route.name, route.refused_topics.join(", "));
-            text.line(format!(
-                "  route {name} cannot read {topics}: see subscription_refused in the log"
-            ));
-        }
-    }
+    text.line("");
+    add_routes(&mut text, &routes);
     text.line("");
     bindings::add_table(&mut text, &bindings);
     for replica in replicas {
@@ -94,14 +89,6 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
             replica.name, replica.seen
         ));
         bindings::add_table(&mut text, &client.decode::<Vec<_>>(&replica.bindings)?);
-    }
-    for removed in bridge.removed_bindings {
-        let key = format!("{}/{}", removed.route, removed.binding);
-        let left = format::count(removed.waiting, "message");
-        text.line("");
-        text.line(format!(
-            "binding {key} is not in the configuration any more, but still has {left}"
-        ));
     }
     output::print(text)
 }
@@ -116,21 +103,10 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
     let configured = bridge.configured.as_ref();
     facts.extend(configured.map(|at| format!("configuration read at {at}")));
     text.line(facts.join(", "));
-    let paint = output::paint_stdout();
-    if !bridge.configuration_problems.is_empty() {
-        text.raw(paint.red("the configuration file is not in use:") + "\n");
-    }
-    for problem in &bridge.configuration_problems {
-        text.line(format!("  {problem}"));
-    }
-    if let Some(problem) = &bridge.store_problem {
-        text.raw(paint.red(&output::escape(problem)) + "\n");
-        text.line("messages that have to wait stay at their source brokers");
-    }
     text.line("");
 }
 
-/// Adds the table of the sessions, and one line for each missing connection.
+/// Adds the table of the sessions.
 fn add_sessions(text: &mut Text, sessions: &[SessionView]) {
     let state = |view: Option<&ConnectionView>| format::or_dash(view.map(|view| &view.state));
     let rows = sessions.iter().map(|session| {
@@ -143,18 +119,19 @@ fn add_sessions(text: &mut Text, sessions: &[SessionView]) {
     });
     let columns = ["session", "reads", "writes", "broker"].map(Column::Left);
     text.table(columns, rows);
-    for session in sessions {
-        for (purpose, view) in [
-            ("reading", &session.source),
-            ("writing", &session.destination),
-        ] {
-            let Some(view) = view else { continue };
-            let Some(outage) = &view.outage else { continue };
-            let (name, why) = (&session.name, &outage.why);
-            text.line(match view.state.as_str() {
-                "overloaded" => format!("  session {name} is overloaded {why}"),
-                _ => format!("  session {name} has had no connection for {purpose} {why}"),
-            });
-        }
-    }
+}
+
+fn add_routes(text: &mut Text, routes: &[RouteView]) {
+    let rows = routes.iter().map(|route| {
+        let received = route
+            .last_received
+            .as_deref()
+            .unwrap_or("nothing since the start");
+        [
+            route.name.clone(),
+            route.session.clone(),
+            received.to_owned(),
+        ]
+    });
+    text.table(["route", "source", "last received"].map(Column::Left), rows);
 }

@@ -1,5 +1,7 @@
 //! An answer for people, line by line.
 
+use bridge_dlq_admin::types::ConditionView;
+
 use super::escape::escape;
 use super::table::{Column, Table};
 
@@ -32,6 +34,29 @@ impl Text {
         rows: impl IntoIterator<Item = [String; N]>,
     ) {
         self.raw(Table::new(columns).render(rows));
+    }
+
+    /// Adds each condition with its remedy, and an empty line after the last one.
+    pub(crate) fn conditions(&mut self, conditions: &[ConditionView]) {
+        let paint = super::paint_stdout();
+        for condition in conditions {
+            let severity = escape(&condition.severity);
+            self.raw(match severity.as_str() {
+                "critical" => paint.red(&severity),
+                "warning" => paint.yellow(&severity),
+                _ => severity,
+            });
+            self.line(format!(": {}", condition.text));
+            if condition.severity != "info" {
+                self.line(format!(
+                    "  {} (runbook {})",
+                    condition.remedy, condition.runbook
+                ));
+            }
+        }
+        if !conditions.is_empty() {
+            self.line("");
+        }
     }
 
     /// Adds text that is already escaped, or has colours.

@@ -5,15 +5,16 @@ use std::sync::Arc;
 use axum::extract::State;
 use bridge_core::{BindingKey, PeerReplica, Replicas, StoreError, Timestamp};
 use bridge_runtime::ControlError;
+use serde_json::{Value, json};
 use tokio::time::{MissedTickBehavior, interval};
 use tracing::info;
 
 use super::state;
-use crate::app::{AppState, POLL_INTERVAL};
+use crate::app::{AppState, OtherReplicas, POLL_INTERVAL};
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Query};
-use crate::types::{List, ReplicaView};
+use crate::types::{ConditionView, List, ReplicaView};
 
 /// Pauses or resumes a binding here at once, and then in the other replicas. Returns whether this has
 /// changed.
@@ -47,8 +48,10 @@ pub(crate) async fn synchronize(app: &AppState) {
             _ = ticks.tick() => {}
             () = app.others.wake.notified() => {}
         }
-        // If the database is unavailable, the store logs it.
-        let _ = synchronize_once(app, &*replicas).await;
+        // An unavailable database is a condition of its own. Those of the others may be out of date then.
+        if synchronize_once(app, &*replicas).await.is_err() {
+            app.others.latest().conditions.clear();
+        }
     }
 }
 
@@ -60,7 +63,9 @@ async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(),
     for (binding, paused) in &news {
         replicas.pause(binding, *paused).await?;
     }
-    let shown = serde_json::to_string(&state::views(app, &status)).unwrap_or_default();
+    let conditions: Vec<ConditionView> = status.conditions.iter().map(Into::into).collect();
+    let shown =
+        json!({ "bindings": state::views(app, &status), "conditions": conditions }).to_string();
     let met = replicas.exchange_state(&shown).await?;
     let mut newer = app.others.news();
     newer.retain(|binding, paused| news.get(binding) != Some(paused));
@@ -71,7 +76,11 @@ async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(),
     }
     drop(newer);
     let now = app.clock.wall();
-    *app.others.latest() = met.others.into_iter().map(|peer| view(peer, now)).collect();
+    let mut others = OtherReplicas::default();
+    for peer in met.others {
+        add_replica(&mut others, peer, now);
+    }
+    *app.others.latest() = others;
     Ok(())
 }
 
@@ -87,13 +96,26 @@ fn follow(app: &AppState, binding: &BindingKey, paused: bool) {
     }
 }
 
-fn view(peer: PeerReplica, now: Timestamp) -> ReplicaView {
+fn add_replica(others: &mut OtherReplicas, peer: PeerReplica, now: Timestamp) {
+    let mut shown: Value = serde_json::from_str(&peer.shown).unwrap_or_default();
+    let mut take = |field| shown.get_mut(field).map(Value::take);
+    let (bindings, conditions) = (take("bindings"), take("conditions").unwrap_or_default());
+    let conditions: Vec<ConditionView> = serde_json::from_value(conditions).unwrap_or_default();
+    others
+        .conditions
+        .extend(conditions.into_iter().map(|condition| ConditionView {
+            summary: format!("at replica {}, {}", peer.name, condition.summary),
+            text: format!("at replica {}, {}", peer.name, condition.text),
+            replica: Some(peer.name.clone()),
+            ..condition
+        }));
     let age = u64::try_from(peer.age.as_millis()).unwrap_or(u64::MAX);
-    ReplicaView {
+    others.views.push(ReplicaView {
         name: peer.name,
         seen: Timestamp::from_millis(now.as_millis().saturating_sub(age)).to_string(),
-        bindings: serde_json::from_str(&peer.shown).unwrap_or_default(),
-    }
+        // A replica that starts, or has an older version, shows only a list of bindings.
+        bindings: bindings.unwrap_or(shown),
+    });
 }
 
 /// List the other replicas that share their store with this one, with their bindings. The list is
@@ -113,6 +135,6 @@ pub(crate) async fn list(
 ) -> Result<Json<List<ReplicaView>>, Problem> {
     query.end()?;
     Ok(Json(List {
-        items: app.others.latest().clone(),
+        items: app.others.latest().views.clone(),
     }))
 }

@@ -1,10 +1,13 @@
 //! The state of the bridge, its sessions, its routes and its bindings.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
-use bridge_core::{LinkState, Name, Outage, QoS, Quantity, ReasonCode, SourceState};
-use bridge_runtime::{BindingSpec, BindingStatus, DeliveryMode, RuntimeStatus};
+use bridge_core::{BindingKey, LinkState, Name, QoS, Quantity, SourceState};
+use bridge_runtime::{
+    BindingSpec, BindingStatus, Condition, ConditionType, DeliveryMode, RuntimeStatus, Severity,
+};
 
 use crate::app::AppState;
 use crate::auth::Principal;
@@ -12,20 +15,63 @@ use crate::problem::{Problem, ProblemDetails};
 use crate::rates::{BindingCounts, PerSecond};
 use crate::request::{Json, Query};
 use crate::types::{
-    BindingView, BridgeView, ConnectionView, HeadView, List, MessageRates, MessageTotals,
-    OutageView, QueueSize, RemovedBinding, RouteView, SessionView,
+    BindingView, BridgeView, ConditionView, ConnectionView, List, MessageRates, MessageTotals,
+    QueueSize, RemovedBinding, RouteView, SessionView,
 };
 
-impl From<&Outage> for OutageView {
-    fn from(outage: &Outage) -> Self {
+impl From<&Condition> for ConditionView {
+    fn from(condition: &Condition) -> Self {
         Self {
-            why: outage.to_string(),
-            since: outage.since.to_string(),
-            address: outage.address.clone(),
-            reason: outage.reason.clone(),
-            next_attempt: outage.next_attempt.map(|at| at.to_string()),
+            kind: condition.kind.as_str().to_owned(),
+            severity: condition.severity.as_str().to_owned(),
+            since: condition.since.to_string(),
+            summary: condition.summary.clone(),
+            cause: condition.cause.clone(),
+            next_attempt: condition.next_attempt.map(|at| at.to_string()),
+            text: condition.to_string(),
+            remedy: condition.kind.remedy().to_owned(),
+            runbook: condition.kind.runbook().to_owned(),
+            sessions: condition.sessions.iter().map(Name::to_string).collect(),
+            routes: condition
+                .routes()
+                .into_iter()
+                .map(Name::to_string)
+                .collect(),
+            bindings: condition.bindings.iter().map(ToString::to_string).collect(),
+            replica: None,
         }
     }
+}
+
+/// List what is wrong now, the most severe condition first. One cause is one entry. With a shared
+/// queue, the list also has the conditions that only other replicas have.
+#[utoipa::path(
+    get, path = "/api/v1/conditions", tag = "state", operation_id = "conditions",
+    responses(
+        (status = 200, description = "Every condition", body = List<ConditionView>),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn conditions(
+    State(app): State<Arc<AppState>>,
+    _: Principal,
+    query: Query,
+) -> Result<Json<List<ConditionView>>, Problem> {
+    query.end()?;
+    let mut items: Vec<ConditionView> = status(&app)?.conditions.iter().map(Into::into).collect();
+    for other in app.others.latest().conditions.clone() {
+        let is_same = |known: &ConditionView| {
+            (&known.kind, &known.sessions, &known.bindings)
+                == (&other.kind, &other.sessions, &other.bindings)
+        };
+        if !items.iter().any(is_same) {
+            items.push(other);
+        }
+    }
+    let order = [Severity::Critical, Severity::Warning, Severity::Info].map(Severity::as_str);
+    items.sort_by_key(|item| order.iter().position(|name| *name == item.severity));
+    Ok(Json(List { items }))
 }
 
 /// Show the state of the bridge as a whole.
@@ -51,19 +97,14 @@ pub(crate) async fn bridge(
             || status.sinks.get(name) == Some(&LinkState::Down)
     };
     let lease = app.bridge.lease();
-    let configuration = app.bridge.configuration();
     let replicas = app.bridge.replicas();
     let holder = lease.as_ref().and_then(|lease| lease.holder.as_ref());
     Ok(Json(BridgeView {
         id: described.bridge.to_string(),
         version: described.version.to_owned(),
         now: app.clock.wall().to_string(),
-        configured: configuration.as_ref().map(|facts| facts.since.to_string()),
-        configuration_problems: configuration
-            .map(|facts| facts.problems)
-            .unwrap_or_default(),
+        configured: app.bridge.configured().map(|at| at.to_string()),
         replica: replicas.as_ref().map(|all| all.instance().to_owned()),
-        store_problem: replicas.and_then(|all| all.problem()),
         role: lease.as_ref().map(|lease| lease.role().to_owned()),
         lease_holder: holder.map(|holder| holder.owner.clone()),
         lease_token: holder.map(|holder| holder.token),
@@ -103,11 +144,10 @@ pub(crate) async fn sessions(
 ) -> Result<Json<List<SessionView>>, Problem> {
     query.end()?;
     let (described, status) = (app.bridge.described(), status(&app)?);
-    let connection = |client_id: &Option<String>, state: Option<&'static str>, outage| {
+    let connection = |client_id: &Option<String>, state: Option<&'static str>| {
         Some(ConnectionView {
             client_id: client_id.clone()?,
             state: state?.to_owned(),
-            outage: Option::<&Outage>::map(outage, Into::into),
         })
     };
     let sessions = described.sessions.iter().map(|session| {
@@ -128,16 +168,8 @@ pub(crate) async fn sessions(
             transport: session.transport.to_owned(),
             protocol: session.protocol.clone(),
             mode: session.mode.clone(),
-            source: connection(
-                &session.reads_as,
-                source,
-                status.source_outages.get(&session.name),
-            ),
-            destination: connection(
-                &session.writes_as,
-                sink,
-                status.sink_outages.get(&session.name),
-            ),
+            source: connection(&session.reads_as, source),
+            destination: connection(&session.writes_as, sink),
         }
     });
     let items = sessions.collect();
@@ -160,6 +192,10 @@ pub(crate) async fn routes(
 ) -> Result<Json<List<RouteView>>, Problem> {
     query.end()?;
     let (described, status) = (app.bridge.described(), status(&app)?);
+    let bindings = status.bindings.iter();
+    let received: BTreeMap<_, _> = bindings
+        .filter_map(|binding| Some((&binding.key.route, binding.last_received?)))
+        .collect();
     let routes = described.routes.iter().map(|route| {
         let refused = status
             .refused
@@ -178,13 +214,15 @@ pub(crate) async fn routes(
             }
             .to_owned(),
             bindings: route.bindings.iter().map(|b| b.name.to_string()).collect(),
+            last_received: received.get(&route.name).map(ToString::to_string),
+            expect_every_seconds: route.expect_every.map(|every| every.as_secs()),
         }
     });
     let items = routes.collect();
     Ok(Json(List { items }))
 }
 
-/// List all bindings with their queues, dead letters and rates, and say why one is blocked.
+/// List all bindings with their queues, dead letters and rates.
 #[utoipa::path(
     get, path = "/api/v1/bindings", tag = "state", operation_id = "bindings",
     responses(
@@ -206,14 +244,25 @@ pub(crate) async fn bindings(
 /// Every binding of the configuration.
 pub(crate) fn views(app: &AppState, status: &RuntimeStatus) -> Vec<BindingView> {
     let described = app.bridge.described();
-    let specs = described.routes.iter().flat_map(|route| {
-        let bindings = route.bindings.iter();
-        bindings.map(move |binding| (&route.name, binding))
-    });
-    let views = specs.filter_map(|(route, spec)| {
-        let mut bindings = status.bindings.iter();
-        let found = bindings.find(|b| b.key.route == *route && b.key.binding == spec.name)?;
-        Some(view(app, spec, found))
+    let bindings: BTreeMap<_, _> = status.bindings.iter().map(|one| (&one.key, one)).collect();
+    // The most severe condition is inserted last, and stays.
+    let critical = status
+        .conditions
+        .iter()
+        .rev()
+        .filter(|one| one.severity == Severity::Critical);
+    let stopped: BTreeMap<&BindingKey, ConditionType> = critical
+        .flat_map(|condition| condition.bindings.iter().map(|key| (key, condition.kind)))
+        .collect();
+    let routes = described.routes.iter();
+    let specs = routes.flat_map(|route| route.keys().zip(&route.bindings));
+    let views = specs.filter_map(|(key, spec)| {
+        Some(view(
+            app,
+            spec,
+            bindings.get(&key)?,
+            stopped.get(&key).copied(),
+        ))
     });
     views.collect()
 }
@@ -222,26 +271,29 @@ fn status(app: &AppState) -> Result<RuntimeStatus, Problem> {
     app.bridge.status().ok_or_else(Problem::stopping)
 }
 
-fn view(app: &AppState, spec: &BindingSpec, binding: &BindingStatus) -> BindingView {
+fn view(
+    app: &AppState,
+    spec: &BindingSpec,
+    binding: &BindingStatus,
+    stopped_by: Option<ConditionType>,
+) -> BindingView {
     let (rate, totals) = {
         let rates = app.rates();
         (rates.of(&binding.key), rates.totals(&binding.key))
     };
     let oldest = binding.usage.oldest_age(app.clock.wall());
-    let obstacle = binding.obstacle.as_ref();
+    let stopped_by = stopped_by.filter(|_| matches!(binding.state, "live" | "replaying"));
     BindingView {
         route: binding.key.route.to_string(),
         binding: binding.key.binding.to_string(),
         session: spec.sink.to_string(),
         topic: spec.topic.as_str().to_owned(),
         qos: spec.qos.map(|qos: QoS| qos as u8),
-        state: binding.state.to_owned(),
+        state: stopped_by
+            .map_or(binding.state, ConditionType::as_str)
+            .to_owned(),
         paused: binding.paused,
         blocked: binding.blocked,
-        why: obstacle.map(ToString::to_string),
-        since: obstacle.and_then(|o| Some(o.since()?.to_string())),
-        next_attempt: obstacle.and_then(|o| Some(o.next_attempt()?.to_string())),
-        head: head(binding),
         queue: (&binding.usage.queue).into(),
         deferred: (&binding.usage.deferred).into(),
         dead_letters: (&binding.usage.dead_letters).into(),
@@ -251,20 +303,6 @@ fn view(app: &AppState, spec: &BindingSpec, binding: &BindingStatus) -> BindingV
         rates: rate.map(Into::into),
         totals: totals.map(Into::into),
     }
-}
-
-fn head(binding: &BindingStatus) -> Option<HeadView> {
-    let held = binding.held.as_deref()?;
-    let waits = binding.state == "blocked";
-    Some(HeadView {
-        reason: held.reason.to_string(),
-        code: held.reason.code().map(ReasonCode::get),
-        reason_string: held.reason_string.clone(),
-        since: held.since.to_string(),
-        latest: held.latest.to_string(),
-        times: held.times,
-        next_attempt: waits.then(|| held.next_attempt.to_string()),
-    })
 }
 
 impl From<&Quantity> for QueueSize {

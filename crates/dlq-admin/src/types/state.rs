@@ -11,6 +11,45 @@ pub struct List<T> {
     pub items: Vec<T>,
 }
 
+/// Something that is wrong now.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ConditionView {
+    /// What kind of thing is wrong. Later versions may have more types.
+    #[serde(rename = "type")]
+    #[schema(example = "destination_down")]
+    pub kind: String,
+    /// `critical` if messages do not move, `warning` if a person should look, or `info`.
+    pub severity: String,
+    /// When it began.
+    #[schema(format = DateTime)]
+    pub since: String,
+    /// What is wrong, in one sentence.
+    #[schema(example = "destination cloud is not connected")]
+    pub summary: String,
+    /// Why, if possible in the words of the other side.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// When the bridge tries again, if that is known.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_attempt: Option<String>,
+    /// The summary, the cause and the times in one sentence, as the log and `/readyz` have it.
+    pub text: String,
+    /// What an operator can do.
+    pub remedy: String,
+    /// The name of the section in the chapter "Alerts" of the book.
+    pub runbook: String,
+    /// The sessions that it is about.
+    pub sessions: Vec<String>,
+    /// The routes that it affects.
+    pub routes: Vec<String>,
+    /// The bindings that it affects, as `route/binding`.
+    pub bindings: Vec<String>,
+    /// The other replica that has the condition; absent for the replica that answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replica: Option<String>,
+}
+
 /// The bridge as a whole.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct BridgeView {
@@ -25,16 +64,9 @@ pub struct BridgeView {
     #[schema(format = DateTime)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub configured: Option<String>,
-    /// Why the current configuration file is not in use, one line for each reason. Empty while it
-    /// is in use.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub configuration_problems: Vec<String>,
     /// The name of this replica, if replicas share their store.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replica: Option<String>,
-    /// Why the store that replicas share cannot be used. Absent while it works.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub store_problem: Option<String>,
     /// `active` or `standby`; absent if no session is exclusive.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<String>,
@@ -108,31 +140,6 @@ pub struct ConnectionView {
     /// `down` or `connected`. The connection that reads can also be `subscribed`, and the one that
     /// writes `overloaded`.
     pub state: String,
-    /// Why the connection is down or overloaded; absent while it works.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub outage: Option<OutageView>,
-}
-
-/// Why a connection is missing.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct OutageView {
-    /// The complete reason in one sentence.
-    pub why: String,
-    /// Since when the connection is missing.
-    #[schema(format = DateTime)]
-    pub since: String,
-    /// The address that was tried last.
-    #[schema(example = "mqtts://broker.example:8883")]
-    pub address: String,
-    /// Why the latest attempt failed, or the connection ended, in the words of the broker or the
-    /// system.
-    #[schema(example = "connection refused")]
-    pub reason: String,
-    /// When the next attempt begins; absent during an attempt, and while the session waits for its
-    /// lease.
-    #[schema(format = DateTime)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next_attempt: Option<String>,
 }
 
 /// One route.
@@ -150,6 +157,13 @@ pub struct RouteView {
     pub delivery: String,
     /// The names of its bindings.
     pub bindings: Vec<String>,
+    /// When it has received its latest message; absent if there was none since the start.
+    #[schema(format = DateTime)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub last_received: Option<String>,
+    /// The longest usual time between two messages, if the configuration has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub expect_every_seconds: Option<u64>,
 }
 
 /// One binding.
@@ -166,27 +180,13 @@ pub struct BindingView {
     /// The QoS to publish with; absent if messages keep their own.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub qos: Option<u8>,
-    /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`.
+    /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`. In place of
+    /// the first two, the type of a critical condition that affects the binding.
     pub state: String,
     /// Whether an operator has paused it.
     pub paused: bool,
     /// Whether the latest attempt to send the first message of the queue has failed.
     pub blocked: bool,
-    /// Why nothing moves, since when, and what happens next; absent while it moves.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub why: Option<String>,
-    /// Since when nothing moves, if that is known.
-    #[schema(format = DateTime)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub since: Option<String>,
-    /// When the binding or its session tries again, if that is known.
-    #[schema(format = DateTime)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next_attempt: Option<String>,
-    /// The refusals of the first message of the queue. Absent if it is not refused, or if the
-    /// latest attempt got no answer.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub head: Option<HeadView>,
     /// The messages in the queue.
     pub queue: QueueSize,
     /// The deferred messages.
@@ -205,32 +205,6 @@ pub struct BindingView {
     /// Messages since the start; absent in the first seconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub totals: Option<MessageTotals>,
-}
-
-/// The refusals of the first message of a queue. They are not final: the bridge tries again.
-#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
-pub struct HeadView {
-    /// The reason of the latest refusal.
-    #[schema(example = "quota_exceeded")]
-    pub reason: String,
-    /// Its MQTT 5 reason code, if a broker gave it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub code: Option<u8>,
-    /// The first 200 characters of the text that the broker sent with it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub reason_string: Option<String>,
-    /// When the first refusal was.
-    #[schema(format = DateTime)]
-    pub since: String,
-    /// When the latest refusal was.
-    #[schema(format = DateTime)]
-    pub latest: String,
-    /// How many refusals there were in a row.
-    pub times: u32,
-    /// When the next attempt begins; absent during an attempt.
-    #[schema(format = DateTime)]
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next_attempt: Option<String>,
 }
 
 /// A number of messages, and their size.

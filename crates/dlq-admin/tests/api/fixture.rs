@@ -244,6 +244,7 @@ impl Fixture {
             source: name("plant"),
             subscriptions: vec![asked],
             except: Vec::new(),
+            expect_every: None,
             mode: DeliveryMode::StoreAndForward,
             bindings,
         };

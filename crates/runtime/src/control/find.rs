@@ -7,7 +7,8 @@ mod cursor;
 mod location;
 mod trail;
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{
@@ -20,7 +21,7 @@ use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState};
 use self::trail::TrailState;
 use super::{Control, ControlError, ControlShared, EntryId};
-use crate::block_reason::BlockReason;
+use crate::{Condition, Severity};
 
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.
@@ -244,16 +245,19 @@ impl ControlShared {
         crate::mapping::topic(stored, &binding.route, &config.spec)
     }
 
-    /// What prevents a binding from sending its messages, if anything does.
-    pub(super) fn obstacle(&self, binding: &BindingKey) -> Option<BlockReason> {
-        if !self.delivering {
-            return None;
+    /// For each binding, the most severe condition that delays its messages.
+    pub(super) fn obstacles(&self) -> BTreeMap<BindingKey, Arc<Condition>> {
+        let mut obstacles = BTreeMap::new();
+        let conditions = self.delivering.then(|| self.status.status().conditions);
+        let conditions = conditions.into_iter().flatten().rev();
+        for condition in conditions
+            .filter(|one| one.kind.delays_messages())
+            .map(Arc::new)
+        {
+            let bindings = condition.bindings.iter();
+            obstacles.extend(bindings.map(|binding| (binding.clone(), condition.clone())));
         }
-        let served = self.topology.current();
-        let Some(binding) = served.sending(binding) else {
-            return Some(BlockReason::Removed);
-        };
-        BlockReason::of(&served, binding, &binding.usage(), &binding.status())
+        obstacles
     }
 
     async fn find_waiting(
@@ -267,11 +271,12 @@ impl ControlShared {
             next: SearchProgress::End,
             damaged: 0,
         };
+        let obstacles = self.obstacles();
         let start = match from {
             SearchProgress::End => return Ok(batch),
             SearchProgress::After(WaitingPosition::Stored(stored)) => Some(stored),
             SearchProgress::Start | SearchProgress::After(WaitingPosition::Memory(..)) => {
-                batch.found = self.find_in_memory(filter, from);
+                batch.found = self.find_in_memory(filter, from, &obstacles);
                 if batch.found.len() >= most {
                     batch.found.truncate(most);
                     let last = batch
@@ -303,14 +308,14 @@ impl ControlShared {
                     if page.is_empty() {
                         break;
                     }
-                    let obstacle = if view == View::DeadLetters {
-                        None
-                    } else {
-                        self.obstacle(binding)
-                    };
                     for stored_entry in page {
                         reached.pass(stored_entry.seq);
-                        match self.found_entry(filter, &reached, stored_entry, obstacle.as_ref()) {
+                        match self.found_entry(
+                            filter,
+                            &reached,
+                            stored_entry,
+                            obstacles.get(binding),
+                        ) {
                             Ok(Some(found)) => {
                                 batch
                                     .found
@@ -335,6 +340,7 @@ impl ControlShared {
         &self,
         filter: &MessageFilter,
         from: &SearchProgress<WaitingPosition>,
+        obstacles: &BTreeMap<BindingKey, Arc<Condition>>,
     ) -> Vec<(FoundMessage, WaitingPosition)> {
         let mut found = Vec::new();
         let state = filter.state.unwrap_or(MessageState::InProgress);
@@ -356,11 +362,10 @@ impl ControlShared {
                 continue;
             }
             messages.sort_by_key(|(stored, _)| stored.id);
-            let obstacle = self.obstacle(key);
             for (stored, in_flight) in messages {
                 let sent_to = self.sent_to(key, &stored);
                 if filter.matches(&stored, sent_to.as_ref()) {
-                    let obstacle = obstacle.clone();
+                    let obstacle = obstacles.get(key).cloned();
                     let place = MessageLocation::InProgress {
                         in_flight,
                         obstacle,
@@ -379,7 +384,7 @@ impl ControlShared {
         filter: &MessageFilter,
         reached: &StorePosition,
         stored_entry: StoredEntry,
-        obstacle: Option<&BlockReason>,
+        obstacle: Option<&Arc<Condition>>,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let key = &reached.id.binding;
         let stored = stored_entry.message.clone()?;
@@ -399,7 +404,7 @@ impl ControlShared {
         entry: EntryId,
         sent_to: Option<&Topic>,
         ahead: Option<u64>,
-        obstacle: Option<BlockReason>,
+        obstacle: Option<Arc<Condition>>,
     ) -> MessageLocation {
         match (stored_entry.deferred, stored_entry.dead_letter) {
             (_, Some(info)) => MessageLocation::DeadLetter { id: entry, info },
@@ -409,10 +414,13 @@ impl ControlShared {
                 let window = served.map(|binding| binding.config().spec.deferral.window);
                 let next_try = served.zip(sent_to);
                 let next_try = next_try.and_then(|(binding, topic)| binding.lane().next_try(topic));
+                let is_stopped = obstacle
+                    .as_ref()
+                    .is_some_and(|one| one.severity != Severity::Info);
                 MessageLocation::Deferred {
                     entry,
                     until: window.map(|window| info.first_refusal.after(window)),
-                    next_try: next_try.filter(|_| obstacle.is_none()),
+                    next_try: next_try.filter(|_| !is_stopped),
                     info,
                     obstacle,
                 }

@@ -156,7 +156,7 @@ impl ControlShared {
 
     fn located(&self, id: &EntryId, entry: StoredEntry, stored: &StoredMessage) -> FoundMessage {
         let sent_to = self.sent_to(&id.binding, stored);
-        let obstacle = self.obstacle(&id.binding);
+        let obstacle = self.obstacles().remove(&id.binding);
         let place = self.location_of(entry, id.clone(), sent_to.as_ref(), None, obstacle);
         FoundMessage::of(&id.binding, stored, sent_to, place)
     }

@@ -6,14 +6,14 @@ use std::time::Duration;
 use bridge_core::{MessageId, Reason};
 
 use crate::ages::ClockReading;
-use crate::head_refusals::HeadRefusals;
+use crate::refusals::Refusals;
 
 /// The latest attempt with the first message.
 #[derive(Debug, Default)]
 pub(super) struct HeadStatus {
     failed: bool,
     /// The message that was refused for now, and why.
-    held: Option<(MessageId, Arc<HeadRefusals>)>,
+    held: Option<(MessageId, Arc<Refusals>)>,
     /// When that message is retried, on the monotonic clock.
     retry_at: Duration,
 }
@@ -23,7 +23,7 @@ impl HeadStatus {
         self.failed
     }
 
-    pub(super) fn held(&self) -> Option<&Arc<HeadRefusals>> {
+    pub(super) fn held(&self) -> Option<&Arc<Refusals>> {
         self.held.as_ref().map(|(_, held)| held)
     }
 
@@ -46,7 +46,7 @@ impl HeadStatus {
     ) {
         let next = now.wall.after(retry_at.saturating_sub(now.monotonic));
         let before = self.held().map(Arc::as_ref);
-        let held = HeadRefusals::with_refusal(before, reason, reason_string, now.wall, next);
+        let held = Refusals::with_refusal(before, reason, reason_string, now.wall, next);
         (self.failed, self.held, self.retry_at) = (true, Some((id, Arc::new(held))), retry_at);
     }
 

@@ -52,12 +52,9 @@ impl Lane {
 
     /// Processes the result of an [`LaneEffect::Read`].
     pub(crate) fn read(&mut self, result: Result<Vec<StoredEntry>, StoreError>) {
-        let mut page = match result {
-            Ok(page) => page,
-            Err(failure) => {
-                self.reporter.read_failed(&failure);
-                return self.prefetcher.failed(self.now() + self.config.delay(1));
-            }
+        self.reporter.read_answered(result.as_ref().err());
+        let Ok(mut page) = result else {
+            return self.prefetcher.failed(self.now() + self.config.delay(1));
         };
         let purpose = self.prefetcher.finish(&mut page);
         if let Some(ReadPurpose::Parked(view, key, seq)) = purpose {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{DeadLetterInfo, Reason, Seq, StoreError, StoreUsage, StoredMessage, Timestamp};
+use bridge_core::{DeadLetterInfo, Reason, Seq, StoreError, StoredMessage, Timestamp};
 use bridge_trail::{DropPolicy, MessageOutcome};
 use tracing::{debug, error, info, warn};
 
@@ -12,6 +12,7 @@ use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
 use super::watch::{WatchResult, Watchers};
 use crate::ages::AgeTracker;
 use crate::refusal_log::RefusalLog;
+use crate::refusals::Refusals;
 use crate::tap::TapEventKind;
 
 /// What a binding currently does.
@@ -53,6 +54,29 @@ impl LanePhase {
     }
 }
 
+/// What has happened in a lane since the start, as far as the conditions need to know it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct LaneActivity {
+    /// How many messages have come from the source, and when the latest one did.
+    pub(crate) arrivals: u64,
+    pub(crate) last_arrival: Option<Timestamp>,
+    /// How many messages were delivered, deferred or given up.
+    pub(crate) verdicts: u64,
+    /// The messages that were deferred or given up since the latest delivered one.
+    pub(crate) refusals: Option<Refusals>,
+    pub(crate) last_deferral: Option<Reason>,
+    pub(crate) last_dead_letter: Option<Reason>,
+    /// The policy of the latest dropped message, with the monotonic time.
+    pub(crate) last_drop: Option<(DropPolicy, Duration)>,
+    /// How many requests the store has answered.
+    pub(crate) store_answers: u64,
+    /// Why the latest write and the latest read have failed, until one succeeds.
+    pub(crate) write_failure: Option<StoreError>,
+    pub(crate) read_failure: Option<StoreError>,
+    /// Why a waiting message was skipped.
+    pub(crate) unreadable: Option<StoreError>,
+}
+
 /// Reports for one lane, and remembers what the log has said.
 #[derive(Debug)]
 pub(super) struct Reporter {
@@ -60,10 +84,9 @@ pub(super) struct Reporter {
     watchers: Watchers,
     refusal_log: RefusalLog,
     phase: LanePhase,
-    /// What the log has said since the binding was last live.
-    logged_held: bool,
-    logged_slow: bool,
-    store_fails: bool,
+    /// Whether messages have had to wait since the log has said that the binding is live.
+    has_waited: bool,
+    activity: LaneActivity,
     /// Set while the dead letters are full: how many of the waiting ones were counted.
     overflow: Option<u64>,
 }
@@ -92,9 +115,8 @@ impl Reporter {
             watchers: Watchers::default(),
             refusal_log: RefusalLog::default(),
             phase: LanePhase::LinkDown,
-            logged_held: true,
-            logged_slow: false,
-            store_fails: false,
+            has_waited: true,
+            activity: LaneActivity::default(),
             overflow: None,
         }
     }
@@ -107,7 +129,26 @@ impl Reporter {
         &mut self.watchers
     }
 
+    pub(super) const fn activity(&self) -> &LaneActivity {
+        &self.activity
+    }
+
     // === messages ===
+
+    pub(super) fn arrived(&mut self, time: &AgeTracker) {
+        self.config.metrics.received.inc();
+        self.activity.arrivals += 1;
+        self.activity.last_arrival = Some(time.now().wall);
+    }
+
+    fn refused(&mut self, reason: Reason, reason_string: Option<&str>, time: &AgeTracker) {
+        let (now, earlier) = (time.now().wall, self.activity.refusals.as_ref());
+        // A message that is deferred behind a refused one has no words of its own.
+        let same = earlier.filter(|earlier| earlier.reason == reason);
+        let words = reason_string.or_else(|| same?.reason_string.as_deref());
+        let refusals = Refusals::with_refusal(earlier, reason, words.map(str::to_owned), now, now);
+        self.activity.refusals = Some(refusals);
+    }
 
     pub(super) fn queued(&self, entry: &LaneEntry, time: &AgeTracker) {
         if entry.origin == EntryOrigin::Source {
@@ -122,6 +163,8 @@ impl Reporter {
         outcome: MessageOutcome,
         time: &AgeTracker,
     ) {
+        self.activity.verdicts += 1;
+        self.activity.refusals = None;
         let metrics = &self.config.metrics;
         metrics.delivered(
             time.age(entry.message.id.created_at()),
@@ -140,6 +183,7 @@ impl Reporter {
     }
 
     pub(super) fn dropped(&mut self, entry: &LaneEntry, policy: DropPolicy, time: &AgeTracker) {
+        self.activity.last_drop = Some((policy, time.now().monotonic));
         if entry.origin == EntryOrigin::Source && entry.is_unsent() {
             self.config.metrics.dropped_live(policy);
         } else {
@@ -203,6 +247,7 @@ impl Reporter {
         reason_string: Option<&str>,
         time: &AgeTracker,
     ) {
+        self.refused(reason, reason_string, time);
         warn_once!(
             self, entry, reason, time,
             event = "deferred",
@@ -215,6 +260,11 @@ impl Reporter {
         );
     }
 
+    /// A message is about to be deferred behind older ones of its key, without an offer.
+    pub(super) fn deferring_behind(&mut self, reason: Reason, time: &AgeTracker) {
+        self.refused(reason, None, time);
+    }
+
     /// The store has moved a message to the deferred ones.
     pub(super) fn deferred(
         &mut self,
@@ -223,6 +273,8 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.config.metrics.deferred.inc();
+        self.activity.verdicts += 1;
+        self.activity.last_deferral = Some(reason);
         if self.config.taps.are_open() {
             let age = time.age(message.id.created_at());
             self.config.show(
@@ -239,6 +291,11 @@ impl Reporter {
     pub(super) fn given_up(&mut self, entry: &LaneEntry, info: &DeadLetterInfo, time: &AgeTracker) {
         if entry.origin == EntryOrigin::Source {
             self.config.metrics.refused.inc();
+        }
+        self.activity.verdicts += 1;
+        self.activity.last_dead_letter = Some(info.reason);
+        if !matches!(info.reason, Reason::GivenUpByOperator | Reason::Expired) {
+            self.refused(info.reason, info.reason_string.as_deref(), time);
         }
         if info.reason == Reason::GivenUpByOperator {
             return info!(
@@ -316,15 +373,6 @@ impl Reporter {
         for _ in counted.unwrap_or(0)..waiting {
             self.config.metrics.dead_letter_overflow(policy);
         }
-        if counted.is_none() {
-            error!(
-                event = "dead_letters_full",
-                binding = %self.config.key,
-                policy = ?policy,
-                "the dead letters are full: raise the bounds in `dead_letters`; further messages \
-                 without room are only counted"
-            );
-        }
     }
 
     pub(super) fn dead_letter_fits(&mut self) {
@@ -334,22 +382,17 @@ impl Reporter {
             .map(|counted| counted - 1);
     }
 
-    pub(super) fn store_failed(&mut self, failure: &StoreError) {
-        self.config.metrics.store_failures.inc();
-        if *failure != StoreError::Behind && !std::mem::replace(&mut self.store_fails, true) {
-            error!(
-                event = "store_failed",
-                binding = %self.config.key,
-                error = %failure,
-                "cannot store messages: retrying; until then they stay in memory, and the source \
-                 is not acknowledged"
-            );
-        }
-    }
-
-    pub(super) fn store_works(&mut self) {
-        if std::mem::take(&mut self.store_fails) {
-            info!(event = "store_recovered", binding = %self.config.key, "the store works again");
+    /// The store has answered a write. `has_failed` says whether other writes have still to succeed.
+    pub(super) fn write_answered(&mut self, failure: Option<&StoreError>, has_failed: bool) {
+        self.activity.store_answers += 1;
+        self.config
+            .metrics
+            .store_failures
+            .inc_by(failure.is_some().into());
+        match failure {
+            Some(StoreError::Behind) => {}
+            None if has_failed => {}
+            _ => self.activity.write_failure = failure.cloned(),
         }
     }
 
@@ -362,16 +405,13 @@ impl Reporter {
         );
     }
 
-    pub(super) fn read_failed(&self, failure: &StoreError) {
-        warn!(
-            event = "read_failed",
-            binding = %self.config.key,
-            error = %failure,
-            "cannot read the queue; retrying"
-        );
+    pub(super) fn read_answered(&mut self, failure: Option<&StoreError>) {
+        self.activity.store_answers += 1;
+        self.activity.read_failure = failure.cloned();
     }
 
-    pub(super) fn unreadable(&self, seq: Seq, failure: &StoreError) {
+    pub(super) fn unreadable(&mut self, seq: Seq, failure: &StoreError) {
+        self.activity.unreadable = Some(failure.clone());
         error!(
             event = "unreadable",
             binding = %self.config.key,
@@ -384,44 +424,26 @@ impl Reporter {
     // === the binding ===
 
     /// Messages wait in the queue although the binding sends.
-    pub(super) fn slow(&mut self) {
-        self.phase = LanePhase::Replaying;
-        if !std::mem::replace(&mut self.logged_slow, true) {
-            info!(
-                event = "binding_slow",
-                binding = %self.config.key,
-                "the destination is behind the source; the surplus waits in the queue"
-            );
-        }
+    pub(super) const fn slow(&mut self) {
+        (self.phase, self.has_waited) = (LanePhase::Replaying, true);
     }
 
-    pub(super) fn phase(&mut self, phase: LanePhase, usage: &dyn Fn() -> StoreUsage) {
+    pub(super) fn phase(&mut self, phase: LanePhase) {
         if std::mem::replace(&mut self.phase, phase) == phase {
             return;
         }
-        match phase {
-            LanePhase::LinkDown | LanePhase::Blocked | LanePhase::Paused if !self.logged_held => {
-                self.logged_held = true;
-                info!(
-                    event = "binding_held",
-                    binding = %self.config.key,
-                    state = phase.as_str(),
-                    depth = usage().queue.entries,
-                    "the first message of the queue cannot be sent; messages wait"
-                );
-            }
-            LanePhase::Live if self.logged_held || self.logged_slow => {
-                (self.logged_held, self.logged_slow) = (false, false);
-                info!(
-                    event = "binding_live",
-                    binding = %self.config.key,
-                    "new messages are sent as soon as they arrive"
-                );
-            }
-            // The session logs an overload, which may return every second.
-            _ => {
-                debug!(event = "binding_state", binding = %self.config.key, state = phase.as_str());
-            }
+        self.has_waited |= matches!(
+            phase,
+            LanePhase::LinkDown | LanePhase::Blocked | LanePhase::Paused
+        );
+        if phase == LanePhase::Live && std::mem::take(&mut self.has_waited) {
+            info!(
+                event = "binding_live",
+                binding = %self.config.key,
+                "new messages are sent as soon as they arrive"
+            );
+        } else {
+            debug!(event = "binding_state", binding = %self.config.key, state = phase.as_str());
         }
     }
 }

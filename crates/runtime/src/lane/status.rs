@@ -3,16 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{LinkState, Timestamp};
+use bridge_core::{LinkState, StoreError, StoreUsage, Timestamp};
 
 use super::entries::EntryGroup;
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry};
+use super::reporter::LaneActivity;
 use super::{Lane, LanePhase, UsageFn};
 use crate::DeliveryMode;
-use crate::head_refusals::HeadRefusals;
+use crate::refusals::Refusals;
 
 /// If the store has not answered after this time, the disk hangs and is not only slow.
 const STORE_HANG_TIMEOUT: Duration = Duration::from_secs(60);
+/// A retry begins within this time after it is due.
+const RETRY_SLACK: Duration = Duration::from_secs(1);
 /// The destination is too slow if a message has waited this long in the queue.
 const SLOW_AFTER: Duration = Duration::from_secs(1);
 
@@ -23,7 +26,7 @@ pub(crate) struct LaneStatus {
     /// Whether the latest attempt to publish the first message of the queue failed (I12).
     pub(crate) head_failed: bool,
     /// The refusals, if the first message was refused.
-    pub(crate) held: Option<Arc<HeadRefusals>>,
+    pub(crate) held: Option<Arc<Refusals>>,
     /// Messages of the binding that have not settled, and messages of the queue that are being
     /// sent.
     pub(crate) open: u64,
@@ -35,6 +38,30 @@ pub(crate) struct LaneStatus {
     pub(crate) counted: u64,
     /// Since when an operator has paused the binding.
     pub(crate) paused: Option<Timestamp>,
+    pub(crate) activity: LaneActivity,
+    /// Whether messages that are not deferred wait for a verdict.
+    pub(crate) has_waiting: bool,
+    pub(crate) has_in_flight: bool,
+    /// Whether a message of the queue has waited long.
+    pub(crate) is_slow: bool,
+    /// Whether the session searches for messages on which the broker closes the connection.
+    pub(crate) is_probing: bool,
+    /// For how long the source has waited for the oldest acknowledgement.
+    pub(crate) unacknowledged_for: Option<Duration>,
+    /// Whether a message has to be written, and the queue has no room for it.
+    pub(crate) waits_for_room: bool,
+    pub(crate) are_dead_letters_full: bool,
+    /// Whether a request to the store has no answer yet.
+    pub(crate) awaits_store: bool,
+    /// Why the store has failed, as long as the lane retries.
+    pub(crate) store_failure: Option<StoreError>,
+}
+
+impl LaneStatus {
+    /// Whether the first message of the queue could not be published (I12).
+    pub(crate) const fn is_blocked(&self, usage: &StoreUsage) -> bool {
+        usage.queue.entries > 0 && self.head_failed && self.paused.is_none()
+    }
 }
 
 impl Lane {
@@ -68,7 +95,7 @@ impl Lane {
         }
     }
 
-    pub(crate) fn status(&self) -> LaneStatus {
+    pub(crate) fn status(&self, usage: UsageFn<'_>) -> LaneStatus {
         let entries = self.entries.all();
         let count = |counts: fn(&LaneEntry) -> bool| {
             entries.clone().filter(|entry| counts(entry)).count() as u64
@@ -83,6 +110,12 @@ impl Lane {
             cannot_write || self.time.now().wall.since(*since) > STORE_HANG_TIMEOUT
         };
         let held_dead_letters = entries.clone().filter_map(given_up).filter(is_held);
+        let waits = |entry: &LaneEntry| {
+            entry.origin != EntryOrigin::Deferred && (entry.is_unsent() || entry.offer().is_some())
+        };
+        let unacknowledged = entries.clone().filter(|entry| entry.token.is_some());
+        let unacknowledged = unacknowledged.map(|entry| entry.since).min();
+        let unwritten = self.entries.first(EntryGroup::Unwritten);
         LaneStatus {
             phase: self.phase(),
             head_failed: self.head.has_failed() || !self.link.get().is_up(),
@@ -94,7 +127,31 @@ impl Lane {
             counted: count(|entry| entry.failures.is_some() && entry.deferred_seq().is_none())
                 + self.deferrals.failed() as u64,
             paused: self.lifecycle.paused(),
+            activity: self.reporter.activity().clone(),
+            has_waiting: self.has_queue() || entries.clone().any(waits),
+            has_in_flight: self.entries.has(EntryGroup::InFlight),
+            is_slow: self.is_slow(),
+            is_probing: self.session.detector(|detector| detector.is_probing()),
+            unacknowledged_for: unacknowledged.map(|since| self.now().saturating_sub(since)),
+            waits_for_room: unwritten.is_some_and(|(_, entry)| {
+                self.is_write_due(entry) && !self.queue_has_room(entry.size(), usage)
+            }),
+            are_dead_letters_full: self.reporter.are_dead_letters_full(),
+            awaits_store: !self.writer.is_idle() || self.prefetcher.is_reading(),
+            store_failure: self.store_failure().cloned(),
         }
+    }
+
+    /// A failure does not matter any more if no request has followed it, for example because the
+    /// destination has accepted the message meanwhile.
+    fn store_failure(&self) -> Option<&StoreError> {
+        let activity = self.reporter.activity();
+        let retries = |is_open: bool, at: Duration| is_open || self.now() < at + RETRY_SLACK;
+        let write = (activity.write_failure.as_ref())
+            .filter(|_| retries(!self.writer.is_idle(), self.writer.retry_at()));
+        let read = (activity.read_failure.as_ref())
+            .filter(|_| retries(self.prefetcher.is_reading(), self.prefetcher.retry_at()));
+        write.or(read)
     }
 
     /// Whether a message of the queue has waited long for its offer or for its answer.
@@ -109,7 +166,7 @@ impl Lane {
     }
 
     /// Logs a change of the phase.
-    pub(crate) fn log_phase(&mut self, usage: UsageFn<'_>) {
+    pub(crate) fn log_phase(&mut self) {
         let is_slow = self.is_slow();
         match self.phase() {
             // A broker at its quota refuses several times a second, so this is not logged.
@@ -122,7 +179,7 @@ impl Lane {
             LanePhase::LinkDown
                 if !is_slow && self.session.detector(|detector| detector.is_probing()) => {}
             LanePhase::Replaying if is_slow => self.reporter.slow(),
-            phase => self.reporter.phase(phase, usage),
+            phase => self.reporter.phase(phase),
         }
     }
 }

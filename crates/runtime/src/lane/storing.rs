@@ -340,11 +340,8 @@ impl Lane {
         {
             self.effects.push_back(LaneEffect::Resume);
         }
-        match failure {
-            Some(failure) => self.reporter.store_failed(failure),
-            None if !self.writer.has_failed() => self.reporter.store_works(),
-            None => {}
-        }
+        self.reporter
+            .write_answered(failure, self.writer.has_failed());
     }
 
     /// A message is in the queue now. Its delivery state does not change.

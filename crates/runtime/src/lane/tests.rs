@@ -699,11 +699,21 @@ fn i12_the_head_is_blocked_also_when_an_older_message_was_accepted_after_its_ref
     let handles: Vec<EntryHandle> = std::iter::from_fn(|| table.offer()).collect();
     happens(&mut table.lane, handles[1], "refused for now");
     happens(&mut table.lane, handles[0], "accepted");
-    assert!(table.lane.status().head_failed);
+    assert!(
+        table
+            .lane
+            .status(&bridge_core::StoreUsage::default)
+            .head_failed
+    );
     table.lane.advance_time(at(60));
     assert_eq!(table.offer(), Some(handles[1]));
     happens(&mut table.lane, handles[1], "accepted");
-    assert!(!table.lane.status().head_failed);
+    assert!(
+        !table
+            .lane
+            .status(&bridge_core::StoreUsage::default)
+            .head_failed
+    );
 }
 
 #[test]
@@ -786,7 +796,7 @@ fn i20_a_refused_message_is_held_if_the_store_fails_or_hangs_and_not_if_it_is_sl
     let (mut table, handle) = in_state("memory, given up");
     table.lane.advance_time(at(60));
     let held = |table: &LaneHarness| {
-        let status = table.lane.status();
+        let status = table.lane.status(&bridge_core::StoreUsage::default);
         (
             status.held_dead_letters,
             status.held_dead_letters_since.is_some(),
@@ -906,7 +916,10 @@ fn i20_nothing_is_known_of_a_message_that_has_ended() {
         (Quantity::default(), 0)
     );
     assert!(table.lane.head.held().is_none());
-    assert_eq!(table.lane.status().counted, 0);
+    assert_eq!(
+        table.lane.status(&bridge_core::StoreUsage::default).counted,
+        0
+    );
 }
 
 #[test]

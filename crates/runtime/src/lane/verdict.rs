@@ -551,6 +551,8 @@ impl Lane {
             if offered {
                 self.reporter
                     .deferring(&entry, reason, reason_string.as_deref(), &self.time);
+            } else {
+                self.reporter.deferring_behind(reason, &self.time);
             }
             DeferralChange::New(entry.message.clone())
         };

@@ -79,8 +79,11 @@ async fn case_48_messages_that_are_refused_for_now_together_are_one_attempt() {
     fixture.sink().policy(|_| SinkReply::Hold);
     fixture.sink().refuse_held(0x97);
     wait_until("offered again", || fixture.sink().held() == 1).await;
-    let held = fixture.binding(0).held.expect("the first one is held up");
-    assert_eq!(held.times, 1);
+    let cause = fixture.blocked().expect("the first one is held up").cause;
+    assert!(
+        cause.as_ref().is_some_and(|cause| !cause.contains("times")),
+        "{cause:?}"
+    );
     fixture.sink().policy(|_| SinkReply::Accept);
     fixture.sink().release();
     fixture.waits(0, (0, 0, 0)).await;
@@ -102,7 +105,7 @@ async fn i12_a_later_message_that_is_accepted_does_not_hide_why_the_first_one_wa
     fixture.sink().connect();
     wait_until("the others are through", || fixture.depth(0) == 1).await;
     let status = fixture.binding(0);
-    assert!(status.blocked && status.held.is_some(), "{status:?}");
+    assert!(status.blocked && fixture.blocked().is_some(), "{status:?}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -163,6 +163,7 @@ impl Setup {
                 no_local: false,
             }],
             except: Vec::new(),
+            expect_every: None,
             mode: self.mode,
             bindings: bindings.collect(),
         }
@@ -223,6 +224,12 @@ impl Fixture {
 
     pub(crate) fn binding(&self, n: usize) -> BindingStatus {
         self.runtime.overview().status().bindings[n].clone()
+    }
+
+    /// Why the first message of a queue is not sent.
+    pub(crate) fn blocked(&self) -> Option<bridge_runtime::Condition> {
+        let mut conditions = self.runtime.overview().status().conditions.into_iter();
+        conditions.find(|one| one.kind == bridge_runtime::ConditionType::QueueBlocked)
     }
 
     pub(crate) fn depth(&self, n: usize) -> u64 {

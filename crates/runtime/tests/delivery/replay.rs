@@ -99,21 +99,20 @@ async fn i03_a_refusal_for_now_keeps_the_head_and_blocks_visibly() {
         assert_eq!(fixture.depth(0), 3);
         let status = fixture.binding(0);
         assert_eq!(status.usage.dead_letters.entries, 0);
-        let held = status.held.expect("it is told why");
+        let cause = fixture
+            .blocked()
+            .and_then(|blocked| blocked.cause)
+            .expect("it is told why");
         let reason = Reason::Broker(ReasonCode::new(code));
-        assert_eq!(
-            (held.reason, held.reason_string.as_deref()),
-            (reason, Some("because"))
-        );
         assert!(
-            held.times >= 2 && held.next_attempt > held.since,
-            "{held:?}"
+            cause.starts_with(&format!("{reason} ({code:#x}), “because”")),
+            "{cause}"
         );
         fixture.sink().policy(|_| SinkReply::Accept);
         wait_until("drained", || fixture.depth(0) == 0).await;
         assert_eq!(fixture.sink().accepted(), [0, 1, 2]);
         assert!(!fixture.binding(0).blocked);
-        assert_eq!(fixture.binding(0).held, None);
+        assert_eq!(fixture.blocked(), None);
         fixture.ledger_balances(0).await;
     }
 }

@@ -190,6 +190,7 @@ impl Running {
                 source: name("reader"),
                 subscriptions: vec![asking("t")],
                 except: Vec::new(),
+                expect_every: None,
                 mode,
                 bindings: vec![binding],
             }],

@@ -135,6 +135,7 @@ fn read_route<'a>(
         subscriptions: subscriptions.collect(),
         except,
         mode,
+        expect_every: fields.expect_every,
         bindings: specs,
     };
     Some(PendingRoute { spec, bindings })

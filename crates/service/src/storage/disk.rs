@@ -1,71 +1,66 @@
 //! The space on the disk with the data folder.
 
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::thread;
+use std::time::Duration;
+
+use bridge_runtime::{ConditionType, Symptom};
+use bytesize::ByteSize;
 
 use crate::metrics::Samples;
+use crate::polled::Polled;
 
-/// The latest measurement of a disk.
-#[derive(Debug, Default)]
-pub(super) struct DiskSpace {
-    folder: PathBuf,
-    free_bytes: AtomicU64,
-    size_bytes: AtomicU64,
-    /// Whether a thread waits for the disk.
-    is_busy: AtomicBool,
-}
+const POLL_INTERVAL: Duration = Duration::from_millis(1_500);
+/// A disk is nearly full if less than a tenth is free, and less than this. A tenth of a large disk
+/// is a lot of space.
+const ENOUGH_BYTES: u64 = 5_000_000_000;
+
+/// The free bytes and the size of a disk.
+#[derive(Debug)]
+pub(super) struct DiskSpace(Polled<(u64, u64)>);
 
 impl DiskSpace {
     /// Measures the disk of a folder that was just used, so that the disk is known to respond.
-    pub(super) fn of(folder: PathBuf) -> Arc<Self> {
-        let disk = Self {
-            folder,
-            ..Self::default()
-        };
-        disk.measure();
-        Arc::new(disk)
-    }
-
-    /// If the disk cannot be asked, the values stay.
-    fn measure(&self) {
-        if let Ok(disk) = rustix::fs::statvfs(&self.folder) {
+    pub(super) fn of(folder: PathBuf) -> Self {
+        let measure = move || {
+            let disk = rustix::fs::statvfs(&folder).ok()?;
             let bytes = |blocks: u64| blocks.saturating_mul(disk.f_frsize);
-            self.free_bytes
-                .store(bytes(disk.f_bavail), Ordering::SeqCst);
-            self.size_bytes
-                .store(bytes(disk.f_blocks), Ordering::SeqCst);
-        }
+            Some((bytes(disk.f_bavail), bytes(disk.f_blocks)))
+        };
+        Self(Polled::new(POLL_INTERVAL, measure).measured())
     }
 
-    /// Adds the latest values, and measures again for the next call. A disk that does not respond
-    /// would stop the caller, so a thread of its own asks it.
-    pub(super) fn metrics(self: &Arc<Self>, samples: &mut Samples) {
+    /// `None` if the file system does not tell its size.
+    pub(super) fn free_bytes(&self) -> Option<u64> {
+        let (free, size) = self.0.get();
+        (size > 0).then_some(free)
+    }
+
+    pub(super) fn symptom(&self) -> Option<Symptom> {
+        let (free, size) = self.0.get();
+        (free < ENOUGH_BYTES.min(size / 10)).then(|| {
+            let summary = "the disk with the data folder is nearly full";
+            Symptom::new(ConditionType::StoreNearlyFull, summary).because(format!(
+                "{} of {} are free",
+                ByteSize(free),
+                ByteSize(size)
+            ))
+        })
+    }
+
+    pub(super) fn metrics(&self, samples: &mut Samples) {
+        let (free, size) = self.0.get();
         samples.gauge(
             "bridge_journal_free_bytes",
             "Bytes that are free for the bridge on the disk with the data folder.",
             &[],
-            self.free_bytes.load(Ordering::SeqCst),
+            free,
         );
         samples.gauge(
             "bridge_journal_disk_bytes",
             "Size of the disk with the data folder in bytes.",
             &[],
-            self.size_bytes.load(Ordering::SeqCst),
+            size,
         );
-        if self.is_busy.swap(true, Ordering::SeqCst) {
-            return;
-        }
-        let disk = self.clone();
-        let thread = thread::Builder::new().name("disk-space".to_owned());
-        let started = thread.spawn(move || {
-            disk.measure();
-            disk.is_busy.store(false, Ordering::SeqCst);
-        });
-        if started.is_err() {
-            self.is_busy.store(false, Ordering::SeqCst);
-        }
     }
 }
 
@@ -74,14 +69,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_metrics_say_how_much_space_is_left() {
+    fn the_latest_measurement_stays_if_the_disk_cannot_be_asked() {
         let folder = tempfile::tempdir().unwrap();
         let disk = DiskSpace::of(folder.path().to_owned());
-        let size = || disk.size_bytes.load(Ordering::SeqCst);
-        let (free, before) = (disk.free_bytes.load(Ordering::SeqCst), size());
-        assert!((1..=before).contains(&free), "{free} of {before}");
+        let (free, size) = disk.0.get();
+        assert!((1..=size).contains(&free), "{free} of {size}");
         folder.close().unwrap();
-        disk.measure();
-        assert_eq!(size(), before);
+        assert_eq!(disk.0.measured().get().1, size);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use bridge_config::{Cursor, Schema};
 use bridge_core::{BoxFuture, Store};
 use bridge_queue::{Journal, JournalStats, RecoveryReport};
-use bridge_runtime::RuntimeStartError;
+use bridge_runtime::{ConditionType, RuntimeStartError, ServiceFacts, Symptom};
 use prometheus::core::Collector as _;
 use prometheus::{Histogram, HistogramOpts};
 use tokio::task::spawn_blocking;
@@ -27,7 +27,7 @@ struct JournalStorage {
     journal: Arc<Journal>,
     recovery: RecoveryReport,
     syncs: Histogram,
-    disk: Arc<DiskSpace>,
+    disk: DiskSpace,
 }
 
 impl StoreProvider for JournalProvider {
@@ -96,6 +96,19 @@ impl OpenStore for JournalStorage {
         );
         samples.extend(self.syncs.collect());
         self.disk.metrics(samples);
+    }
+
+    fn add_facts(&self, facts: &mut ServiceFacts) {
+        facts.free_bytes = self.disk.free_bytes();
+        facts.symptoms.extend(self.disk.symptom());
+        let (lost, damaged) = (self.recovery.lost_records(), self.recovery.new_damage());
+        if lost + damaged > 0 {
+            let summary = "the journal was damaged when the bridge started";
+            let cause = format!("new damaged parts: {damaged}, missing records: at least {lost}");
+            facts
+                .symptoms
+                .push(Symptom::new(ConditionType::StoreDamaged, summary).because(cause));
+        }
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {

@@ -17,6 +17,7 @@ use bridge_core::{BindingKey, BoxFuture, Clock, Name, Permit, Replicas, Store, p
 use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore};
 use bridge_queue::LockedFolder;
 use bridge_queue_postgres::{Ownership, QueueDatabase, QueueOwner, SharedStore};
+use bridge_runtime::{ServiceFacts, Symptom};
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
@@ -59,9 +60,11 @@ pub struct Replica {
     fencing: Arc<FencingGuard>,
     clock: Arc<dyn Clock>,
     adopting: AbortOnDropHandle<()>,
+    /// The queues of other replicas that nobody sends.
+    unattended: watch::Receiver<Vec<Symptom>>,
     _renewing_fence: AbortOnDropHandle<()>,
     lock: Mutex<Option<LockedFolder>>,
-    disk: Option<Arc<DiskSpace>>,
+    disk: Option<DiskSpace>,
 }
 
 impl Replica {
@@ -111,7 +114,9 @@ impl Replica {
             redriven: owner(format!("{}/redriven", config.bridge_id), false),
             database: database.queues.clone(),
         });
+        let (symptoms, unattended) = watch::channel(Vec::new());
         let adopter = Adopter {
+            symptoms,
             own: queues.own.clone(),
             pair: queues.pair.clone(),
             redriven: queues.redriven.name.clone(),
@@ -146,13 +151,14 @@ impl Replica {
                 clock.clone(),
                 renewing,
             ))),
+            unattended,
             lock: Mutex::default(),
             disk: None,
         })
     }
 
     /// Keeps the lock of the data folder until the store is closed.
-    pub(super) fn with_folder(mut self, lock: LockedFolder, disk: Arc<DiskSpace>) -> Self {
+    pub(super) fn with_folder(mut self, lock: LockedFolder, disk: DiskSpace) -> Self {
         (self.lock, self.disk) = (Mutex::new(Some(lock)), Some(disk));
         self
     }
@@ -256,6 +262,27 @@ impl OpenStore for Replica {
         if let Some(disk) = &self.disk {
             disk.metrics(samples);
         }
+        samples.gauge(
+            "bridge_database_failed",
+            "1 while the database with the queue does not answer, or cannot be used.",
+            &[],
+            self.queues
+                .stores()
+                .any(|store| store.outage().is_some())
+                .into(),
+        );
+    }
+
+    fn add_facts(&self, facts: &mut ServiceFacts) {
+        if let Some((since, failure)) = self.queues.stores().find_map(|store| store.outage()) {
+            facts
+                .symptoms
+                .push(Symptom::of_store(&failure).since(since));
+        }
+        facts.symptoms.extend_from_slice(&self.unattended.borrow());
+        facts
+            .symptoms
+            .extend(self.disk.as_ref().and_then(DiskSpace::symptom));
     }
 
     fn hand_over(&self) -> BoxFuture<'_, ()> {

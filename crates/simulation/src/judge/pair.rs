@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Finding, Judge, Places, Times, few, places};
+use super::{Finding, Judge, Places, Times, conditions, few, places};
 use crate::bridge::{Bridge, SPARE};
 use crate::plan::{Plan, SOURCE, Trouble};
 use crate::world::Surroundings;
@@ -40,6 +40,8 @@ pub async fn judge_pair(
         }
     }
     findings.extend(sent_after_adoption(plan, around, times));
+    let shown = conditions::shown_by(pair);
+    findings.extend(conditions::every_condition_has_a_cause(plan, &shown, times));
     let source = &around.brokers[SOURCE];
     let given: Vec<_> = source.with_record(|record| record.acknowledged.keys().copied().collect());
     for binding in &plan.bindings {
@@ -53,8 +55,9 @@ pub async fn judge_pair(
             arrived.clone_from(&places.arrived);
             both.add(places);
         }
+        let mut judge = Judge::new(plan, around, binding, both, times, &mut findings);
+        judge.every_standstill_has_a_condition(&shown);
         if plan.shared {
-            let mut judge = Judge::new(plan, around, binding, both, times, &mut findings);
             judge.nothing_waits();
             // New messages do not wait for those that a spare has adopted.
             if plan.pair {

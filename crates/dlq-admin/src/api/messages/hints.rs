@@ -91,20 +91,11 @@ pub(super) fn hints(
     if bridge.lease().is_some_and(|lease| !lease.active) {
         hints.push("this replica is on standby: ask the active one as well".to_owned());
     }
-    let Some(status) = bridge.status() else {
-        return hints;
-    };
-    for (session, outage) in &status.source_outages {
-        hints.push(format!(
-            "session {session} is not connected {outage}: messages may wait at its broker"
-        ));
-    }
-    for (route, filters) in &status.refused {
-        let filters: Vec<_> = filters.iter().map(ToString::to_string).collect();
-        let filters = filters.join(", ");
-        hints.push(format!(
-            "the broker refuses the subscription of route {route} to {filters}"
-        ));
-    }
+    let conditions = bridge
+        .status()
+        .into_iter()
+        .flat_map(|status| status.conditions);
+    let of_sources = conditions.filter(|condition| condition.kind.keeps_messages_out());
+    hints.extend(of_sources.map(|condition| condition.to_string()));
     hints
 }

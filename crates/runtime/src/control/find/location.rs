@@ -1,13 +1,14 @@
 //! Describing in words where a message is.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{DeadLetterInfo, DeferInfo, Timestamp};
 use bridge_trail::{MessageOutcome, OutcomeKind, PayloadDigest};
 
-use crate::block_reason::BlockReason;
 use crate::control::EntryId;
+use crate::{Condition, ConditionType};
 
 /// The state of a message at its binding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,8 +79,8 @@ pub enum MessageLocation {
     InProgress {
         /// Whether it was sent and has no answer yet.
         in_flight: bool,
-        /// What prevents its binding from sending.
-        obstacle: Option<BlockReason>,
+        /// The condition that delays the messages of its binding.
+        obstacle: Option<Arc<Condition>>,
     },
     /// The message is in the queue.
     Queued {
@@ -92,8 +93,8 @@ pub enum MessageLocation {
         /// Whether older messages of its topic are deferred. The message becomes deferred too when
         /// its turn comes.
         joins: bool,
-        /// What prevents its binding from sending.
-        obstacle: Option<BlockReason>,
+        /// The condition that delays the messages of its binding.
+        obstacle: Option<Arc<Condition>>,
     },
     /// The message is deferred.
     Deferred {
@@ -105,8 +106,8 @@ pub enum MessageLocation {
         until: Option<Timestamp>,
         /// When the bridge retries the first message of its topic.
         next_try: Option<Timestamp>,
-        /// What prevents its binding from sending.
-        obstacle: Option<BlockReason>,
+        /// The condition that delays the messages of its binding.
+        obstacle: Option<Arc<Condition>>,
     },
     /// The message is a dead letter.
     DeadLetter {
@@ -180,7 +181,12 @@ impl fmt::Display for MessageLocation {
                 ..
             } => {
                 match ahead {
-                    _ if *obstacle == Some(BlockReason::Removed) => f.write_str("queued")?,
+                    _ if obstacle
+                        .as_ref()
+                        .is_some_and(|one| one.kind == ConditionType::BindingRemoved) =>
+                    {
+                        f.write_str("queued")?
+                    }
                     _ if *joins => {
                         f.write_str("queued; older messages of its topic are deferred")?;
                     }
@@ -246,7 +252,7 @@ impl fmt::Display for MessageLocation {
     }
 }
 
-fn write_obstacle(f: &mut fmt::Formatter<'_>, obstacle: Option<&BlockReason>) -> fmt::Result {
+fn write_obstacle(f: &mut fmt::Formatter<'_>, obstacle: Option<&Arc<Condition>>) -> fmt::Result {
     match obstacle {
         Some(obstacle) => write!(f, "; {obstacle}"),
         None => Ok(()),

@@ -442,7 +442,14 @@ fn i06_quotas_of_some_topics_hold_up_the_others_only_at_first() {
         "{}",
         scene.longest_delay(40_000)
     );
-    assert!(scene.table.lane.status().held.is_some());
+    assert!(
+        scene
+            .table
+            .lane
+            .status(&bridge_core::StoreUsage::default)
+            .held
+            .is_some()
+    );
     scene.policy = Box::new(|_, _| ModelReply::Code(0));
     scene.run(60, |_| {});
     assert_eq!(scene.accepted.len(), scene.published.len());

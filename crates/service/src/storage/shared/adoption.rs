@@ -4,11 +4,13 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::Name;
+use bridge_core::{Name, StoreError};
 use bridge_lease::{AcquireError, LeaseClaim, LeaseSettings, LeaseStore, LeaseStoreError};
 use bridge_queue_postgres::SharedStore;
+use bridge_runtime::{ConditionType, Symptom};
+use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use tracing::info;
 
 /// Takes over the queues of replicas that do not return.
 pub(super) struct Adopter {
@@ -23,6 +25,8 @@ pub(super) struct Adopter {
     pub(super) other_lease: Box<dyn Fn() -> Arc<dyn LeaseStore> + Send + Sync>,
     /// The leases of the other replicas. Each is observed for some time before it counts as free.
     pub(super) leases: HashMap<String, Arc<dyn LeaseStore>>,
+    /// What the latest look around has found.
+    pub(super) symptoms: watch::Sender<Vec<Symptom>>,
 }
 
 impl Adopter {
@@ -30,10 +34,12 @@ impl Adopter {
         self.own.opened().await;
         loop {
             // If the database does not answer for long, nobody can renew a lease. So when it is back,
-            // all of them are observed from the beginning. The store logs the failure.
-            if self.look_around().await.is_none() {
+            // all of them are observed from the beginning. The store reports the failure.
+            let symptoms = self.look_around().await;
+            if symptoms.is_none() {
                 self.leases.clear();
             }
+            self.symptoms.send_replace(symptoms.unwrap_or_default());
             sleep(self.times.renew_interval()).await;
         }
     }
@@ -43,20 +49,29 @@ impl Adopter {
         self.times.lease_ttl() / 4
     }
 
-    /// Takes over the queues of all replicas whose leases have ended. Returns `None` if the database
-    /// did not answer.
-    async fn look_around(&mut self) -> Option<()> {
+    /// Takes over the queues of all replicas whose leases have ended. Returns the symptoms of queues
+    /// that nobody sends; `None` if the database did not answer.
+    async fn look_around(&mut self) -> Option<Vec<Symptom>> {
         let others = timeout(self.request_timeout(), self.own.others()).await;
         let others = others.ok()?.ok()?;
         self.leases.retain(|name, _| others.contains(name));
+        let mut symptoms = Vec::new();
         for name in others {
-            if name == self.redriven {
-                self.take_redriven().await;
-            } else if !self.is_of_the_pair(&name) {
-                self.look_at(name).await?;
-            }
+            let problem = if name == self.redriven {
+                self.take_redriven()
+                    .await
+                    .err()
+                    .map(|failure| failure.to_string())
+            } else if self.is_of_the_pair(&name) {
+                None
+            } else {
+                self.look_at(name).await?.err()
+            };
+            let summary = "the queue of another replica waits to be taken over";
+            let symptom = Symptom::new(ConditionType::QueueUnattended, summary);
+            symptoms.extend(problem.map(|cause| symptom.because(cause)));
         }
-        Some(())
+        Some(symptoms)
     }
 
     /// Whether this is the owner of the queues of the exclusive sessions. They belong to the holder
@@ -67,23 +82,21 @@ impl Adopter {
     }
 
     /// Takes over what was redriven on standby. Nobody has the lease of this owner.
-    async fn take_redriven(&self) {
+    async fn take_redriven(&self) -> Result<(), StoreError> {
         let store = match &self.pair {
             None => &self.own,
             Some(pair) if pair.is_open() => pair,
             // The active replica does this.
-            Some(_) => return,
+            Some(_) => return Ok(()),
         };
-        if let Err(failure) = store.adopt(&self.redriven).await {
-            warn!(event = "queue_not_adopted", from = self.redriven, %failure);
-        }
+        store.adopt(&self.redriven).await.map(drop)
     }
 
     /// Takes over the queues of one replica if its lease has ended. Returns `None` if the database
-    /// did not answer.
-    async fn look_at(&mut self, name: String) -> Option<()> {
+    /// did not answer, and the cause for an operator if the queues are left without an owner.
+    async fn look_at(&mut self, name: String) -> Option<Result<(), String>> {
         let Ok(lease_name) = Name::parse(&name) else {
-            return Some(());
+            return Some(Ok(()));
         };
         let request_timeout = self.request_timeout();
         let claim = LeaseClaim {
@@ -94,15 +107,16 @@ impl Adopter {
         let lease = lease.or_insert_with(&self.other_lease);
         let token = match timeout(request_timeout, lease.acquire(&claim)).await.ok()? {
             Ok(token) => token,
+            Err(AcquireError::Held(holder)) if self.times.is_overdue(&holder) => {
+                return Some(Err(format!(
+                    "{} has not renewed its lease",
+                    holder.owner.instance()
+                )));
+            }
             Err(
                 AcquireError::Held(_) | AcquireError::Store(LeaseStoreError::Unreachable { .. }),
-            ) => {
-                return Some(());
-            }
-            Err(failure) => {
-                warn!(event = "queue_not_adopted", from = name, %failure);
-                return Some(());
-            }
+            ) => return Some(Ok(())),
+            Err(failure) => return Some(Err(failure.to_string())),
         };
         if let Some(pair) = self.pair.as_ref().filter(|pair| pair.is_open()) {
             // A binding may have messages in both stores: see `ReplicaQueues::holding`.
@@ -121,8 +135,8 @@ impl Adopter {
                 // If this fails, an unused row stays.
                 let _ = lease.delete(&claim, token).await;
             }
-            Err(failure) => warn!(event = "queue_not_adopted", from = name, %failure),
+            Err(failure) => return Some(Err(failure.to_string())),
         }
-        Some(())
+        Some(Ok(()))
     }
 }

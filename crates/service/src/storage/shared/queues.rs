@@ -223,10 +223,6 @@ impl Replicas for ReplicaQueues {
         &self.owner.replica
     }
 
-    fn problem(&self) -> Option<String> {
-        self.stores().find_map(|store| store.problem())
-    }
-
     fn exchange_state<'a>(
         &'a self,
         shown: &'a str,

@@ -1,4 +1,4 @@
-//! Why the first message of a queue is not sent.
+//! Refusals in a row.
 
 use std::fmt;
 
@@ -7,25 +7,24 @@ use bridge_core::{Reason, Timestamp};
 /// How many characters of the broker's reason string are kept.
 const MAX_REASON_CHARS: usize = 200;
 
-/// The latest refusals of the first message of a queue. Each was a refusal for now, or a failure
-/// without a verdict.
+/// The refusals in a row of one message, or of the messages of a binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct HeadRefusals {
+pub(crate) struct Refusals {
     /// The reason of the latest refusal.
-    pub reason: Reason,
+    pub(crate) reason: Reason,
     /// The reason string of the latest refusal, at most its first 200 characters.
-    pub reason_string: Option<String>,
+    pub(crate) reason_string: Option<String>,
     /// The time of the first refusal.
-    pub since: Timestamp,
+    pub(crate) since: Timestamp,
     /// The time of the latest refusal.
-    pub latest: Timestamp,
+    pub(crate) latest: Timestamp,
     /// The number of refusals in a row.
-    pub times: u32,
+    pub(crate) times: u32,
     /// When the bridge retries the message. A new connection makes it retry earlier.
-    pub next_attempt: Timestamp,
+    pub(crate) next_attempt: Timestamp,
 }
 
-impl HeadRefusals {
+impl Refusals {
     /// Adds one more refusal at `now`.
     pub(crate) fn with_refusal(
         earlier: Option<&Self>,
@@ -50,23 +49,17 @@ impl HeadRefusals {
     }
 }
 
-impl fmt::Display for HeadRefusals {
+impl fmt::Display for Refusals {
+    /// The reason of the latest refusal, in the words of the destination.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the destination has refused the first message since {}: {}",
-            self.since, self.reason
-        )?;
+        write!(f, "{}", self.reason)?;
         if let Some(code) = self.reason.code() {
             write!(f, " (0x{:02x})", code.get())?;
         }
-        if let Some(words) = &self.reason_string {
-            write!(f, ", “{words}”")?;
+        match &self.reason_string {
+            Some(words) => write!(f, ", “{words}”"),
+            None => Ok(()),
         }
-        if self.times > 1 {
-            write!(f, ", {} times", self.times)?;
-        }
-        write!(f, "; next attempt at {}", self.next_attempt)
     }
 }
 
@@ -80,10 +73,10 @@ mod tests {
     fn what_is_told_is_the_latest_refusal_and_how_long_they_have_come() {
         let at = Timestamp::from_millis;
         let reason = |code| Reason::Broker(ReasonCode::new(code));
-        let first = HeadRefusals::with_refusal(None, reason(0x97), None, at(5), at(6));
+        let first = Refusals::with_refusal(None, reason(0x97), None, at(5), at(6));
         assert_eq!((first.since, first.times), (at(5), 1));
         let long = Some("ä".repeat(201));
-        let second = HeadRefusals::with_refusal(Some(&first), reason(0x91), long, at(7), at(9));
+        let second = Refusals::with_refusal(Some(&first), reason(0x91), long, at(7), at(9));
         assert_eq!(second.reason, reason(0x91));
         assert_eq!(
             (second.since, second.latest, second.times),

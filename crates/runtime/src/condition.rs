@@ -1,0 +1,21 @@
+//! Conditions: the one list of what is wrong now (I32).
+//!
+//! ```text
+//!   bindings, sources ──diagnosis──► symptoms ──┐
+//!                                               ├─ one entry for one cause ─► conditions ─► every view
+//!   store, lease, file, certificates ─► symptoms┘
+//! ```
+//!
+//! For the design see `docs/adr/0028-one-list-of-conditions.md`.
+
+mod condition_type;
+pub(crate) mod diagnosis;
+mod list;
+mod symptom;
+mod trend;
+
+pub use self::condition_type::{ConditionType, Severity};
+pub use self::list::Condition;
+pub(crate) use self::list::{ConditionChange, ConditionList};
+pub use self::symptom::Symptom;
+pub(crate) use self::trend::BindingTrend;

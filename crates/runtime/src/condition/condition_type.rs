@@ -1,0 +1,195 @@
+//! The types of conditions, each with its severity, its runbook and its remedy.
+
+use std::fmt;
+
+/// How urgent a condition is. The most urgent one sorts first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Severity {
+    /// Messages do not move.
+    Critical,
+    /// Messages move, but a person should look.
+    Warning,
+    /// Messages are late, and nobody has to act.
+    Info,
+}
+
+impl Severity {
+    /// The name in the API, the log and the metric.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Critical => "critical",
+            Self::Warning => "warning",
+            Self::Info => "info",
+        }
+    }
+}
+
+/// Declares each type once: `Variant "name", severity, "runbook", "remedy";`.
+macro_rules! condition_types {
+    ($($(#[$doc:meta])* $variant:ident $name:literal, $severity:ident, $runbook:literal, $remedy:literal;)+) => {
+        /// What kind of thing is wrong. Causes sort before their consequences.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum ConditionType {
+            $($(#[$doc])* $variant,)+
+        }
+
+        impl ConditionType {
+            /// All types.
+            pub const ALL: &[Self] = &[$(Self::$variant),+];
+
+            /// The name in the API, the log and the metric.
+            pub const fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $name,)+ }
+            }
+
+            /// The usual severity. A condition is critical in any case if it stops a binding.
+            pub const fn severity(self) -> Severity {
+                match self { $(Self::$variant => Severity::$severity,)+ }
+            }
+
+            /// The name of the section in the chapter "Alerts" of the book.
+            pub const fn runbook(self) -> &'static str {
+                match self { $(Self::$variant => $runbook,)+ }
+            }
+
+            /// What an operator can do.
+            pub const fn remedy(self) -> &'static str {
+                match self { $(Self::$variant => $remedy,)+ }
+            }
+        }
+    };
+}
+
+condition_types! {
+    /// A write has failed because the disk is full.
+    DiskFull "disk_full", Critical, "BridgeDiskFull",
+        "free some space, or enlarge the disk; do not delete files of the journal";
+    /// The disk or the database fails, or does not answer.
+    StoreFailing "store_failing", Critical, "BridgeDiskFails",
+        "check the disk with the data folder, or the database with the queue; the bridge keeps retrying";
+    /// No replica is known to hold the lease of the exclusive sessions.
+    NoActiveReplica "no_active_replica", Critical, "BridgeNoActiveReplica",
+        "check the active replica, and the file or database with the lease";
+    /// A session that routes read from has no connection.
+    SourceDown "source_down", Critical, "BridgeSessionDown",
+        "check the server, the network and the login with `mqtt-bridge check --connect`; a broker keeps only so many messages meanwhile";
+    /// A source has not answered the subscriptions yet.
+    SourceNotSubscribed "source_not_subscribed", Critical, "BridgeSubscriptionRefused",
+        "if this lasts, look at the log of the server";
+    /// A source refuses topic filters.
+    FilterDenied "filter_denied", Critical, "BridgeSubscriptionRefused",
+        "allow the bridge to read these topics at the source; the bridge asks again by itself";
+    /// An operator has paused a binding.
+    BindingPaused "binding_paused", Warning, "BridgeBindingPaused",
+        "resume it with `mqtt-bridge bindings resume`";
+    /// A session that bindings send to has no connection.
+    DestinationDown "destination_down", Critical, "BridgeSessionDown",
+        "check the server, the network and the login with `mqtt-bridge check --connect`";
+    /// A destination accepts no messages for now.
+    DestinationOverloaded "destination_overloaded", Warning, "BridgeQueueBlocked",
+        "raise the limits of the destination, or send less with `catch_up.rate`";
+    /// Refused messages are held in memory, because there is no room for more dead letters.
+    DeadLettersFull "dead_letters_full", Critical, "BridgeDeadLettersFull",
+        "redrive or delete dead letters, or raise the limits in `dead_letters`";
+    /// The latest messages of a binding have all become deferred messages or dead letters.
+    DestinationRefusing "destination_refusing", Critical, "BridgeMessagesStopped",
+        "correct the access rules of the destination or the `topic` of the binding, then redrive the dead letters";
+    /// A destination is connected, and takes no messages without saying why.
+    DestinationStalled "destination_stalled", Critical, "BridgeMessagesStopped",
+        "check whether the destination hangs, and whether the network to it is very slow";
+    /// The first message of a queue could not be sent at the latest attempt (I12).
+    QueueBlocked "queue_blocked", Warning, "BridgeQueueBlocked",
+        "remove the cause at the destination, or give the message up with `mqtt-bridge find` and the page";
+    /// A queue has no room.
+    QueueFull "queue_full", Critical, "BridgeQueueFull",
+        "let the destination take messages again, or raise the limits in `queue`";
+    /// A source is not acknowledged, so it sends no more.
+    SourceHeldUp "source_held_up", Critical, "BridgeMessagesStopped",
+        "remove the cause quickly: a broker drops messages when its own queue is full, and does not tell the bridge";
+    /// A route has received nothing for longer than its `expect_every`.
+    RouteSilent "route_silent", Critical, "BridgeMessagesStopped",
+        "check the publishers, and whether the source still allows the bridge to read these topics";
+    /// A queue grows, because its destination is slower than its source.
+    QueueGrowing "queue_growing", Warning, "BridgeQueueFull",
+        "make the destination faster, raise `max_in_flight`, or raise the limits in `queue`";
+    /// Messages wait for their second chance (I10).
+    MessagesDeferred "messages_deferred", Warning, "BridgeDeadLetters",
+        "allow these topics at the destination before the messages become dead letters; `mqtt-bridge find --state deferred` lists them";
+    /// Bindings have dead letters.
+    DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
+        "look at them with `mqtt-bridge dlq list`, remove the cause, then redrive or delete them";
+    /// A policy has recently dropped messages.
+    MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
+        "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
+    /// Messages were recently lost before the bridge could take them (I29).
+    SourceLoss "source_loss", Warning, "BridgeMessagesLostAtSource",
+        "only their publishers can send them again; the runbook says how to prevent this";
+    /// Another client has recently used the client id of a session.
+    ClientIdTaken "client_id_taken", Warning, "BridgeClientIdTaken",
+        "give each client its own `client_id`, or use `client_id_suffix`";
+    /// The disk with the data folder has little space left.
+    StoreNearlyFull "store_nearly_full", Warning, "BridgeDiskAlmostFull",
+        "free some space, or enlarge the disk";
+    /// Stored data cannot be read.
+    StoreDamaged "store_damaged", Warning, "BridgeDiskFails",
+        "check the disk; `mqtt-bridge journal verify` says what is damaged";
+    /// Records of the trail were recently lost.
+    TrailIncomplete "trail_incomplete", Warning, "BridgeDiskFails",
+        "check the disk or the database with the trail; the log event `trail_failed` has the error";
+    /// Messages wait at a replica that is on standby or has ended.
+    QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
+        "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";
+    /// A binding that is not in the configuration still has waiting messages.
+    BindingRemoved "binding_removed", Warning, "BridgeBindingRemoved",
+        "add the binding to the configuration again; it then sends them";
+    /// The configuration file is not the one in use.
+    ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
+        "correct the file with `mqtt-bridge check`; if the change needs a restart, restart the bridge";
+    /// A certificate of the bridge expires soon, or has expired.
+    CertificateExpiring "certificate_expiring", Warning, "BridgeCertificateEnds",
+        "replace the certificate and its key; the bridge reads the new files by itself";
+    /// A binding sends a backlog, and its queue does not grow.
+    CatchingUp "catching_up", Info, "BridgeQueueOld",
+        "wait until the queue is empty";
+}
+
+impl ConditionType {
+    /// Whether the condition says why a message may not have reached the bridge.
+    pub const fn keeps_messages_out(self) -> bool {
+        matches!(
+            self,
+            Self::NoActiveReplica
+                | Self::SourceDown
+                | Self::SourceNotSubscribed
+                | Self::FilterDenied
+                | Self::SourceHeldUp
+                | Self::RouteSilent
+                | Self::SourceLoss
+        )
+    }
+
+    /// Whether the condition says why a message that a binding already has is still waiting.
+    pub(crate) const fn delays_messages(self) -> bool {
+        matches!(
+            self,
+            Self::DiskFull
+                | Self::StoreFailing
+                | Self::BindingPaused
+                | Self::DestinationDown
+                | Self::DestinationOverloaded
+                | Self::DeadLettersFull
+                | Self::DestinationStalled
+                | Self::QueueBlocked
+                | Self::QueueGrowing
+                | Self::QueueUnattended
+                | Self::BindingRemoved
+                | Self::CatchingUp
+        )
+    }
+}
+
+impl fmt::Display for ConditionType {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}

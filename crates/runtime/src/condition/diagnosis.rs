@@ -1,0 +1,396 @@
+//! Finds the symptoms of bindings and sources. These functions only decide.
+
+use std::time::Duration;
+
+use bridge_core::quantity::show_duration;
+use bridge_core::{
+    BindingKey, LinkState, Name, Outage, Quantity, SourceState, StoreError, StoreUsage, Timestamp,
+    TopicFilter,
+};
+
+use super::condition_type::ConditionType as Type;
+use super::list::RECENT;
+use super::symptom::{BINDINGS, Symptom};
+use super::trend::BindingTrend;
+use crate::ages::ClockReading;
+use crate::lane::LaneStatus;
+use crate::{BindingSpec, OnFull, RouteSpec};
+
+/// Something that has waited this long is stuck. The conditions are checked once a second, so this
+/// leaves time to say so within five seconds (I32).
+const STUCK_AFTER: Duration = Duration::from_secs(3);
+/// A destination refuses everything after this many refusals in a row.
+const MIN_REFUSALS: u32 = 3;
+
+/// Everything that is known about a binding at one moment.
+#[derive(Debug)]
+pub(crate) struct BindingFacts<'a> {
+    pub(crate) key: &'a BindingKey,
+    pub(crate) route: &'a RouteSpec,
+    pub(crate) spec: &'a BindingSpec,
+    pub(crate) lane: &'a LaneStatus,
+    pub(crate) usage: &'a StoreUsage,
+    pub(crate) trend: &'a BindingTrend,
+    /// The destination; `None` while it waits for the lease.
+    pub(crate) link: Option<(LinkState, Option<&'a Outage>)>,
+    /// Whether the stored messages belong to this replica, and whether it may send them now.
+    pub(crate) is_sent_here: bool,
+    pub(crate) may_send: bool,
+    /// This binding's part of the free space on the disk, in bytes.
+    pub(crate) free_bytes: u64,
+    pub(crate) now: ClockReading,
+}
+
+/// Everything that is known about a source at one moment.
+#[derive(Debug)]
+pub(crate) struct SourceFacts<'a> {
+    pub(crate) name: &'a Name,
+    pub(crate) state: SourceState,
+    pub(crate) outage: Option<Outage>,
+    /// Its routes, each with its filters that the source refuses.
+    pub(crate) routes: Vec<(&'a RouteSpec, &'a [TopicFilter])>,
+    /// What its bindings say: see [`BindingFacts::holds_source`] and [`BindingFacts::silence`].
+    pub(crate) holds: Vec<Symptom>,
+    pub(crate) silences: Vec<Symptom>,
+}
+
+// === impl BindingFacts ===
+
+impl BindingFacts<'_> {
+    /// What is wrong at the binding. The first symptom is the main one.
+    pub(crate) fn symptoms(&self) -> Vec<Symptom> {
+        let store = self.store();
+        let full = self.full_queue();
+        let mut sending = self.sending(store.is_some());
+        if full.is_none() {
+            // A queue grows because of what delays its binding, so this is one cause.
+            sending = sending.or_else(|| self.backlog());
+            if let Some(symptom) = &mut sending {
+                symptom.full_in = self.full_in();
+            }
+        }
+        let main = [store, full, self.held_dead_letters(), sending];
+        let all = main.into_iter().chain(self.leftovers()).flatten();
+        all.map(|symptom| symptom.at([self.key.clone()])).collect()
+    }
+
+    /// Says that the binding keeps its source waiting. `symptoms` are those of the binding.
+    pub(crate) fn holds_source(&self, symptoms: &[Symptom]) -> Option<Symptom> {
+        let waited = self.lane.unacknowledged_for?;
+        if waited < STUCK_AFTER && !self.blocks_on_full_queue() {
+            return None;
+        }
+        let main = symptoms
+            .first()
+            .filter(|one| one.kind == Type::QueueFull || one.kind.delays_messages());
+        let cause = main.map_or_else(
+            || {
+                format!(
+                    "{} has neither delivered nor stored a message yet",
+                    self.key
+                )
+            },
+            |main| main.summary.replace(BINDINGS, &self.key.to_string()),
+        );
+        let summary = format!("source {} is held up", self.route.source);
+        Some(Symptom::new(Type::SourceHeldUp, summary).because(cause))
+    }
+
+    /// Says that the route of the binding has been silent for too long.
+    pub(crate) fn silence(&self) -> Option<Symptom> {
+        let every = self.route.expect_every?;
+        let silent = self.trend.receiving.lasts(self.now.monotonic);
+        (silent > every).then(|| {
+            let summary = format!(
+                "no message arrives from source {} for {BINDINGS}",
+                self.route.source
+            );
+            Symptom::new(Type::RouteSilent, summary)
+                .because(format!("expect_every is {}", show_duration(every)))
+                .since(self.ago(silent))
+                .at([self.key.clone()])
+        })
+    }
+
+    fn store(&self) -> Option<Symptom> {
+        let waited = self.trend.storing.lasts(self.now.monotonic);
+        let failing = store_failing();
+        match &self.lane.store_failure {
+            Some(failure) => Some(Symptom::of_store(failure)),
+            None if waited >= STUCK_AFTER => Some(
+                failing
+                    .because("it does not answer")
+                    .since(self.ago(waited)),
+            ),
+            None if !self.may_send && self.link.is_some() && self.usage.queue.entries > 0 => {
+                Some(failing.because("this replica could not renew the lease of its queue"))
+            }
+            None => None,
+        }
+    }
+
+    /// What delays the messages on their way to the destination.
+    fn sending(&self, store_fails: bool) -> Option<Symptom> {
+        let (lane, session) = (self.lane, &self.spec.sink);
+        if let Some(since) = lane.paused {
+            let summary = format!("an operator has paused {BINDINGS}");
+            return Some(Symptom::new(Type::BindingPaused, summary).since(since));
+        }
+        let Some((link, outage)) = self.link else {
+            let summary =
+                format!("messages of {BINDINGS} wait at this replica, which is on standby");
+            let waits = self.is_sent_here && self.usage.queue.entries > 0;
+            return waits.then(|| Symptom::new(Type::QueueUnattended, summary));
+        };
+        let stalled = self.trend.sending.lasts(self.now.monotonic);
+        let is_stuck = stalled >= STUCK_AFTER;
+        let about = |kind, what: &str| {
+            Symptom::new(kind, format!("destination {session} {what}")).of_session(session)
+        };
+        let refusals = lane.activity.refusals.as_ref().filter(|refusals| {
+            refusals.times >= MIN_REFUSALS
+                && self.now.wall.since(refusals.since) >= STUCK_AFTER
+                && self.now.wall.since(refusals.latest) < RECENT
+        });
+        let blocked = || {
+            about(
+                Type::QueueBlocked,
+                &format!("has not taken the first message of {BINDINGS}"),
+            )
+        };
+        let is_blocked = lane.is_blocked(self.usage);
+        // The store or the dead letters explain why nothing is sent.
+        let is_explained = !lane.has_in_flight && (store_fails || lane.held_dead_letters > 0);
+        Some(match (link, &lane.held, refusals) {
+            (LinkState::Down, ..) => {
+                about(Type::DestinationDown, "is not connected").during(outage)
+            }
+            (LinkState::Overloaded, ..) => about(Type::DestinationOverloaded, "is overloaded")
+                .during(outage)
+                .critical_if(is_stuck),
+            (_, Some(held), _) => Symptom {
+                next_attempt: Some(held.next_attempt).filter(|at| *at >= self.now.wall),
+                ..blocked()
+                    .because(match held.times {
+                        1 => held.to_string(),
+                        times => format!("{held}, {times} times"),
+                    })
+                    .since(held.since)
+                    .critical_if(is_stuck)
+            },
+            _ if is_stuck && !is_explained => {
+                let cause = if lane.is_probing {
+                    "it has closed the connection on some messages, so they are tried one by one"
+                } else if lane.has_in_flight {
+                    "it is connected, but does not answer"
+                } else {
+                    "it is connected, but other messages of the session have to be answered first"
+                };
+                about(
+                    Type::DestinationStalled,
+                    &format!("takes no messages of {BINDINGS}"),
+                )
+                .because(cause)
+                .since(self.ago(stalled))
+            }
+            (.., Some(refusals)) => about(
+                Type::DestinationRefusing,
+                &format!("refuses all messages of {BINDINGS}"),
+            )
+            .because(refusals)
+            .since(refusals.since),
+            _ if is_blocked && !is_explained => {
+                blocked().because("the latest attempt got no answer")
+            }
+            _ => return None,
+        })
+    }
+
+    /// Messages are late although the destination takes them.
+    fn backlog(&self) -> Option<Symptom> {
+        let session = &self.spec.sink;
+        self.link.filter(|_| self.lane.is_slow)?;
+        let symptom = if self.trend.growth().is_some() {
+            let summary = format!("destination {session} is slower than the source of {BINDINGS}");
+            Symptom::new(Type::QueueGrowing, summary)
+        } else {
+            let summary = format!("{BINDINGS} sends a backlog to destination {session}");
+            Symptom::new(Type::CatchingUp, summary)
+        };
+        Some(Symptom {
+            cause: (self.spec.catch_up.rate)
+                .map(|rate| format!("waiting messages are sent at {rate} per second (catch_up)")),
+            ..symptom.of_session(session)
+        })
+    }
+
+    fn full_in(&self) -> Option<Duration> {
+        let (bounds, queue) = (&self.spec.queue, self.usage.queue);
+        let bytes = bounds.max_bytes.saturating_sub(queue.bytes);
+        self.trend.growth()?.time_to_fill(Quantity {
+            entries: bounds.max_entries.saturating_sub(queue.entries),
+            bytes: bytes.min(self.free_bytes),
+        })
+    }
+
+    fn blocks_on_full_queue(&self) -> bool {
+        self.lane.waits_for_room && self.spec.queue.on_full == OnFull::Backpressure
+    }
+
+    fn full_queue(&self) -> Option<Symptom> {
+        let (bounds, queue) = (&self.spec.queue, self.usage.queue);
+        let usual_size = queue.bytes.checked_div(queue.entries)?;
+        (self.lane.waits_for_room || !bounds.have_room(&queue, usual_size)).then(|| {
+            let policy = match bounds.on_full {
+                OnFull::Backpressure => "new messages wait at the source (on_full: backpressure)",
+                OnFull::DropOldest => "the oldest messages are dropped (on_full: drop_oldest)",
+                OnFull::DropNewest => "new messages are dropped (on_full: drop_newest)",
+            };
+            Symptom::new(Type::QueueFull, format!("the queue of {BINDINGS} is full"))
+                .because(policy)
+        })
+    }
+
+    fn held_dead_letters(&self) -> Option<Symptom> {
+        let since = self
+            .lane
+            .held_dead_letters_since
+            .filter(|_| self.lane.are_dead_letters_full)?;
+        let summary = format!("{BINDINGS} has no room for more dead letters");
+        let cause = "refused messages are held, and later ones wait (on_full: hold)";
+        Some(
+            Symptom::new(Type::DeadLettersFull, summary)
+                .because(cause)
+                .since(since),
+        )
+    }
+
+    /// What earlier messages have left behind.
+    fn leftovers(&self) -> [Option<Symptom>; 4] {
+        let (activity, session) = (&self.lane.activity, &self.spec.sink);
+        let with_cause = |symptom, cause: Option<String>| Symptom { cause, ..symptom };
+        let deferred = (self.usage.deferred.entries > 0).then(|| {
+            let summary =
+                format!("{BINDINGS} retries messages that destination {session} has refused");
+            let symptom = Symptom::new(Type::MessagesDeferred, summary).of_session(session);
+            with_cause(
+                symptom,
+                activity.last_deferral.map(|reason| reason.to_string()),
+            )
+        });
+        let dead_letters = (self.usage.dead_letters.entries > 0).then(|| {
+            let cause = activity.last_dead_letter.map(|reason| reason.to_string());
+            with_cause(dead_letters(), cause)
+        });
+        let dropped = activity
+            .last_drop
+            .filter(|(_, at)| self.now.monotonic < *at + RECENT);
+        let dropped = dropped.map(|(policy, _)| {
+            Symptom::new(
+                Type::MessagesDropped,
+                format!("{BINDINGS} has dropped messages"),
+            )
+            .because(policy.why())
+        });
+        let unreadable = activity
+            .unreadable
+            .as_ref()
+            .filter(|_| self.usage.queue.entries + self.usage.deferred.entries > 0);
+        let damaged = unreadable.map(|failure| {
+            let summary = format!("{BINDINGS} cannot read a waiting message");
+            Symptom::new(Type::StoreDamaged, summary).because(failure)
+        });
+        [deferred, dead_letters, dropped, damaged]
+    }
+
+    fn ago(&self, time: Duration) -> Timestamp {
+        let millis = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
+        Timestamp::from_millis(self.now.wall.as_millis().saturating_sub(millis))
+    }
+}
+
+// === impl SourceFacts ===
+
+impl SourceFacts<'_> {
+    pub(crate) fn symptoms(self) -> Vec<Symptom> {
+        let name = self.name;
+        let of_all =
+            |symptom: Symptom| symptom.at(self.routes.iter().flat_map(|(route, _)| route.keys()));
+        let refused = self.routes.iter().flat_map(|(route, filters)| {
+            filters.iter().map(|filter| {
+                let summary = format!("source {name} refuses a topic filter of {BINDINGS}");
+                Symptom::new(Type::FilterDenied, summary)
+                    .because(filter)
+                    .at(route.keys())
+            })
+        });
+        let mut symptoms: Vec<_> = refused.collect();
+        if self.state == SourceState::Down {
+            let down = Symptom::new(Type::SourceDown, format!("source {name} is not connected"));
+            symptoms.push(of_all(down.during(self.outage.as_ref())));
+        } else if self.state == SourceState::Connected && symptoms.is_empty() {
+            let summary = format!("source {name} has not granted the subscriptions yet");
+            symptoms.push(of_all(Symptom::new(Type::SourceNotSubscribed, summary)));
+        }
+        // The conditions merge these, so one of them names the bindings for all.
+        let mut holds = self.holds.into_iter();
+        symptoms.extend(holds.next().map(of_all));
+        symptoms.extend(holds);
+        // A route is silent as a consequence of these symptoms, and that is no second cause.
+        let is_explained = |silence: &Symptom| {
+            let mut affected = symptoms.iter().flat_map(|symptom| &symptom.bindings);
+            affected.any(|binding| silence.bindings.contains(binding))
+        };
+        let silences: Vec<_> = self
+            .silences
+            .into_iter()
+            .filter(|one| !is_explained(one))
+            .collect();
+        let all = symptoms.into_iter().chain(silences);
+        all.map(|symptom| symptom.of_session(name)).collect()
+    }
+}
+
+/// The symptoms of a binding that is in the store, but not in the configuration.
+pub(crate) fn removed_binding(
+    key: &BindingKey,
+    usage: &StoreUsage,
+) -> impl Iterator<Item = Symptom> + use<> {
+    let waiting = (usage.queue.entries + usage.deferred.entries > 0).then(|| {
+        let summary = format!(
+            "{BINDINGS} is not in the configuration any more, but messages still wait there"
+        );
+        Symptom::new(Type::BindingRemoved, summary)
+    });
+    let dead = (usage.dead_letters.entries > 0).then(dead_letters);
+    let key = key.clone();
+    waiting
+        .into_iter()
+        .chain(dead)
+        .map(move |symptom| symptom.at([key.clone()]))
+}
+
+/// The symptom for records that the trail has lost since the start.
+pub(crate) fn lost_records(lost: u64) -> Symptom {
+    let summary = "the trail could not record some messages, so `find` does not know them";
+    Symptom::new(Type::TrailIncomplete, summary).counted(lost)
+}
+
+fn dead_letters() -> Symptom {
+    Symptom::new(Type::DeadLetters, format!("{BINDINGS} has dead letters"))
+}
+
+fn store_failing() -> Symptom {
+    Symptom::new(Type::StoreFailing, "the store of the queues fails")
+}
+
+impl Symptom {
+    /// The symptom of a store whose latest request has failed.
+    pub fn of_store(failure: &StoreError) -> Self {
+        match failure {
+            StoreError::Full { place } => Self::new(Type::DiskFull, "the disk is full")
+                .because(format!("no space is left for {place}")),
+            _ => store_failing().because(failure),
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! How a binding has changed over the last seconds. Times are monotonic.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use bridge_core::Quantity;
+
+use crate::lane::LaneStatus;
+
+/// The length of the queue is noted at most this often.
+const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
+/// The rate of growth is the average of this many samples.
+const MAX_SAMPLES: usize = 60;
+/// A queue grows if it is longer than this many samples ago.
+const GROWTH_SAMPLES: usize = 4;
+
+/// What one look at a binding cannot tell.
+#[derive(Debug, Default)]
+pub(crate) struct BindingTrend {
+    /// Messages wait, and none of them gets a verdict.
+    pub(super) sending: StallWatch,
+    /// Requests to the store are open, and none of them gets an answer.
+    pub(super) storing: StallWatch,
+    /// The route should receive messages, and none arrives.
+    pub(super) receiving: StallWatch,
+    /// The lengths of the queue since it was last empty.
+    lengths: VecDeque<(Duration, Quantity)>,
+}
+
+/// Measures for how long a counter has not changed although it should.
+#[derive(Debug, Default)]
+pub(super) struct StallWatch(Option<(u64, Duration)>);
+
+/// By how much a queue has grown in some time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct QueueGrowth {
+    by: Quantity,
+    time: Duration,
+}
+
+impl BindingTrend {
+    /// Notes the present state. `reads` is false while the source of the binding is on standby.
+    pub(crate) fn update(
+        &mut self,
+        lane: &LaneStatus,
+        queue: Quantity,
+        reads: bool,
+        now: Duration,
+    ) {
+        let activity = &lane.activity;
+        self.sending
+            .update(lane.has_waiting, activity.verdicts, now);
+        self.storing
+            .update(lane.awaits_store, activity.store_answers, now);
+        self.receiving.update(reads, activity.arrivals, now);
+        self.note_length(queue, now);
+    }
+
+    fn note_length(&mut self, queue: Quantity, now: Duration) {
+        if queue.entries == 0 {
+            self.lengths = VecDeque::new();
+        } else if self
+            .lengths
+            .back()
+            .is_none_or(|(at, _)| now >= *at + SAMPLE_INTERVAL * 9 / 10)
+        {
+            if self.lengths.len() == MAX_SAMPLES {
+                self.lengths.pop_front();
+            }
+            self.lengths.push_back((now, queue));
+        }
+    }
+
+    /// The growth of the queue. A queue that has become shorter in the last seconds does not grow.
+    pub(super) fn growth(&self) -> Option<QueueGrowth> {
+        let ((began, first), (now, last)) = (self.lengths.front()?, self.lengths.back()?);
+        let (_, recent) = self.lengths.iter().nth_back(GROWTH_SAMPLES)?;
+        let by = Quantity {
+            entries: last.entries.saturating_sub(first.entries),
+            bytes: last.bytes.saturating_sub(first.bytes),
+        };
+        let time = now.saturating_sub(*began);
+        (by.entries > 0 && last.entries >= recent.entries).then_some(QueueGrowth { by, time })
+    }
+}
+
+impl StallWatch {
+    fn update(&mut self, should_change: bool, counter: u64, now: Duration) {
+        let unchanged = self.0.filter(|(known, _)| *known == counter);
+        self.0 = unchanged.or(Some((counter, now))).filter(|_| should_change);
+    }
+
+    pub(super) fn lasts(&self, now: Duration) -> Duration {
+        self.0
+            .map_or(Duration::ZERO, |(_, since)| now.saturating_sub(since))
+    }
+}
+
+impl QueueGrowth {
+    /// How long the queue needs to grow by `room`, in entries or in bytes.
+    pub(super) fn time_to_fill(&self, room: Quantity) -> Option<Duration> {
+        let seconds = |room: u64, by: u64| {
+            let millis = (u128::from(room) * self.time.as_millis()).checked_div(by.into())?;
+            u64::try_from(millis / 1_000).ok()
+        };
+        let times = [
+            seconds(room.entries, self.by.entries),
+            seconds(room.bytes, self.by.bytes),
+        ];
+        times.into_iter().flatten().min().map(Duration::from_secs)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn growth(lengths: impl IntoIterator<Item = u64>) -> Option<QueueGrowth> {
+        let mut trend = BindingTrend::default();
+        for (second, entries) in (0..).zip(lengths) {
+            let bytes = entries * 100;
+            trend.note_length(Quantity { entries, bytes }, Duration::from_secs(second));
+        }
+        trend.growth()
+    }
+
+    #[test]
+    fn the_bound_that_is_reached_first_gives_the_time_until_a_queue_is_full() {
+        let growth = growth((1..100).map(|second| second * 10)).unwrap();
+        let time = |entries, bytes| growth.time_to_fill(Quantity { entries, bytes }).unwrap();
+        assert_eq!(time(600, u64::MAX).as_secs(), 60);
+        assert_eq!(time(600, 5_000).as_secs(), 5);
+    }
+
+    #[test]
+    fn a_queue_that_drains_after_a_burst_does_not_grow() {
+        assert_eq!(growth([1, 900, 800, 700, 600, 500]), None);
+        assert_eq!(growth([5, 5, 5, 5, 5, 5]), None);
+        assert_eq!(growth([1, 2, 3, 4, 5, 0, 7]), None);
+    }
+}

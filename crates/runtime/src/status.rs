@@ -1,0 +1,353 @@
+//! The status of running routes: the state of each session and binding, and the conditions.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use bridge_core::quantity::show_duration;
+use bridge_core::{
+    BindingKey, Clock, LinkState, Name, SourceState, Store, StoreUsage, Timestamp, TopicFilter,
+};
+use bridge_trail::Trail;
+use tracing::{error, info, warn};
+
+use crate::ages::ClockReading;
+use crate::condition::diagnosis::{self, BindingFacts, SourceFacts};
+use crate::condition::{
+    BindingTrend, Condition, ConditionChange, ConditionList, Severity, Symptom,
+};
+use crate::intake::UNSETTLED_KIB;
+use crate::metrics::RuntimeMetrics;
+use crate::topology::{SharedTopology, Topology};
+
+/// How often the conditions are checked if nobody asks for them.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Reads the status of running routes. It may be kept while they change and stop.
+#[derive(Clone)]
+pub struct StatusReader {
+    pub(crate) topology: SharedTopology,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) metrics: RuntimeMetrics,
+    store: Arc<dyn Store>,
+    trail: Trail,
+    service: Arc<OnceLock<Box<dyn Fn() -> ServiceFacts + Send + Sync>>>,
+    memory: Arc<Mutex<StatusMemory>>,
+}
+
+/// What the program around the routes knows.
+#[derive(Debug, Default)]
+pub struct ServiceFacts {
+    /// What is wrong with its parts.
+    pub symptoms: Vec<Symptom>,
+    /// The sessions that wait for the lease. They are not expected to be connected.
+    pub standby: BTreeSet<Name>,
+    /// The free space for the queues in bytes, if it is known.
+    pub free_bytes: Option<u64>,
+}
+
+/// The status of the bridge, for health checks and the API. The default describes a bridge without
+/// sessions and bindings.
+#[derive(Debug, Clone, Default)]
+pub struct RuntimeStatus {
+    /// What is wrong now, the most severe condition first.
+    pub conditions: Vec<Condition>,
+    /// The source sessions, without those that wait for the lease.
+    pub sources: BTreeMap<Name, SourceState>,
+    /// The topic filters of each route that the source refuses, if there are any.
+    pub refused: BTreeMap<Name, Vec<TopicFilter>>,
+    /// The link of each destination session, without those that wait for the lease.
+    pub sinks: BTreeMap<Name, LinkState>,
+    /// Every binding, sorted by the name of its route.
+    pub bindings: Vec<BindingStatus>,
+    /// Bindings that are not in the configuration any more, with the number of messages that wait
+    /// there.
+    pub removed: BTreeMap<BindingKey, u64>,
+}
+
+/// The status of one binding.
+#[derive(Debug, Clone)]
+pub struct BindingStatus {
+    /// The binding.
+    pub key: BindingKey,
+    /// `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`.
+    pub state: &'static str,
+    /// Whether the first message of its queue could not be published at the latest attempt (I12).
+    pub blocked: bool,
+    /// The messages that wait there, and their size.
+    pub usage: StoreUsage,
+    /// Messages that are being sent, or have not settled.
+    pub open: u64,
+    /// Messages that were given up and wait until they can be stored as dead letters.
+    pub held_dead_letters: u64,
+    /// Whether an operator has paused the binding. Messages that are being sent still settle.
+    /// Nothing more is sent until the binding is resumed or the bridge restarts.
+    pub paused: bool,
+    /// When the latest message came from the source, since the start.
+    pub last_received: Option<Timestamp>,
+}
+
+/// What one check remembers for the next one.
+#[derive(Debug, Default)]
+struct StatusMemory {
+    conditions: ConditionList,
+    trends: BTreeMap<BindingKey, BindingTrend>,
+}
+
+impl StatusReader {
+    pub(crate) fn new(
+        topology: SharedTopology,
+        store: Arc<dyn Store>,
+        clock: Arc<dyn Clock>,
+        metrics: RuntimeMetrics,
+        trail: Trail,
+    ) -> Self {
+        Self {
+            topology,
+            clock,
+            metrics,
+            store,
+            trail,
+            service: Arc::default(),
+            memory: Arc::default(),
+        }
+    }
+
+    /// From now on, each check calls `facts`, which must not block. Only the first call counts.
+    pub fn add_service(&self, facts: impl Fn() -> ServiceFacts + Send + Sync + 'static) {
+        self.service.get_or_init(|| Box::new(facts));
+    }
+
+    /// The current status.
+    pub fn status(&self) -> RuntimeStatus {
+        let service = self.service.get().map(|facts| facts()).unwrap_or_default();
+        let mut memory = self.memory();
+        let (topology, now) = (self.topology.current(), self.now());
+        let mut status = sessions(&topology, &service.standby);
+        memory
+            .trends
+            .retain(|key, _| topology.bindings.contains_key(key));
+        let mut symptoms = self.check_routes(&topology, &service, &mut memory, &mut status);
+        for key in self.store.bindings() {
+            if !topology.bindings.contains_key(&key) {
+                let usage = self.store.usage(&key);
+                symptoms.extend(diagnosis::removed_binding(&key, &usage));
+                let waiting = usage.queue.entries + usage.deferred.entries;
+                status
+                    .removed
+                    .extend((waiting > 0).then_some((key, waiting)));
+            }
+        }
+        symptoms.push(diagnosis::lost_records(self.trail.lost()));
+        symptoms.splice(0..0, service.symptoms);
+        status.conditions = memory.conditions.update(symptoms, now);
+        status
+    }
+
+    /// Adds the bindings to `status`, and returns the symptoms of all bindings and sources.
+    fn check_routes(
+        &self,
+        topology: &Topology,
+        service: &ServiceFacts,
+        memory: &mut StatusMemory,
+        status: &mut RuntimeStatus,
+    ) -> Vec<Symptom> {
+        let now = self.now();
+        let sinks = topology.sinks.iter();
+        let outages: BTreeMap<_, _> = sinks
+            .filter_map(|(name, sink)| Some((name, sink.outage()?)))
+            .collect();
+        let mut sources: BTreeMap<_, _> = (status.sources.iter())
+            .map(|(name, state)| {
+                let source = topology.sources.get(name);
+                let facts = SourceFacts {
+                    name,
+                    state: *state,
+                    outage: source.and_then(|(source, _)| source.outage()),
+                    routes: Vec::new(),
+                    holds: Vec::new(),
+                    silences: Vec::new(),
+                };
+                (name, facts)
+            })
+            .collect();
+        for route in &topology.routes {
+            if let Some(source) = sources.get_mut(&route.source) {
+                let refused = status.refused.get(&route.name);
+                source
+                    .routes
+                    .push((route, refused.map_or(&[][..], Vec::as_slice)));
+            }
+        }
+        let bindings: Vec<_> = topology
+            .in_order()
+            .map(|(route, spec, binding)| (route, spec, binding, binding.usage()))
+            .collect();
+        let queued_bytes: u64 = bindings.iter().map(|(.., usage)| usage.queue.bytes).sum();
+        let mut symptoms = Vec::new();
+        for (route, spec, binding, usage) in bindings {
+            let (key, lane) = (&binding.key, binding.status());
+            let source = sources.get_mut(&route.source);
+            let trend = memory.trends.entry(key.clone()).or_default();
+            trend.update(&lane, usage.queue, source.is_some(), now.monotonic);
+            let link = status.sinks.get(&spec.sink);
+            let facts = BindingFacts {
+                key,
+                route,
+                spec,
+                lane: &lane,
+                usage: &usage,
+                trend,
+                link: link.map(|link| (*link, outages.get(&spec.sink))),
+                is_sent_here: self.store.sends(key),
+                may_send: self.store.may_send(key),
+                // Queues that grow together share the disk as they have so far.
+                free_bytes: service.free_bytes.map_or(u64::MAX, |free| {
+                    free / queued_bytes
+                        .checked_div(usage.queue.bytes)
+                        .unwrap_or(1)
+                        .max(1)
+                }),
+                now,
+            };
+            let own = facts.symptoms();
+            if let Some(source) = source {
+                source.holds.extend(facts.holds_source(&own));
+                source.silences.extend(facts.silence());
+            }
+            symptoms.extend(own);
+            status.bindings.push(BindingStatus {
+                key: key.clone(),
+                state: lane.phase.as_str(),
+                blocked: link.is_some() && lane.is_blocked(&usage),
+                usage,
+                open: lane.open,
+                held_dead_letters: lane.held_dead_letters,
+                paused: lane.paused.is_some(),
+                last_received: lane.activity.last_arrival,
+            });
+        }
+        symptoms.extend(sources.into_values().flat_map(SourceFacts::symptoms));
+        symptoms
+    }
+
+    /// Checks the conditions at regular intervals, and logs their changes. Never ends.
+    pub(crate) async fn watch(self) {
+        loop {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            self.status();
+            let changes = self.memory().conditions.take_changes(self.now());
+            changes.iter().for_each(log);
+        }
+    }
+
+    /// Counts messages that bindings have got from other replicas, minus those that other replicas
+    /// have taken.
+    pub fn carry_over(&self, messages: &BTreeMap<BindingKey, i64>) {
+        let topology = self.topology.current();
+        for (key, more) in messages {
+            if let Some(binding) = topology.bindings.get(key) {
+                binding.config().metrics.add_carried_over(*more);
+            }
+        }
+    }
+
+    /// Updates the gauges. Call this before the metrics are read. `on_standby` says whether a
+    /// session waits for its lease: then its queues are not blocked.
+    pub fn refresh_metrics(&self, on_standby: &dyn Fn(&Name) -> bool) {
+        let (topology, now) = (self.topology.current(), self.clock.wall());
+        for binding in topology.bindings.values().chain(&topology.removed) {
+            binding.refresh_metrics(now, on_standby);
+        }
+        for (session, (_, unsettled)) in &topology.sources {
+            let held =
+                u64::from(UNSETTLED_KIB).saturating_sub(unsettled.available_permits() as u64);
+            self.metrics.set_unsettled(session, held * 1024);
+        }
+    }
+
+    fn memory(&self) -> MutexGuard<'_, StatusMemory> {
+        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn now(&self) -> ClockReading {
+        ClockReading::of(&*self.clock)
+    }
+}
+
+impl fmt::Debug for StatusReader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("StatusReader").finish_non_exhaustive()
+    }
+}
+
+/// The status with only the sessions, without those on `standby`.
+fn sessions(topology: &Topology, standby: &BTreeSet<Name>) -> RuntimeStatus {
+    let sources = topology
+        .sources
+        .iter()
+        .filter(|(name, _)| !standby.contains(*name));
+    let sinks = topology
+        .sinks
+        .iter()
+        .filter(|(name, _)| !standby.contains(*name));
+    let by_source: BTreeMap<_, _> = sources
+        .clone()
+        .map(|(name, (source, _))| (name, source.refused()))
+        .collect();
+    // One filter of the subscription may cover narrower filters of several routes.
+    let refused = topology.routes.iter().filter_map(|route| {
+        let refused = by_source.get(&route.source)?;
+        let filters = route.subscriptions.iter().map(|asked| &asked.filter);
+        let of_this = filters.filter(|filter| {
+            refused.iter().any(|refused| {
+                refused.share_group() == filter.share_group() && refused.covers(filter)
+            })
+        });
+        let of_this: Vec<_> = of_this.cloned().collect();
+        (!of_this.is_empty()).then(|| (route.name.clone(), of_this))
+    });
+    RuntimeStatus {
+        refused: refused.collect(),
+        sources: sources
+            .map(|(name, (source, _))| (name.clone(), source.state()))
+            .collect(),
+        sinks: sinks
+            .map(|(name, sink)| (name.clone(), sink.link()))
+            .collect(),
+        ..RuntimeStatus::default()
+    }
+}
+
+fn log(change: &ConditionChange) {
+    match change {
+        ConditionChange::Began(condition) => {
+            macro_rules! began {
+                ($level:ident) => {
+                    $level!(
+                        event = "condition_began",
+                        condition = condition.kind.as_str(),
+                        severity = condition.severity.as_str(),
+                        bindings = condition.bindings.len(),
+                        remedy = condition.kind.remedy(),
+                        runbook = condition.kind.runbook(),
+                        "{condition}"
+                    )
+                };
+            }
+            match condition.severity {
+                Severity::Critical => began!(error),
+                Severity::Warning => began!(warn),
+                Severity::Info => began!(info),
+            }
+        }
+        ConditionChange::Ended(condition, lasted) => info!(
+            event = "condition_ended",
+            condition = condition.kind.as_str(),
+            lasted = show_duration(Duration::from_secs(lasted.as_secs())),
+            "this has ended: {}",
+            condition.summary
+        ),
+    }
+}

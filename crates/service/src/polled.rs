@@ -1,0 +1,70 @@
+//! A value that is read from a disk without making the caller wait.
+
+use std::fmt;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use std::time::{Duration, Instant};
+
+/// The latest result of a measurement. A disk that does not respond would stop the caller, so a
+/// thread of its own measures again when the result is old.
+pub(crate) struct Polled<T>(Arc<PollState<T>>);
+
+struct PollState<T> {
+    measure: Box<dyn Fn() -> Option<T> + Send + Sync>,
+    interval: Duration,
+    /// The result, and when to measure again; `None` while a thread measures.
+    latest: Mutex<(T, Option<Instant>)>,
+}
+
+impl<T: Clone + Default + Send + 'static> Polled<T> {
+    /// If `measure` returns `None`, the earlier result stays. The first result is the default.
+    pub(crate) fn new(
+        interval: Duration,
+        measure: impl Fn() -> Option<T> + Send + Sync + 'static,
+    ) -> Self {
+        Self(Arc::new(PollState {
+            measure: Box::new(measure),
+            interval,
+            latest: Mutex::new((T::default(), Some(Instant::now()))),
+        }))
+    }
+
+    /// Measures in this thread, which blocks.
+    pub(crate) fn measured(self) -> Self {
+        self.0.refresh();
+        self
+    }
+
+    pub(crate) fn get(&self) -> T {
+        let (mut latest, now) = (self.0.lock(), Instant::now());
+        if latest.1.take_if(|due| *due <= now).is_some() {
+            let state = self.0.clone();
+            let thread = thread::Builder::new().name("poll".to_owned());
+            if thread.spawn(move || state.refresh()).is_err() {
+                latest.1 = Some(now + self.0.interval);
+            }
+        }
+        latest.0.clone()
+    }
+}
+
+impl<T> PollState<T> {
+    fn lock(&self) -> MutexGuard<'_, (T, Option<Instant>)> {
+        self.latest.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn refresh(&self) {
+        let result = (self.measure)();
+        let mut latest = self.lock();
+        if let Some(result) = result {
+            latest.0 = result;
+        }
+        latest.1 = Some(Instant::now() + self.interval);
+    }
+}
+
+impl<T> fmt::Debug for Polled<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Polled").finish_non_exhaustive()
+    }
+}

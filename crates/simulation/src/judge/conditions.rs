@@ -1,0 +1,206 @@
+//! I32: compares the conditions that the bridge has shown with what has happened.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use bridge_lease::LeaseSettings;
+use bridge_runtime::{Condition, ConditionType, Severity};
+use tokio::time::Instant;
+
+use super::{Finding, Judge, SOON, Times, key};
+use crate::bridge::{Bridge, WINDOW};
+use crate::plan::{Bottleneck, Fault, Plan, SOURCE, Trouble};
+
+/// For how many seconds messages may stand still without a condition.
+const MAX_SILENT_SECONDS: usize = 5;
+const SECOND: Duration = Duration::from_secs(1);
+
+/// The conditions of all replicas, at each second at which all of them have answered.
+pub(super) type ShownConditions = BTreeMap<Instant, Vec<Condition>>;
+
+pub(super) fn shown_by(bridges: &[Bridge]) -> ShownConditions {
+    let each = bridges.iter().map(Bridge::conditions);
+    let all = each.reduce(|all, mut other| {
+        let both = all.into_iter();
+        both.filter_map(|(at, one)| Some((at, [one, other.remove(&at)?].concat())))
+            .collect()
+    });
+    all.unwrap_or_default()
+}
+
+impl Judge<'_> {
+    /// If a message waits, and the destination accepts nothing for five seconds, a condition that can
+    /// stop messages names the binding.
+    pub(super) fn every_standstill_has_a_condition(&mut self, shown: &ShownConditions) {
+        let accepted = self.arrivals.iter().filter(|one| one.code() == Some(0));
+        let moves: BTreeSet<Instant> = accepted.map(|arrival| arrival.at).collect();
+        // A message waits from its publication until it arrives. One that never arrives has expired,
+        // was lost or was given up, and other promises are about those.
+        let waits = self.histories.values().filter_map(|history| {
+            Some((
+                history.published,
+                history.acknowledged,
+                history.accepted()?.at,
+            ))
+        });
+        let waits: Vec<_> = waits.filter(|(from, _, to)| *to > *from + SECOND).collect();
+        let (binding, redrives) = (
+            key(self.binding),
+            self.plan.has(|one| *one == Trouble::Redrive),
+        );
+        let explains = |condition: &Condition| {
+            let affects = condition.bindings.is_empty() || condition.bindings.contains(&binding);
+            affects
+                && match condition.kind {
+                    ConditionType::DeadLetters => redrives,
+                    ConditionType::BindingPaused
+                    | ConditionType::MessagesDeferred
+                    | ConditionType::QueueBlocked
+                    | ConditionType::QueueUnattended => true,
+                    _ => condition.severity == Severity::Critical,
+                }
+        };
+        let (mut silent, mut before) = (0, self.times.begun);
+        for (&at, conditions) in shown {
+            let waiting = waits
+                .iter()
+                .filter(|(from, _, to)| (*from..*to).contains(&at));
+            let mut known = waiting.filter(|(_, acknowledged, _)| {
+                acknowledged.is_some_and(|then| then < at) || !self.source_is_silent(at)
+            });
+            let stands_still = at == before + SECOND
+                && moves.range(before..=at).next().is_none()
+                && !conditions.iter().any(explains)
+                && known.next().is_some()
+                && !self.lease_may_be_valid(at);
+            (silent, before) = (if stands_still { silent + 1 } else { 0 }, at);
+            if silent > MAX_SILENT_SECONDS {
+                let after = at - self.times.begun;
+                let seen = format_args!(
+                    "nothing has moved for {silent} s after {after:?}, and no condition says why"
+                );
+                return self.find("I32", seen);
+            }
+        }
+    }
+
+    /// The bridge cannot tell a source whose packets do not arrive from one without messages.
+    fn source_is_silent(&self, at: Instant) -> bool {
+        self.during(at, Duration::ZERO).any(|trouble| {
+            let hides = matches!(
+                trouble,
+                Trouble::Held(..)
+                    | Trouble::BrokerHalted(_)
+                    | Trouble::Slow(..)
+                    | Trouble::Throttled(..)
+            );
+            hides && trouble.host() == Some(SOURCE)
+        })
+    }
+
+    /// Nobody can know that the holder of a lease has ended before its next renewal is due, and
+    /// another replica has looked.
+    fn lease_may_be_valid(&self, at: Instant) -> bool {
+        let renewal = LeaseSettings::default().renew_interval();
+        (self.plan.shared || self.plan.pair)
+            && self
+                .during(at, 2 * renewal + SECOND)
+                .any(Trouble::ends_the_process)
+    }
+
+    fn during(&self, at: Instant, slack: Duration) -> impl Iterator<Item = &Trouble> {
+        let after = at.saturating_duration_since(self.times.begun);
+        faults_at(self.plan, after, slack)
+    }
+}
+
+/// A condition is shown only while a fault can be its cause, and for as long after it as the bridge
+/// needs to notice its end.
+pub(super) fn every_condition_has_a_cause(
+    plan: &Plan,
+    shown: &ShownConditions,
+    times: Times,
+) -> Option<Finding> {
+    shown.range(times.begun..).find_map(|(at, conditions)| {
+        let after = *at - times.begun;
+        let false_one = conditions
+            .iter()
+            .find(|condition| !has_cause(plan, condition, after))?;
+        Some(Finding {
+            promise: "I32",
+            seen: format!("after {after:?}, no fault is the cause of this condition: {false_one}"),
+        })
+    })
+}
+
+fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
+    use ConditionType as Type;
+    let within = |slack, such: &dyn Fn(&Trouble) -> bool| faults_at(plan, after, slack).any(such);
+    let refuses =
+        |trouble: &Trouble| matches!(trouble, Trouble::Denied(..) | Trouble::DeniedForGood(..));
+    // A binding may need all its second chances to find out that a refusal has ended.
+    let refusal = within(2 * WINDOW, &refuses);
+    let restarts = |trouble: &Trouble| {
+        trouble.ends_the_process()
+            || *trouble == Trouble::Halt
+            || (plan.shared || plan.pair) && trouble.affects_the_store()
+    };
+    let any_fault = refusal
+        || within(SOON, &|_| true)
+        || plan.bottleneck.is_some_and(|one| one != Bottleneck::None);
+    match condition.kind {
+        Type::DiskFull => within(SOON / 6, &|trouble| *trouble == Trouble::DiskFull),
+        // A sync fails when it is made, which may be long after the fault has begun.
+        Type::StoreFailing => {
+            within(SOON, &|trouble| {
+                trouble.affects_the_store() || restarts(trouble)
+            }) || plan.has(|trouble| matches!(trouble, Trouble::SyncsFail(_)))
+        }
+        Type::NoActiveReplica => plan.pair && within(SOON, &restarts),
+        Type::BindingPaused => within(SOON / 6, &|trouble| matches!(trouble, Trouble::Paused(_))),
+        Type::FilterDenied => within(10 * SOON, &|trouble| {
+            matches!(trouble, Trouble::Ungranted(_))
+        }),
+        Type::ClientIdTaken => {
+            plan.has(|trouble| trouble.host().is_some() || restarts(trouble)) || any_fault
+        }
+        Type::SourceDown
+        | Type::SourceNotSubscribed
+        | Type::DestinationDown
+        | Type::DestinationStalled
+        | Type::SourceHeldUp
+        | Type::QueueBlocked => any_fault,
+        Type::MessagesDeferred => refusal || plan.bottleneck.is_some(),
+        // These are about messages or counters, which other promises check.
+        Type::DestinationRefusing
+        | Type::DeadLetters
+        | Type::MessagesDropped
+        | Type::SourceLoss
+        | Type::QueueFull
+        | Type::QueueGrowing
+        | Type::CatchingUp => true,
+        Type::StoreDamaged => plan.has(|trouble| *trouble == Trouble::PowerCut(true)),
+        Type::QueueUnattended => plan.shared || plan.pair,
+        // No world has a cause for these.
+        Type::DestinationOverloaded
+        | Type::DeadLettersFull
+        | Type::RouteSilent
+        | Type::StoreNearlyFull
+        | Type::TrailIncomplete
+        | Type::BindingRemoved
+        | Type::ReloadRejected
+        | Type::CertificateExpiring => false,
+    }
+}
+
+/// The faults that last at a time of the plan, or have ended at most `slack` before it.
+fn faults_at(plan: &Plan, after: Duration, slack: Duration) -> impl Iterator<Item = &Trouble> {
+    let lasting = plan
+        .faults
+        .iter()
+        .filter(move |Fault { at, lasts, trouble }| {
+            *at <= after
+                && (after <= *at + *lasts + slack || matches!(trouble, Trouble::DeniedForGood(..)))
+        });
+    lasting.map(|fault| &fault.trouble)
+}
