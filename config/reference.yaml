@@ -436,6 +436,9 @@ routes:
     delivery: direct_hold
     # How long the bridge holds a message before it leaves it with the source, which delivers it again. 60s is the default.
     send_retry_budget: 60s
+    # The longest usual time between two messages. If the route receives nothing for longer, the bridge reports the
+    # condition `route_silent`. Default: no check.
+    expect_every: 15m
     bindings:
       cloud:
         session: cloud

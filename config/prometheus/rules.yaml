@@ -53,6 +53,30 @@ groups:
           summary: "{{ $labels.route }}/{{ $labels.binding }} of {{ $labels.instance }} cannot send the first message of its queue"
           runbook: alerts.md#bridgequeueblocked
 
+      - alert: BridgeMessagesStopped
+        expr: sum without (severity) (bridge_conditions{type=~"source_held_up|destination_stalled|destination_refusing|route_silent"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "Messages do not move at {{ $labels.instance }}: {{ $labels.type }}"
+          runbook: alerts.md#bridgemessagesstopped
+
+      - alert: BridgeQueueFull
+        expr: sum without (severity) (bridge_conditions{type="queue_full"}) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "A queue of {{ $labels.instance }} is full"
+          runbook: alerts.md#bridgequeuefull
+
+      - alert: BridgeQueueUnattended
+        expr: sum without (severity) (bridge_conditions{type=~"binding_removed|queue_unattended"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Messages wait at {{ $labels.instance }}, and nobody sends them: {{ $labels.type }}"
+          runbook: alerts.md#bridgequeueunattended
+
       - alert: BridgeQueueOld
         expr: bridge_queue_oldest_age_seconds > 900
         for: 5m

@@ -140,6 +140,57 @@ tests:
       - { <<: *blocked, eval_time: 10m30s }
       - { <<: *blocked, eval_time: 20m }
 
+  - name: BridgeMessagesStopped
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="source_held_up", severity="critical"}', values: 1x20 }
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="dead_letters", severity="warning"}', values: 1x20 }
+      # It has ended after a minute.
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="source_held_up", severity="critical"}', values: 1 0x20 }
+    alert_rule_test:
+      - { alertname: BridgeMessagesStopped, eval_time: 1m30s }
+      - alertname: BridgeMessagesStopped
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: page, job: bridge, instance: "a:9090", type: source_held_up }
+            exp_annotations:
+              summary: "Messages do not move at a:9090: source_held_up"
+              runbook: alerts.md#bridgemessagesstopped
+
+  - name: BridgeQueueFull
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="queue_full", severity="critical"}', values: 1x20 }
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="dead_letters", severity="warning"}', values: 1x20 }
+      # It has ended after a minute.
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="queue_full", severity="critical"}', values: 1 0x20 }
+    alert_rule_test:
+      - { alertname: BridgeQueueFull, eval_time: 1m30s }
+      - alertname: BridgeQueueFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: { severity: page, job: bridge, instance: "a:9090", type: queue_full }
+            exp_annotations:
+              summary: "A queue of a:9090 is full"
+              runbook: alerts.md#bridgequeuefull
+
+  - name: BridgeQueueUnattended
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="binding_removed", severity="warning"}', values: 1x20 }
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="dead_letters", severity="warning"}', values: 1x20 }
+      # It has ended after a minute.
+      - { series: 'bridge_conditions{job="bridge", instance="b:9090", type="binding_removed", severity="warning"}', values: 1 0x20 }
+    alert_rule_test:
+      - { alertname: BridgeQueueUnattended, eval_time: 14m30s }
+      - alertname: BridgeQueueUnattended
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: { severity: ticket, job: bridge, instance: "a:9090", type: binding_removed }
+            exp_annotations:
+              summary: "Messages wait at a:9090, and nobody sends them: binding_removed"
+              runbook: alerts.md#bridgequeueunattended
+
   - name: BridgeQueueOld
     interval: 1m
     input_series:

@@ -1,16 +1,22 @@
-//! Each alert rule fires when its cause is there, and ends when it is gone: a real Prometheus watches real bridges.
+//! Each condition and each alert is there with its cause, and ends with it: a real Prometheus, the command line and a
+//! real browser watch real bridges.
+
+mod flow;
+mod views;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering};
 use std::time::Duration;
 
+use bridge_runtime::ConditionType as Type;
 use bridge_testkit::{
     Behaviour, BridgeProcess, CertificateAuthority, CertifiedKeyFiles, Installation, Mosquitto,
-    PortLease, Postgres, Prometheus, PublishReply, RawClient, RawDisconnect, RawPublish,
-    ScriptedBroker, TestConfig,
+    Postgres, Prometheus, PublishReply, RawClient, RawDisconnect, RawPublish, ScriptedBroker,
+    TestConfig,
 };
 
+use self::views::{Views, command, with_admin};
 use crate::setup::{BRIDGE, Line, publish, until_live, until_queued};
 
 fn rules() -> PathBuf {
@@ -58,7 +64,8 @@ async fn answering(code: &Arc<AtomicU8>) -> ScriptedBroker {
     ScriptedBroker::behaving(behaviour).await
 }
 
-async fn down(prometheus: &Prometheus) {
+async fn down(views: &Views) {
+    let prometheus = &views.prometheus;
     let mut line = Line::start(|config| config).await;
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
@@ -70,10 +77,12 @@ async fn down(prometheus: &Prometheus) {
     .await;
 }
 
-async fn session_down(prometheus: &Prometheus) {
-    let mut line =
-        Line::start(|config| config.binding("queue: { max_entries: 1, on_full: drop_newest }"))
-            .await;
+async fn session_down(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut line = Line::start(|config| {
+        with_admin(config).binding("queue: { max_entries: 1, on_full: drop_newest }")
+    })
+    .await;
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
     line.destination.stop().await;
@@ -86,36 +95,64 @@ async fn session_down(prometheus: &Prometheus) {
         fires(prometheus, port, "BridgeMessagesDropped", async || ()).await;
     };
     dropped.await;
+    views
+        .show(
+            &line.bridge,
+            Type::DestinationDown,
+            "destination cloud is not connected",
+        )
+        .await;
+    views
+        .show(
+            &line.bridge,
+            Type::MessagesDropped,
+            "on_full is drop_newest",
+        )
+        .await;
     prometheus.until("BridgeQueueOld", Some(port), true).await;
     fires(prometheus, port, "BridgeSessionDown", async || {
         line.destination.restart().await;
     })
     .await;
     prometheus.until("BridgeQueueOld", Some(port), false).await;
+    views.end(&line.bridge, Type::DestinationDown).await;
 }
 
-async fn subscription_refused(prometheus: &Prometheus) {
+async fn subscription_refused(views: &Views) {
+    let prometheus = &views.prometheus;
     let code = Arc::new(AtomicU8::new(0x87));
     let granted = Arc::clone(&code);
     let behaviour = Behaviour::new().suback(move |_| granted.load(Ordering::SeqCst));
     let source = ScriptedBroker::behaving(behaviour).await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
     let bridge = installation.bridge(BRIDGE).spawn();
     let port = bridge.monitor_port();
     prometheus.watch(port);
+    views
+        .show(
+            &bridge,
+            Type::FilterDenied,
+            "source plant refuses a topic filter of all/out: #",
+        )
+        .await;
     fires(prometheus, port, "BridgeSubscriptionRefused", async || {
         code.store(2, Ordering::SeqCst);
         source.close_all();
     })
     .await;
+    views.end(&bridge, Type::FilterDenied).await;
 }
 
-async fn refused_messages(prometheus: &Prometheus) {
+async fn refused_messages(views: &Views) {
+    let prometheus = &views.prometheus;
     let source = Mosquitto::builder().persistence(true).start().await;
     let code = Arc::new(AtomicU8::new(0));
     let destination = answering(&code).await;
-    let config = TestConfig::between(source.url(), destination.url());
+    let config = with_admin(TestConfig::between(source.url(), destination.url()));
     let few = config
         .clone()
         .binding("dead_letters: { max_entries: 1, on_full: hold }");
@@ -128,26 +165,53 @@ async fn refused_messages(prometheus: &Prometheus) {
     // Quota exceeded: it stays at the head of the queue.
     code.store(0x97, Ordering::SeqCst);
     publish(source.port(), [RawPublish::new("a", "1")]).await;
+    views
+        .show(&bridge, Type::QueueBlocked, "quota_exceeded (0x97)")
+        .await;
     fires(prometheus, port, "BridgeQueueBlocked", async || {
         code.store(0, Ordering::SeqCst);
     })
     .await;
+    views.end(&bridge, Type::QueueBlocked).await;
     // Payload format invalid.
     code.store(0x99, Ordering::SeqCst);
     publish(source.port(), [RawPublish::new("a", "1")]).await;
     fires(prometheus, port, "BridgeDeadLetters", async || ()).await;
     publish(source.port(), [RawPublish::new("a", "2")]).await;
+    views
+        .show(
+            &bridge,
+            Type::DeadLetters,
+            "all/out has dead letters: payload_format_invalid",
+        )
+        .await;
+    views
+        .show(
+            &bridge,
+            Type::DeadLettersFull,
+            "all/out has no room for more dead letters",
+        )
+        .await;
     fires(prometheus, port, "BridgeDeadLettersFull", async || {
         installation.reconfigure(&config);
         bridge.sighup();
     })
     .await;
+    views.end(&bridge, Type::DeadLettersFull).await;
+    command(&bridge, &["dead-letters", "delete", "--all", "--yes"])
+        .await
+        .unwrap();
+    views.end(&bridge, Type::DeadLetters).await;
 }
 
-async fn lost_at_source(prometheus: &Prometheus) {
+async fn lost_at_source(views: &Views) {
+    let prometheus = &views.prometheus;
     let mut source = Mosquitto::builder().persistence(false).start().await;
     let destination = Mosquitto::start().await;
-    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
     let bridge = installation.bridge(BRIDGE).start().await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
@@ -156,11 +220,23 @@ async fn lost_at_source(prometheus: &Prometheus) {
     prometheus
         .until("BridgeSessionDown", Some(port), true)
         .await;
+    views
+        .show(&bridge, Type::SourceDown, "source plant is not connected")
+        .await;
     source.restart().await;
     fires(prometheus, port, "BridgeMessagesLostAtSource", async || ()).await;
+    views.end(&bridge, Type::SourceDown).await;
+    views
+        .show(
+            &bridge,
+            Type::SourceLoss,
+            "the broker no longer had the session",
+        )
+        .await;
 }
 
-async fn client_id_taken(prometheus: &Prometheus) {
+async fn client_id_taken(views: &Views) {
+    let prometheus = &views.prometheus;
     let taken = Arc::new(AtomicBool::new(true));
     let is_taken = Arc::clone(&taken);
     let source = ScriptedBroker::start(move |mut connection| {
@@ -181,7 +257,10 @@ async fn client_id_taken(prometheus: &Prometheus) {
     })
     .await;
     let destination = ScriptedBroker::accepting().await;
-    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
     let bridge = installation.bridge(BRIDGE).spawn();
     let port = bridge.monitor_port();
     prometheus.watch(port);
@@ -189,13 +268,32 @@ async fn client_id_taken(prometheus: &Prometheus) {
         taken.store(false, Ordering::SeqCst);
     })
     .await;
+    views
+        .show(
+            &bridge,
+            Type::ClientIdTaken,
+            "client id of session plant: session_taken_over",
+        )
+        .await;
 }
 
-/// The data folder is a small disk of its own, if this user may mount one.
-async fn disk_full(prometheus: &Prometheus) {
+fn may_mount() -> bool {
+    let mut probe = std::process::Command::new("unshare");
+    probe
+        .args(["--mount", "true"])
+        .status()
+        .is_ok_and(|status| status.success())
+}
+
+/// Case 81. The data folder is a small disk of its own, if this user may mount one.
+async fn disk_full(views: &Views) {
+    let prometheus = &views.prometheus;
     let source = Mosquitto::builder().persistence(true).start().await;
     let mut destination = Mosquitto::start().await;
-    let installation = Installation::new(&TestConfig::between(source.url(), destination.url()));
+    let installation = Installation::new(&with_admin(TestConfig::between(
+        source.url(),
+        destination.url(),
+    )));
     let data = installation.data_dir();
     std::fs::create_dir(&data).unwrap();
     let small = "mount -t tmpfs -o size=80m tmpfs \"$0\" && exec \"$@\"";
@@ -205,10 +303,7 @@ async fn disk_full(prometheus: &Prometheus) {
         .arg(BRIDGE)
         .arg("run")
         .arg(installation.config_path());
-    let probe = std::process::Command::new("unshare")
-        .args(["--mount", "true"])
-        .status();
-    if !probe.is_ok_and(|status| status.success()) {
+    if !may_mount() {
         return;
     }
     let port = monitor_port(&installation);
@@ -219,11 +314,22 @@ async fn disk_full(prometheus: &Prometheus) {
     let inside = format!("/proc/{}/root{}", bridge.pid().unwrap(), data.display());
     let filler = Path::new(&inside).join("filler");
     let _ = std::fs::write(&filler, vec![0; 100 << 20]);
+    views
+        .show(&bridge, Type::StoreNearlyFull, "0 B of 80.0 MiB are free")
+        .await;
+    publish(
+        source.port(),
+        (0..2_000).map(|n| RawPublish::new(format!("a/{n}"), n.to_string()).qos(0)),
+    )
+    .await;
+    views
+        .show(&bridge, Type::TrailIncomplete, "the trail could not record")
+        .await;
     destination.stop().await;
     let mut client = RawClient::connect(source.port(), "publisher")
         .await
         .unwrap();
-    for _ in 0..200 {
+    for _ in 0..400 {
         client
             .publish(RawPublish::new("a", vec![1; 100_000]).qos(1))
             .await
@@ -232,6 +338,17 @@ async fn disk_full(prometheus: &Prometheus) {
     prometheus
         .until("BridgeDiskAlmostFull", Some(port), true)
         .await;
+    views
+        .show(&bridge, Type::DiskFull, "the disk is full")
+        .await;
+    views
+        .show(
+            &bridge,
+            Type::SourceHeldUp,
+            "source plant is held up: the disk is full",
+        )
+        .await;
+    assert!(!bridge.stderr().contains("nothing is lost"));
     fires(prometheus, port, "BridgeDiskFull", async || {
         std::fs::remove_file(&filler).unwrap();
     })
@@ -239,6 +356,9 @@ async fn disk_full(prometheus: &Prometheus) {
     prometheus
         .until("BridgeDiskAlmostFull", Some(port), false)
         .await;
+    for kind in [Type::DiskFull, Type::SourceHeldUp, Type::StoreNearlyFull] {
+        views.end(&bridge, kind).await;
+    }
 }
 
 /// The port that the configuration names.
@@ -251,8 +371,9 @@ fn monitor_port(installation: &Installation) -> u16 {
     rest.split('"').next().unwrap().parse().unwrap()
 }
 
-async fn disk_fails(prometheus: &Prometheus) {
-    let mut line = Line::start(|config| config).await;
+async fn disk_fails(views: &Views) {
+    let prometheus = &views.prometheus;
+    let mut line = Line::start(with_admin).await;
     let port = line.bridge.monitor_port();
     line.destination.stop().await;
     line.publish((0..100).map(|n| RawPublish::new("a", format!("message {n}"))))
@@ -275,6 +396,9 @@ async fn disk_fails(prometheus: &Prometheus) {
     std::fs::write(&segment, bytes).unwrap();
     line.bridge.relaunch();
     prometheus.watch(port);
+    views
+        .show(&line.bridge, Type::StoreDamaged, "the journal was damaged")
+        .await;
     fires(prometheus, port, "BridgeDiskFails", async || {
         // Damage is told once.
         line.bridge.sigterm();
@@ -284,7 +408,8 @@ async fn disk_fails(prometheus: &Prometheus) {
     .await;
 }
 
-async fn database_fails(prometheus: &Prometheus) {
+async fn database_fails(views: &Views) {
+    let prometheus = &views.prometheus;
     let mut database = Postgres::start().await;
     let store = format!(
         "store: {{ postgres: {{ url: \"{}\", password_file: \"{}\", lease_ttl: 5s, \
@@ -292,18 +417,27 @@ async fn database_fails(prometheus: &Prometheus) {
         database.url(),
         database.password_file().display()
     );
-    let line = Line::start(|config| config.top(store)).await;
+    let line = Line::start(|config| with_admin(config).top(store)).await;
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
     prometheus.until("BridgeDown", Some(port), false).await;
     database.kill().await;
+    views
+        .show(
+            &line.bridge,
+            Type::StoreFailing,
+            "the store of the queues fails",
+        )
+        .await;
     fires(prometheus, port, "BridgeDatabaseFails", async || {
         database.restart().await;
     })
     .await;
+    views.end(&line.bridge, Type::StoreFailing).await;
 }
 
-async fn no_active_replica(prometheus: &Prometheus) {
+async fn no_active_replica(views: &Views) {
+    let prometheus = &views.prometheus;
     let folder = tempfile::tempdir().unwrap();
     let at = |name: &str| folder.path().join(name);
     std::fs::create_dir(at("shared")).unwrap();
@@ -311,16 +445,44 @@ async fn no_active_replica(prometheus: &Prometheus) {
         "lease: {{ store: file, path: \"{}\", lease_ttl: 5s, renew_interval: 500ms, step_down_grace: 1s }}",
         at("shared/lease").display()
     );
-    let line = Line::start(|config| config.top(lease).plant("session_mode: exclusive")).await;
+    let exclusive = "session_mode: exclusive";
+    let mut line = Line::start(|config| {
+        with_admin(config)
+            .top(lease)
+            .plant(exclusive)
+            .cloud(exclusive)
+    })
+    .await;
+    until_live(&line.bridge, "all/out", 1).await;
+    line.destination.stop().await;
+    line.publish([RawPublish::new("a", "1")]).await;
+    line.queued(1).await;
     prometheus.watch(line.bridge.monitor_port());
     std::fs::rename(at("shared"), at("away")).unwrap();
     prometheus.until("BridgeNoActiveReplica", None, true).await;
+    views
+        .show(
+            &line.bridge,
+            Type::NoActiveReplica,
+            "no replica is known to be active",
+        )
+        .await;
+    views
+        .show(
+            &line.bridge,
+            Type::QueueUnattended,
+            "all/out wait at this replica, which is on standby",
+        )
+        .await;
     std::fs::rename(at("away"), at("shared")).unwrap();
+    views.end(&line.bridge, Type::NoActiveReplica).await;
+    views.end(&line.bridge, Type::QueueUnattended).await;
     prometheus.until("BridgeNoActiveReplica", None, false).await;
     println!("BridgeNoActiveReplica");
 }
 
-async fn certificate_ends(prometheus: &Prometheus) {
+async fn certificate_ends(views: &Views) {
+    let prometheus = &views.prometheus;
     let authority = CertificateAuthority::new();
     let server = authority.server();
     let broker = Mosquitto::builder().mutual_tls(&server, authority.certificate());
@@ -347,38 +509,45 @@ async fn certificate_ends(prometheus: &Prometheus) {
         files.key.display()
     );
     let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
-    let installation = Installation::new(&TestConfig::between(source.url(), url).cloud(tls));
+    let installation =
+        Installation::new(&with_admin(TestConfig::between(source.url(), url)).cloud(tls));
     let bridge = installation.bridge(BRIDGE).start().await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
+    views
+        .show(
+            &bridge,
+            Type::CertificateExpiring,
+            "the certificate of session cloud expires soon",
+        )
+        .await;
     fires(prometheus, port, "BridgeCertificateEnds", async || {
         put(&authority.client_until("bridge", 2045, 1, 1));
     })
     .await;
+    views.end(&bridge, Type::CertificateExpiring).await;
 }
 
-async fn by_hand(prometheus: &Prometheus) {
-    const TOKEN: &str = "swordfish-0123456789abcdef";
-    let admin = PortLease::take();
-    let section = format!(
-        "admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}",
-        admin.port()
-    );
-    let line = Line::start(|config| config.top(section)).await;
+async fn by_hand(views: &Views) {
+    let prometheus = &views.prometheus;
+    let line = Line::start(with_admin).await;
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
-    let steer = async |verb: &str| {
-        let mut command = tokio::process::Command::new(BRIDGE);
-        let url = format!("http://127.0.0.1:{}", admin.port());
-        command.args(["bindings", verb, "all/out", "--url", &url]);
-        let output = command
-            .env("BRIDGE_ADMIN_TOKEN", TOKEN)
-            .output()
-            .await
-            .unwrap();
-        assert!(output.status.success(), "{output:?}");
+    let steer = async |verb| {
+        drop(
+            command(&line.bridge, &["bindings", verb, "all/out"])
+                .await
+                .unwrap(),
+        )
     };
     steer("pause").await;
+    views
+        .show(
+            &line.bridge,
+            Type::BindingPaused,
+            "an operator has paused all/out",
+        )
+        .await;
     fires(prometheus, port, "BridgeBindingPaused", async || {
         steer("resume").await;
     })
@@ -388,6 +557,14 @@ async fn by_hand(prometheus: &Prometheus) {
     let good = std::fs::read(&file).unwrap();
     std::fs::write(&file, "bridge: [").unwrap();
     line.bridge.sighup();
+    views.end(&line.bridge, Type::BindingPaused).await;
+    views
+        .show(
+            &line.bridge,
+            Type::ReloadRejected,
+            "the changed configuration file is not in use",
+        )
+        .await;
     fires(
         prometheus,
         port,
@@ -398,12 +575,13 @@ async fn by_hand(prometheus: &Prometheus) {
         },
     )
     .await;
+    views.end(&line.bridge, Type::ReloadRejected).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn each_alert_fires_when_its_cause_is_there_and_ends_with_it() {
-    let prometheus = Prometheus::start(&hurried()).await;
-    let watch = &prometheus;
+async fn i32_each_condition_and_each_alert_is_there_with_its_cause_and_ends_with_it() {
+    let views = Views::start(&hurried()).await;
+    let watch = &views;
     tokio::join!(
         down(watch),
         session_down(watch),
@@ -417,7 +595,12 @@ async fn each_alert_fires_when_its_cause_is_there_and_ends_with_it() {
         no_active_replica(watch),
         certificate_ends(watch),
         by_hand(watch),
+        Box::pin(flow::all(watch)),
     );
+    let mut unseen = views.unseen();
+    let on_a_small_disk = [Type::DiskFull, Type::StoreNearlyFull, Type::TrailIncomplete];
+    unseen.retain(|kind| may_mount() || !on_a_small_disk.contains(kind));
+    assert_eq!(unseen, []);
 }
 
 #[tokio::test]
@@ -439,4 +622,16 @@ async fn the_rules_are_valid_and_each_has_a_runbook() {
         assert!(text.contains(&link), "{link}");
     }
     assert_eq!(page.matches("\n## Bridge").count(), names.len());
+    let types = include_str!("../../../../docs/src/conditions.md");
+    for kind in Type::ALL {
+        let (severity, runbook) = (kind.severity().as_str(), kind.runbook());
+        assert!(names.contains(&runbook), "{kind} has no runbook");
+        let row = types
+            .lines()
+            .find(|row| row.starts_with(&format!("| `{kind}` | {severity}")));
+        assert!(
+            row.is_some_and(|row| row.contains(&format!("[{runbook}]"))),
+            "{kind} in the book"
+        );
+    }
 }

@@ -99,7 +99,7 @@ condition_types! {
         "check whether the destination hangs, and whether the network to it is very slow";
     /// The first message of a queue could not be sent at the latest attempt (I12).
     QueueBlocked "queue_blocked", Warning, "BridgeQueueBlocked",
-        "remove the cause at the destination, or give the message up with `mqtt-bridge find` and the page";
+        "remove the cause at the destination, or give the message up with `mqtt-bridge queue give-up`";
     /// A queue has no room.
     QueueFull "queue_full", Critical, "BridgeQueueFull",
         "let the destination take messages again, or raise the limits in `queue`";
@@ -110,14 +110,14 @@ condition_types! {
     RouteSilent "route_silent", Critical, "BridgeMessagesStopped",
         "check the publishers, and whether the source still allows the bridge to read these topics";
     /// A queue grows, because its destination is slower than its source.
-    QueueGrowing "queue_growing", Warning, "BridgeQueueFull",
+    QueueGrowing "queue_growing", Warning, "BridgeQueueOld",
         "make the destination faster, raise `max_in_flight`, or raise the limits in `queue`";
     /// Messages wait for their second chance (I10).
     MessagesDeferred "messages_deferred", Warning, "BridgeDeadLetters",
         "allow these topics at the destination before the messages become dead letters; `mqtt-bridge find --state deferred` lists them";
     /// Bindings have dead letters.
     DeadLetters "dead_letters", Warning, "BridgeDeadLetters",
-        "look at them with `mqtt-bridge dlq list`, remove the cause, then redrive or delete them";
+        "look at them with `mqtt-bridge dead-letters list`, remove the cause, then redrive or delete them";
     /// A policy has recently dropped messages.
     MessagesDropped "messages_dropped", Warning, "BridgeMessagesDropped",
         "`mqtt-bridge find --state dropped` lists them; change the limit or the policy if this is not intended";
@@ -140,7 +140,7 @@ condition_types! {
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
         "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";
     /// A binding that is not in the configuration still has waiting messages.
-    BindingRemoved "binding_removed", Warning, "BridgeBindingRemoved",
+    BindingRemoved "binding_removed", Warning, "BridgeQueueUnattended",
         "add the binding to the configuration again; it then sends them";
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",

@@ -103,6 +103,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("delivery: store_and_forward", "delivery: outbox"),
     ("delivery: direct_hold\n", "delivery: outbox\n"),
     ("send_retry_budget: 60s", "send_retry_budget: 50s"),
+    ("expect_every: 15m", "expect_every: 20m"),
     ("        topic: \"{topic}\"", "        topic: \"x/{topic}\""),
     ("qos: keep", "qos: 1"),
     ("retain: keep", "retain: never"),
