@@ -21,11 +21,11 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::types::{
-    BindingView, BridgeView, ConditionView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery, DeadLetterTotal,
-    DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest, InjectResponse,
-    JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery, PauseResponse,
-    ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView,
-    RouteView, SessionView, TryResponse,
+    BindingView, BridgeView, ConditionView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery,
+    DeadLetterTotal, DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest,
+    InjectResponse, JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery,
+    PauseResponse, ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse,
+    ReplicaView, RouteView, SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.

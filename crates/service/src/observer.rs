@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 use bridge_core::{BoxFuture, Clock, Name, Replicas, Timestamp};
 use bridge_dlq_admin::{
-    BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError,
-    ReloadPlan, SessionSummary,
+    BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
+    SessionSummary,
 };
 use bridge_runtime::{RuntimeStatus, ServiceFacts, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};

@@ -8,7 +8,7 @@ use bridge_testkit::browser::{Browser, ENTER};
 use bridge_testkit::{BridgeProcess, Prometheus, TestConfig, wait_for};
 use serde_json::Value;
 
-use crate::admin::TOKEN;
+use crate::admin::{Admin, TOKEN};
 use crate::setup::{BRIDGE, TIMEOUT};
 
 /// Prometheus and a browser, which look at many bridges.
@@ -57,7 +57,11 @@ pub(super) async fn command(bridge: &BridgeProcess, args: &[&str]) -> Option<Str
 /// The conditions of this type, as the API has them.
 pub(super) async fn conditions(bridge: &BridgeProcess, kind: ConditionType) -> Option<Vec<Value>> {
     let port = admin_url(bridge).await.rsplit(':').next()?.parse().ok()?;
-    let answer = crate::admin::Admin(port).try_get("/conditions").await?;
+    let answer = Admin(port)
+        .try_ask_within(TIMEOUT, "GET", "/conditions", "")
+        .await
+        .ok()?;
+    let answer: Value = serde_json::from_str(&answer.body).ok()?;
     let all = answer["items"].as_array()?.iter();
     Some(
         all.filter(|one| one["type"] == kind.as_str())
