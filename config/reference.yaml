@@ -332,6 +332,10 @@ routes:
     #                        keeps it
     delivery: store_and_forward
 
+    # Where a message has the value by which `mqtt-bridge find --key` finds it: the name of a header (in MQTT 5: a user
+    # property), or a JSON pointer into the payload. The trail records this value. Example; by default there is none.
+    trail_key: /order/id
+
     # Required. Where the messages go. Each binding has its own queue and its own order.
     bindings:
       cloud:

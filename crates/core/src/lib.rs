@@ -42,14 +42,15 @@ pub use message::{Expiry, Message, PayloadFormat, Properties, QoS};
 pub use outage::{Outage, ReconnectOutcome};
 pub use permit::{Permission, Permit};
 pub use reason::{Reason, ReasonCode, Refusal};
-pub use replicas::{ClusterState, PeerReplica, Replicas};
+pub use replicas::{ClusterState, PeerPage, PeerQueues, PeerReplica, Replicas};
 pub use seq_map::SeqMap;
 pub use sink::{
     AdmissionError, Answer, AnswerFuture, ConnectionLimits, Envelope, LinkState, LocalRefusal,
     Outgoing, Sink, Unanswered,
 };
 pub use source::{
-    Acknowledge, Delivery, MarkOwnedError, Source, SourceState, Subscription, UnsettledMessages,
+    Acknowledge, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState,
+    Subscription, UnsettledMessages,
 };
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,

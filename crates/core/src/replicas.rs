@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use crate::{BindingKey, BoxFuture, StoreError};
+use crate::{BindingKey, BoxFuture, ReadLimit, Seq, StoreError, StoredEntry};
 
 /// The replicas that share their store with this one.
 pub trait Replicas: Send + Sync + fmt::Debug {
@@ -23,6 +23,24 @@ pub trait Replicas: Send + Sync + fmt::Debug {
         binding: &'a BindingKey,
         paused: bool,
     ) -> BoxFuture<'a, Result<bool, StoreError>>;
+}
+
+/// The messages in a shared store that the [`Store`](crate::Store) of this process does not read,
+/// because they wait at other replicas. Only searches read them.
+pub trait PeerQueues: Send + Sync + fmt::Debug {
+    /// The next entries of all bindings whose number is `from` or higher.
+    fn read(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>>;
+}
+
+/// A part of the [`PeerQueues`].
+#[derive(Debug, Clone, Default)]
+pub struct PeerPage {
+    /// The entries, in the order of their numbers and then of their bindings.
+    /// [`StoredEntry::replica`] names the replica that has the entry.
+    pub entries: Vec<(BindingKey, StoredEntry)>,
+    /// The number at which the next page begins; `None` at the end. An empty page can have a next
+    /// page.
+    pub next: Option<Seq>,
 }
 
 /// The state of the other replicas, and the bindings that are paused for all of them.

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use crate::{BoxFuture, Message, Outage, QoS, ReconnectOutcome, Timestamp, TopicFilter};
+use crate::{BoxFuture, Message, Outage, QoS, ReconnectOutcome, Timestamp, Topic, TopicFilter};
 
 /// A session that receives messages from a broker.
 ///
@@ -36,6 +36,13 @@ pub trait Source: Send + Sync + fmt::Debug {
     ) -> BoxFuture<'a, Result<(), MarkOwnedError>> {
         let _ = (stream, group);
         Box::pin(async { Ok(()) })
+    }
+
+    /// The next message that the source has acknowledged by itself, because it could not deliver
+    /// it. Only one caller at a time. The future can be dropped without missing a message. The
+    /// default never returns.
+    fn discarded(&self) -> BoxFuture<'_, DiscardedMessage> {
+        Box::pin(std::future::pending())
     }
 
     /// The current state of the source.
@@ -134,6 +141,65 @@ pub struct Delivery {
     pub redelivered: bool,
     /// Acknowledges the message.
     pub acknowledge: Box<dyn Acknowledge>,
+}
+
+/// What is known about a message that a source could not deliver.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct DiscardedMessage {
+    /// Its topic, if it had a valid one.
+    pub topic: Option<Topic>,
+    /// The size of its packet in bytes; 0 if it is not known.
+    pub size: u64,
+    /// When it was received.
+    pub received: Timestamp,
+    /// Why it was not delivered.
+    pub reason: DiscardReason,
+    /// How many discarded messages before this one are not reported, because nobody took them in
+    /// time.
+    pub unreported: u64,
+}
+
+/// Why the bridge has acknowledged a message without giving it to a binding.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum DiscardReason {
+    /// No route takes its topic.
+    Unrouted,
+    /// It is larger than the session accepts.
+    TooLarge,
+    /// Its topic is invalid.
+    InvalidTopic,
+    /// A text in its properties is invalid.
+    InvalidProperties,
+}
+
+impl DiscardReason {
+    /// All reasons.
+    pub const ALL: [Self; 4] = [
+        Self::Unrouted,
+        Self::TooLarge,
+        Self::InvalidTopic,
+        Self::InvalidProperties,
+    ];
+
+    /// The name that the API and the trail use.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Self::Unrouted => "unrouted",
+            Self::TooLarge => "too_large_to_receive",
+            Self::InvalidTopic => "invalid_topic",
+            Self::InvalidProperties => "invalid_properties",
+        }
+    }
+
+    /// The reason in words.
+    pub const fn why(self) -> &'static str {
+        match self {
+            Self::Unrouted => "no route takes its topic",
+            Self::TooLarge => "it was larger than max_packet_size of its session",
+            Self::InvalidTopic => "its topic was invalid",
+            Self::InvalidProperties => "a text in its properties was invalid",
+        }
+    }
 }
 
 /// The right to acknowledge one delivery. Dropping it unused leaves the message with the source.

@@ -18,9 +18,11 @@ mod reconnect;
 mod scan;
 mod waiting;
 
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
-use bridge_core::{BindingKey, Clock, MessageId, ReadFrom, ReadLimit, Seq, Store, StoreError};
+use bridge_core::{
+    BindingKey, Clock, MessageId, PeerQueues, ReadFrom, ReadLimit, Seq, Store, StoreError,
+};
 use bridge_trail::Trail;
 use futures_util::future::try_join_all;
 use tokio::sync::Semaphore;
@@ -123,6 +125,8 @@ pub(crate) struct ControlShared {
     metrics: RuntimeMetrics,
     /// Records what became of each message.
     pub(crate) trail: Trail,
+    /// The messages that wait at other replicas.
+    peers: OnceLock<Arc<dyn PeerQueues>>,
     /// The open taps, which show messages as they pass.
     pub(crate) taps: Taps,
     /// Reads the conditions, which say why a message waits.
@@ -168,6 +172,7 @@ impl ControlShared {
             clock,
             metrics,
             trail,
+            peers: OnceLock::new(),
             taps: Taps::default(),
             moves: Mutex::default(),
             selection_permits: Arc::new(Semaphore::new(MAX_SELECTED)),

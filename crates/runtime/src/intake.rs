@@ -4,11 +4,14 @@
 use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Delivery, MarkOwnedError, MessageIds, Name, QoS, Source, StoredMessage,
-    Subscription, Topic, TopicFilter, UnsettledMessages,
+    Backoff, BindingKey, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId,
+    MessageIds, Name, QoS, Source, StoredMessage, Subscription, Topic, TopicFilter,
+    UnsettledMessages,
 };
+use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
 use tokio::sync::futures::Notified;
 use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::{CancellationToken, DropGuard};
@@ -134,6 +137,8 @@ pub(crate) struct Intake {
     pub(crate) metrics: SourceMetrics,
     pub(crate) unsettled: Arc<Semaphore>,
     pub(crate) pressure: Arc<SourcePressure>,
+    /// Records the messages that no binding gets.
+    pub(crate) trail: Trail,
     /// Signals that the intake has ended.
     pub(crate) _ended: DropGuard,
 }
@@ -145,8 +150,57 @@ impl Intake {
     /// Messages that are not taken stay with the source, and so do messages that never settle. If
     /// the source would lose them, the intake first empties it, as long as there is time.
     pub(crate) async fn run(self, stop: IntakeStop) -> Name {
-        self.serve(&stop).await;
+        tokio::select! {
+            biased;
+            () = self.record_discarded() => {}
+            () = self.serve(&stop) => {}
+        }
         self.session
+    }
+
+    /// Records the messages that the source could not deliver. Never returns.
+    async fn record_discarded(&self) {
+        loop {
+            let DiscardedMessage {
+                topic,
+                size,
+                received,
+                reason,
+                unreported,
+            } = self.source.discarded().await;
+            // The replacement character stands for a topic that is not known.
+            if let Some(topic) = topic.or_else(|| Topic::parse("\u{fffd}").ok()) {
+                let record = self.discard_record(self.ids.next(received), topic, size, reason);
+                self.trail.record_without_payload(record, unreported);
+            }
+        }
+    }
+
+    /// The record of a message that no binding gets.
+    fn discard_record(
+        &self,
+        id: MessageId,
+        topic: Topic,
+        size: u64,
+        reason: DiscardReason,
+    ) -> TrailRecord {
+        TrailRecord {
+            id,
+            cause: None,
+            message_path: MessagePath {
+                binding: None,
+                session: self.session.clone(),
+                topic,
+                sent_to: None,
+            },
+            ended: id.created_at(),
+            took: Duration::ZERO,
+            outcome: MessageOutcome::Discarded(reason),
+            entry: None,
+            size,
+            digest: PayloadDigest::default(),
+            key: None,
+        }
     }
 
     async fn serve(&self, stop: &IntakeStop) {
@@ -250,13 +304,21 @@ impl Intake {
         }
         let routes = self.router.routes();
         let bindings = bindings_for(&routes, &delivery.message.topic);
+        let id = self.ids.next(delivery.received);
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
+            let message = &delivery.message;
+            let (topic, size) = (message.topic.clone(), message.payload.len() as u64);
+            let record = || self.discard_record(id, topic, size, DiscardReason::Unrouted);
+            // A message with a wrong topic probably has its key where the other messages of its
+            // session have theirs.
+            let key = routes.iter().find_map(|(route, _)| route.trail_key.clone());
+            self.trail.with_key(key).record(message, record);
         }
         let urgency = self.urgency(delivery.message.qos);
         let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
         let stored = Arc::new(StoredMessage {
-            id: self.ids.next(delivery.received),
+            id,
             cause: None,
             session: self.session.clone(),
             received: delivery.received,
@@ -284,6 +346,7 @@ mod tests {
             subscriptions: subscriptions.collect(),
             except: Vec::new(),
             expect_every: None,
+            trail_key: None,
             mode: DeliveryMode::StoreAndForward,
             bindings: Vec::new(),
         }

@@ -32,7 +32,7 @@ mod tap;
 mod topology;
 mod worker;
 
-pub use bridge_trail::{MessageOutcome, Trail, TrailGap, TrailQuery};
+pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};
 pub use condition::{Condition, ConditionType, Severity, Symptom};
 pub use control::{
     Control, ControlError, DeadLetter, DeadLetterExport, DeadLetterFilter, DeadLetterImport,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use bridge_config::Cursor;
 use bridge_config::types::{Pairs, Sections, at_least_one, duration, size};
 use bridge_core::{QoS, TopicFilter};
+use bridge_trail::TrailKey;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -35,6 +36,10 @@ pub struct RouteSection {
     /// bridge reports the condition `route_silent`; no check if left out.
     #[schemars(transform = duration("1s", "365d"))]
     pub expect_every: Option<Duration>,
+    /// Where a message has the value by which `find --key` finds it, such as the number of an
+    /// order: the name of a header (in MQTT 5: a user property), or a JSON pointer into the payload,
+    /// such as `/order/id`; the trail records this value.
+    trail_key: Option<String>,
     /// Where the messages go.
     pub bindings: Sections,
 }
@@ -166,6 +171,15 @@ struct DeadLetterSection {
 }
 
 impl RouteSection {
+    /// Checks `trail_key`.
+    pub fn trail_key(&self, section: &Cursor<'_>) -> Option<TrailKey> {
+        let remedy = "write the name of a header, such as `order-id`, or a JSON pointer, such as \
+                      `/order/id`";
+        let key = TrailKey::parse(self.trail_key.as_ref()?);
+        key.inspect_err(|error| section.at("trail_key").error(error, remedy))
+            .ok()
+    }
+
     /// Checks when the source is acknowledged.
     pub fn mode(&self, section: &Cursor<'_>) -> DeliveryMode {
         if self.delivery != DeliveryKind::DirectHold && section.at("delivery").is_valid() {

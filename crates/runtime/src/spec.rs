@@ -9,6 +9,7 @@ use bridge_core::{
     BindingKey, Envelope, Message, Name, QoS, Quantity, Subscription, Topic, TopicFilter,
     TopicTemplate,
 };
+use bridge_trail::TrailKey;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -27,6 +28,8 @@ pub struct RouteSpec {
     pub mode: DeliveryMode,
     /// The route is silent, which is a condition, if it receives nothing for this long.
     pub expect_every: Option<Duration>,
+    /// Where its messages have the key by which the trail finds them.
+    pub trail_key: Option<TrailKey>,
     /// The destinations; at least one.
     pub bindings: Vec<BindingSpec>,
 }

@@ -140,6 +140,7 @@ impl StatusReader {
             }
         }
         symptoms.push(diagnosis::lost_records(self.trail.lost()));
+        symptoms.extend(self.trail.problem().map(diagnosis::unwritten_trail));
         symptoms.splice(0..0, service.symptoms);
         status.conditions = memory.conditions.update(symptoms, now);
         status

@@ -118,6 +118,7 @@ impl Line {
                 subscriptions: vec![subscription()],
                 except: Vec::new(),
                 expect_every: None,
+                trail_key: None,
                 mode: DeliveryMode::StoreAndForward,
                 bindings: vec![binding()],
             }],

@@ -259,6 +259,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         except,
         mode,
         expect_every,
+        trail_key,
         bindings: _,
     } = old_route;
     let BindingSpec {
@@ -284,6 +285,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("from.except", *except != new_route.except),
         ("delivery", *mode != new_route.mode),
         ("expect_every", *expect_every != new_route.expect_every),
+        ("trail_key", *trail_key != new_route.trail_key),
         ("session", *sink != new.sink),
         ("topic", *topic != new.topic),
         ("qos", *qos != new.qos),

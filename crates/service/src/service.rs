@@ -8,7 +8,7 @@ use std::{fmt, io};
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Permit, Store};
 use bridge_dlq_admin::{Admin, Monitor};
 use bridge_runtime::{Control, Runtime, RuntimeParts, ShutdownReport};
-use bridge_trail::{Trail, TrailThread};
+use bridge_trail::{Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
@@ -141,7 +141,7 @@ impl Service {
             }
             None => None,
         };
-        let (trail, trail_keeper) = open_trail(config, &clock).await;
+        let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await;
         if let Some(lease) = &lease {
             lease.start();
         }
@@ -165,6 +165,9 @@ impl Service {
             trail,
             annotate: environment.traces.as_ref().map(|traces| traces.annotate()),
         })?;
+        if let Some(peers) = storage.peers() {
+            runtime.control().search_peers(peers);
+        }
         for binding in &paused {
             // The configuration may not have it any more.
             let _ = runtime.control().pause(binding);
@@ -416,19 +419,24 @@ fn log_start(config: &Config) {
 }
 
 /// Opens the trail. If this fails, the bridge runs without a trail.
-async fn open_trail(config: &Config, clock: &Arc<dyn Clock>) -> (Trail, Option<TrailThread>) {
+async fn open_trail(
+    config: &Config,
+    store: &dyn OpenStore,
+    clock: &Arc<dyn Clock>,
+) -> (Trail, Option<TrailThread>) {
     let Some(limits) = config.trail else {
         return (Trail::default(), None);
     };
-    let folder = config.data_dir.join(TRAIL);
-    let (inner, clock) = (folder.clone(), clock.clone());
-    let opened = spawn_blocking(move || Trail::open(&inner, limits, clock));
+    let folder = || Arc::new(TrailFolder::new(config.data_dir.join(TRAIL))) as _;
+    let storage = store.trail().unwrap_or_else(folder);
+    let (inner, clock) = (storage.clone(), clock.clone());
+    let opened = spawn_blocking(move || Trail::open(inner, limits, clock));
     match opened.await.map_err(io::Error::other).flatten() {
         Ok((trail, keeper)) => (trail, Some(keeper)),
         Err(error) => {
             error!(
                 event = "trail_failed",
-                folder = %folder.display(),
+                trail = %storage,
                 %error,
                 "cannot open the trail: the bridge does not record what becomes of messages until \
                  the next start"

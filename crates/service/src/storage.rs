@@ -10,8 +10,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BindingKey, BoxFuture, Clock, Permit, Replicas, Store};
+use bridge_core::{BindingKey, BoxFuture, Clock, PeerQueues, Permit, Replicas, Store};
 use bridge_runtime::ServiceFacts;
+use bridge_trail::TrailStorage;
 
 use crate::config::Config;
 use crate::config::store::StoreSettings;
@@ -102,6 +103,16 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
 
     /// The replicas that share this store.
     fn replicas(&self) -> Option<Arc<dyn Replicas>> {
+        None
+    }
+
+    /// The messages that wait at those replicas.
+    fn peers(&self) -> Option<Arc<dyn PeerQueues>> {
+        None
+    }
+
+    /// Where the trail is kept, if not in the data folder.
+    fn trail(&self) -> Option<Arc<dyn TrailStorage>> {
         None
     }
 

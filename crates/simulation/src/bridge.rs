@@ -205,6 +205,7 @@ impl Bridge {
                 subscriptions: subscriptions.to_vec(),
                 except: Vec::new(),
                 expect_every: None,
+                trail_key: None,
                 mode: plan.mode,
                 bindings: bindings.map(spec).collect(),
             }

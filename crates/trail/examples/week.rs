@@ -1,5 +1,5 @@
 //! Writes a trail with many messages and searches it:
-//! `cargo run --release --example week -- FOLDER MILLIONS RATE`. With 0 millions it only searches
+//! `cargo run --release --example week -- FOLDER MILLIONS RATE [keys]`. With 0 millions it only searches
 //! an existing trail.
 
 #![allow(
@@ -12,30 +12,38 @@
 )]
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bridge_core::{BindingKey, MessageId, Name, Timestamp, Topic, TopicFilter};
 use bridge_trail::{
-    MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, Trail, TrailQuery, TrailRecord,
-    TrailRetention, verify,
+    MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, Trail, TrailFolder, TrailQuery,
+    TrailRecord, TrailRetention, verify,
 };
+
+/// The key of message `n`. Keys are not in order, so that they do not compress unusually well.
+fn key(n: u64) -> String {
+    format!("ORDER-{:08}", n * 48_271 % 99_999_989)
+}
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut args = std::env::args().skip(1);
     let folder = PathBuf::from(args.next().ok_or("FOLDER")?);
     let millions: u64 = args.next().ok_or("MILLIONS")?.parse()?;
     let rate: u64 = args.next().ok_or("RATE")?.parse()?;
+    let has_keys = args.next().is_some();
+    let storage = Arc::new(TrailFolder::new(&folder));
     let name = |text: &str| Name::parse(text);
     let paths = (0..1_000)
         .map(|n| {
             Ok(MessagePath {
-                binding: BindingKey::new(name("telemetry")?, name("cloud")?),
+                binding: Some(BindingKey::new(name("telemetry")?, name("cloud")?)),
                 session: name("plant")?,
                 topic: Topic::parse(&format!("hall-{}/machine-{n}/temperature", n % 10))?,
-                sent_to: Topic::parse(&format!(
+                sent_to: Some(Topic::parse(&format!(
                     "plants/7/hall-{}/machine-{n}/temperature",
                     n % 10
-                ))?,
+                ))?),
             })
         })
         .collect::<Result<Vec<MessagePath>, Box<dyn std::error::Error>>>()?;
@@ -53,8 +61,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let start = 1_764_486_000_000;
     let count = millions * 1_000_000;
     let began = Instant::now();
-    let mut writer =
-        bridge_trail::testing::TrailWriter::open(&folder, limits, Timestamp::from_millis(start))?;
+    let mut writer = bridge_trail::testing::TrailWriter::open(
+        storage.clone(),
+        limits,
+        Timestamp::from_millis(start),
+    )?;
     let mut n = 0;
     let rare = MessagePath {
         topic: Topic::parse("rare/one")?,
@@ -81,11 +92,13 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
                     entry: None,
                     size: 18 + next() % 8,
                     digest: PayloadDigest::of(&next().to_le_bytes()),
+                    key: has_keys.then(|| key(n + i)),
                 }
             })
             .collect();
         n += rate;
-        writer.write(&records, 0, records[records.len() - 1].ended)?;
+        let now = records[records.len() - 1].ended;
+        writer.write(records, 0, now)?;
     }
     let size: u64 = std::fs::read_dir(&folder)?
         .map(|f| f.unwrap().metadata().unwrap().len())
@@ -95,7 +108,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         began.elapsed(),
         size as f64 / count as f64
     );
-    let trail = Trail::reading(&folder, false);
+    let trail = Trail::reading(storage.clone(), false);
     for (what, filter) in [
         ("one of 1,000 topics", "hall-7/machine-7/temperature"),
         ("a rare topic", "rare/#"),
@@ -107,6 +120,26 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             ..TrailQuery::default()
         };
         let found = trail.search(&query, 100)?;
+        println!(
+            "{what}: {} found in {:?}",
+            found.records.len(),
+            began.elapsed()
+        );
+    }
+    for (what, key, digest) in [
+        ("an old key", Some(key(7)), None),
+        ("a key in the middle", Some(key(9_876_543)), None),
+        ("no such key", Some("ORDER-X".to_owned()), None),
+        ("no such payload", None, Some(PayloadDigest::of(b""))),
+    ] {
+        let began = Instant::now();
+        let query = TrailQuery {
+            key,
+            digest,
+            ..TrailQuery::default()
+        };
+        let found = trail.search(&query, 100)?;
+        assert!(found.next.is_none(), "the search is not complete");
         println!(
             "{what}: {} found in {:?}",
             found.records.len(),
@@ -125,7 +158,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         began.elapsed()
     );
     let began = Instant::now();
-    let verified = verify(&folder, None)?;
+    let verified = verify(&*storage, None)?;
     println!(
         "verified {} records in {:?}",
         verified.records,

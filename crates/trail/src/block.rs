@@ -1,510 +1,145 @@
-//! A block holds the records of about one second, column by column. Equal columns compress well,
-//! and a search reads only the columns that it needs.
+//! The body of a block.
 //!
 //! | field | encoding |
 //! |---|---|
-//! | number of records, of those that were not delivered, of lost ones before this block | varint |
-//! | earliest arrival, latest end | varint, in milliseconds; the second counts from the first |
-//! | number of paths that the file had before this block | varint |
-//! | new paths | packed; each is route, binding, session (short), topic, topic at the destination (long) |
-//! | path of each record | packed varints; they count the paths from the beginning of the file |
-//! | the other columns | packed; see [`write_columns`] |
-//! | digests | eight bytes for each record |
+//! | kind | one byte: 0 records, 1 event, 2 close |
+//! | when it was written | varint, in milliseconds |
+//! | stamp | varint; it counts from the time before it |
+//! | content of *records* | see [`records`] |
+//! | content of *event* | the position of the previous event in the segment or 0 (varint), and the bytes of the event |
+//! | content of *close* | whether the run ends (one byte), the number of lost records (varint), and the filter of the segment's keys |
 //!
-//! *Packed* is the length, the compressed length, and the bytes. If both lengths are equal, the
-//! bytes are not compressed.
+//! In the first format, a body had only the content of *records*. A block without records ended a
+//! run.
 
-use std::borrow::Cow;
-use std::collections::HashMap;
-use std::time::Duration;
+pub(crate) mod records;
 
-use bridge_core::codec::{ByteReader, DecodeError, put_long, put_short, put_varint};
-use bridge_core::{BindingKey, MessageId, Name, Seq, Timestamp, Topic};
+use bridge_core::Timestamp;
+use bridge_core::codec::{ByteReader, DecodeError, put_varint};
 
-use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord};
+use self::records::{PathDictionary, RecordBlock};
+use crate::record::TrailRecord;
 
-/// The highest number of records in a block.
-pub(crate) const MAX_RECORDS: usize = 1 << 16;
-/// The highest length of a column. A damaged length must not cause a larger allocation.
-const MAX_COLUMN_BYTES: u64 = 256 << 20;
-/// Fast, and for columns like these nearly as small as the best level.
-const COMPRESSION_LEVEL: u8 = 3;
+const RECORDS: u8 = 0;
+const EVENT: u8 = 1;
+const CLOSE: u8 = 2;
 
-/// The paths that the blocks of one file refer to by their numbers.
-#[derive(Debug, Default)]
-pub(crate) struct PathDictionary {
-    numbers: HashMap<MessagePath, u64>,
-    /// The length of their texts.
-    pub(crate) bytes: usize,
-}
-
-impl PathDictionary {
-    /// The number of `message_path`. A new way is appended to `added`.
-    fn number(&mut self, message_path: &MessagePath, added: &mut Vec<u8>) -> u64 {
-        if let Some(number) = self.numbers.get(message_path) {
-            return *number;
-        }
-        let (number, before) = (self.numbers.len() as u64, added.len());
-        for name in [
-            &message_path.binding.route,
-            &message_path.binding.binding,
-            &message_path.session,
-        ] {
-            put_short(added, name.as_str().as_bytes());
-        }
-        for topic in [&message_path.topic, &message_path.sent_to] {
-            put_long(added, topic.as_str().as_bytes());
-        }
-        self.bytes += added.len() - before;
-        self.numbers.insert(message_path.clone(), number);
-        number
-    }
-}
-
-/// What a search knows about a block before it reads the columns.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct BlockSummary {
-    pub(crate) records: usize,
-    /// How many of the records were not delivered.
-    pub(crate) failed: u64,
-    /// How many earlier records could not be written.
-    pub(crate) lost: u64,
-    pub(crate) earliest: Timestamp,
-    pub(crate) latest: Timestamp,
-}
-
-impl BlockSummary {
-    fn of(records: &[TrailRecord], lost: u64, now: Timestamp) -> Self {
-        // An imported dead letter ended before it arrived.
-        let ended = records.iter().map(|r| r.ended.max(r.received()));
-        let arrived = records.iter().map(|r| r.received().min(r.ended));
-        let failed = records
-            .iter()
-            .filter(|r| r.outcome.end() != OutcomeKind::Delivered);
-        Self {
-            records: records.len(),
-            failed: failed.count() as u64,
-            lost,
-            earliest: arrived.min().unwrap_or(now),
-            latest: ended.max().unwrap_or(now),
-        }
-    }
-
-    fn write(&self, out: &mut Vec<u8>) {
-        let span = self.latest.since(self.earliest).as_millis();
-        put_varint(out, self.records as u64);
-        put_varint(out, self.failed);
-        put_varint(out, self.lost);
-        put_varint(out, self.earliest.as_millis());
-        put_varint(out, u64::try_from(span).unwrap_or(u64::MAX));
-    }
-
-    fn read(reader: &mut ByteReader<'_>) -> Result<Self, DecodeError> {
-        let records = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-        if records > MAX_RECORDS {
-            return Err(DecodeError("a block has too many records"));
-        }
-        let (failed, lost) = (reader.varint()?, reader.varint()?);
-        let earliest = Timestamp::from_millis(reader.varint()?);
-        let latest = earliest.after(Duration::from_millis(reader.varint()?));
-        Ok(Self {
-            records,
-            failed,
-            lost,
-            earliest,
-            latest,
-        })
-    }
-}
-
-/// Encodes `records`, at most [`MAX_RECORDS`], as a block that is written at `now`.
-pub(crate) fn encode(
-    records: &[TrailRecord],
-    lost: u64,
-    now: Timestamp,
-    paths: &mut PathDictionary,
-) -> Vec<u8> {
-    let summary = BlockSummary::of(records, lost, now);
-    let first_path = paths.numbers.len() as u64;
-    let (mut added, mut numbers) = (Vec::new(), Vec::new());
-    for record in records {
-        put_varint(&mut numbers, paths.number(&record.message_path, &mut added));
-    }
-    let mut out = Vec::new();
-    summary.write(&mut out);
-    put_varint(&mut out, first_path);
-    pack(&mut out, &added);
-    pack(&mut out, &numbers);
-    pack(&mut out, &write_columns(records, summary.earliest));
-    for record in records {
-        out.extend_from_slice(&record.digest.0);
-    }
-    out
-}
-
-/// Writes the columns one after the other: the end (milliseconds after the end of the previous
-/// record), the duration (microseconds), the arrival (its difference from end minus duration), the
-/// rest of the id, and the size. Then follow three lists: the outcomes other than `delivered`, the
-/// earlier ids of redriven messages, and the entry numbers of dead letters.
-fn write_columns(records: &[TrailRecord], earliest: Timestamp) -> Vec<u8> {
-    let mut columns: [Vec<u8>; 5] = Default::default();
-    let [ends, durations, arrivals, ids, sizes] = &mut columns;
-    let (mut before, mut origins) = (earliest.as_millis(), IdCompressor::default());
-    for record in records {
-        let end = record.ended.as_millis();
-        let took = u64::try_from(record.took.as_micros()).unwrap_or(u64::MAX);
-        put_difference(ends, end, before);
-        put_varint(durations, took);
-        put_difference(
-            arrivals,
-            record.id.created_at().as_millis(),
-            arrival(end, took),
-        );
-        origins.write(ids, record.id);
-        put_varint(sizes, record.size);
-        before = end;
-    }
-    let mut out = columns.concat();
-    let outcomes = records.iter().map(|record| match record.outcome {
-        MessageOutcome::Delivered => None,
-        other => Some(other.to_string().into_bytes()),
-    });
-    write_exceptions(&mut out, outcomes);
-    let causes = records
-        .iter()
-        .map(|r| r.cause.map(|id| id.to_bytes().to_vec()));
-    write_exceptions(&mut out, causes);
-    let entries = records.iter().map(|r| r.entry);
-    let entries = entries.map(|entry| Some(entry?.get().to_le_bytes().to_vec()));
-    write_exceptions(&mut out, entries);
-    out
-}
-
-/// The expected arrival of a message, calculated from its end and its duration.
-const fn arrival(end: u64, took: u64) -> u64 {
-    end.wrapping_sub(took / 1_000)
-}
-
-/// Writes the records that have a value: their count, and each value with its distance to the
-/// previous record.
-fn write_exceptions(out: &mut Vec<u8>, all: impl Iterator<Item = Option<Vec<u8>>>) {
-    let some: Vec<_> = all
-        .enumerate()
-        .filter_map(|(at, it)| Some((at, it?)))
-        .collect();
-    put_varint(out, some.len() as u64);
-    let mut before = 0;
-    for (at, bytes) in some {
-        put_varint(out, (at - before) as u64);
-        put_short(out, &bytes);
-        before = at;
-    }
-}
-
-fn read_exceptions<'a>(
-    reader: &mut ByteReader<'a>,
-    records: usize,
-    mut each: impl FnMut(usize, &'a [u8]) -> Result<(), DecodeError>,
-) -> Result<(), DecodeError> {
-    let mut at = 0_usize;
-    for _ in 0..reader.varint()? {
-        let distance = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-        at = at.saturating_add(distance);
-        if at >= records {
-            return Err(DecodeError(
-                "a block refers to a record that it does not have",
-            ));
-        }
-        each(at, reader.short()?)?;
-    }
-    Ok(())
-}
-
-/// Compresses message ids. The bridge numbers the messages of a source, so their ids differ only in
-/// the last four bytes. The six bytes before them are written once in a block.
-#[derive(Debug, Default)]
-struct IdCompressor {
-    numbers: HashMap<[u8; 6], usize>,
-    /// The latest message number of each source.
-    latest: Vec<([u8; 6], u32)>,
-}
-
-#[expect(
-    clippy::many_single_char_names,
-    reason = "the bytes of an id, in their order"
-)]
-impl IdCompressor {
-    fn write(&mut self, out: &mut Vec<u8>, id: MessageId) {
-        let [_, _, _, _, _, _, a, b, c, d, e, f, n0, n1, n2, n3] = id.to_bytes();
-        let (origin, count) = ([a, b, c, d, e, f], u32::from_be_bytes([n0, n1, n2, n3]));
-        let known = self.latest.len();
-        let number = *self.numbers.entry(origin).or_insert(known);
-        put_varint(out, number as u64);
-        if number == known {
-            out.extend_from_slice(&origin);
-            self.latest.push((origin, 0));
-        }
-        if let Some((_, latest)) = self.latest.get_mut(number) {
-            put_difference(out, u64::from(count), u64::from(*latest));
-            *latest = count;
-        }
-    }
-
-    /// Reads the last ten bytes of the next id.
-    fn read(&mut self, reader: &mut ByteReader<'_>) -> Result<[u8; 10], DecodeError> {
-        let number = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-        if number == self.latest.len() {
-            self.latest.push((reader.array()?, 0));
-        }
-        let (origin, latest) = self.latest.get_mut(number).ok_or(DecodeError(
-            "an id refers to a source that the block does not have",
-        ))?;
-        let count = read_difference(reader, u64::from(*latest))?;
-        *latest =
-            u32::try_from(count).map_err(|_| DecodeError("the number of an id is too large"))?;
-        let ([a, b, c, d, e, f], [n0, n1, n2, n3]) = (*origin, latest.to_be_bytes());
-        Ok([a, b, c, d, e, f, n0, n1, n2, n3])
-    }
-}
-
-/// A block whose columns are read only when they are needed.
+/// A block. Reading it decompresses nothing.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct TrailBlock<'a> {
-    pub(crate) summary: BlockSummary,
-    first_path: u64,
-    added: CompressedBytes<'a>,
-    numbers: CompressedBytes<'a>,
-    columns: CompressedBytes<'a>,
-    digests: &'a [u8],
+    /// When it was written, by the clock of its writer.
+    pub(crate) written: Timestamp,
+    /// The same in milliseconds, but it never decreases within a chain, also if the clock was set
+    /// back. It orders the blocks of different chains.
+    pub(crate) stamp: u64,
+    pub(crate) content: BlockContent<'a>,
+}
+
+/// What a block contains.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum BlockContent<'a> {
+    /// What became of messages.
+    Records(RecordBlock<'a>),
+    /// Something else that belongs into the chain. The trail does not look into its bytes.
+    Event { previous: u64, bytes: &'a [u8] },
+    /// The last block of a segment that was finished properly.
+    Close {
+        /// Whether the bridge has stopped. Otherwise another segment follows at once.
+        ends_run: bool,
+        /// How many earlier records could not be written.
+        lost: u64,
+        key_filter: &'a [u8],
+    },
+}
+
+/// The times of a block that is being written.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct BlockEncoder {
+    pub(crate) now: Timestamp,
+    /// The stamp of the previous block.
+    pub(crate) after: u64,
 }
 
 impl<'a> TrailBlock<'a> {
-    pub(crate) fn read(bytes: &'a [u8]) -> Result<Self, DecodeError> {
-        let mut reader = ByteReader::new(bytes);
+    pub(crate) fn read(body: &'a [u8]) -> Result<Self, DecodeError> {
+        let mut reader = ByteReader::new(body);
+        let (kind, written) = (reader.u8()?, reader.varint()?);
+        let stamp = written.saturating_add(reader.varint()?);
+        let content = match kind {
+            RECORDS => BlockContent::Records(RecordBlock::read(reader, true)?),
+            EVENT => BlockContent::Event {
+                previous: reader.varint()?,
+                bytes: reader.rest(),
+            },
+            CLOSE => BlockContent::Close {
+                ends_run: reader.u8()? != 0,
+                lost: reader.varint()?,
+                key_filter: reader.rest(),
+            },
+            _ => return Err(DecodeError("the kind of a block is unknown")),
+        };
         Ok(Self {
-            summary: BlockSummary::read(&mut reader)?,
-            first_path: reader.varint()?,
-            added: CompressedBytes::read(&mut reader)?,
-            numbers: CompressedBytes::read(&mut reader)?,
-            columns: CompressedBytes::read(&mut reader)?,
-            digests: reader.rest(),
+            written: Timestamp::from_millis(written),
+            stamp,
+            content,
         })
     }
 
-    /// Adds the paths that are new in this block. If a path is not `wanted`, or was in a damaged
-    /// block, it is added as `None`.
-    pub(crate) fn add_paths(
-        &self,
-        paths: &mut Vec<Option<MessagePath>>,
-        wanted: impl Fn(&MessagePath) -> bool,
-    ) -> Result<(), DecodeError> {
-        let bytes = self.added.unpack()?;
-        if bytes.is_empty() {
-            return Ok(());
-        }
-        let first = usize::try_from(self.first_path).unwrap_or(usize::MAX);
-        if first < paths.len() || first - paths.len() > MAX_RECORDS * 16 {
-            return Err(DecodeError("the ways of a block are not the next ones"));
-        }
-        paths.resize(first, None);
-        let mut reader = ByteReader::new(&bytes);
-        while !reader.is_empty() {
-            let mut name = || {
-                let text = std::str::from_utf8(reader.short()?).unwrap_or_default();
-                Name::parse(text).map_err(|_| DecodeError("a name is invalid"))
-            };
-            let (route, binding, session) = (name()?, name()?, name()?);
-            let mut topic =
-                || Topic::parse(reader.text()?).map_err(|_| DecodeError("a topic is invalid"));
-            let message_path = MessagePath {
-                binding: BindingKey::new(route, binding),
-                session,
-                topic: topic()?,
-                sent_to: topic()?,
-            };
-            paths.push(Some(message_path).filter(&wanted));
-        }
-        Ok(())
+    /// Reads a block of the first format, whose stamp is the number of its segment.
+    pub(crate) fn read_first_format(body: &'a [u8], stamp: u64) -> Result<Self, DecodeError> {
+        let records = RecordBlock::read(ByteReader::new(body), false)?;
+        let content = match records.summary.records {
+            0 => BlockContent::Close {
+                ends_run: true,
+                lost: records.summary.lost,
+                key_filter: &[],
+            },
+            _ => BlockContent::Records(records),
+        };
+        Ok(Self {
+            written: records.summary.latest,
+            stamp,
+            content,
+        })
     }
 
-    /// The records whose paths are wanted, with their positions in the block. `paths` are the paths
-    /// of the file; `None` stands for a path that is not wanted.
+    /// Whether the bridge stopped properly after this block.
+    pub(crate) const fn ends_run(&self) -> bool {
+        matches!(self.content, BlockContent::Close { ends_run: true, .. })
+    }
+}
+
+impl BlockEncoder {
+    fn begin(self, kind: u8) -> Vec<u8> {
+        let (mut out, now) = (vec![kind], self.now.as_millis());
+        put_varint(&mut out, now);
+        put_varint(&mut out, self.after.saturating_sub(now));
+        out
+    }
+
     pub(crate) fn records(
-        &self,
-        paths: &[Option<MessagePath>],
-    ) -> Result<Vec<(usize, TrailRecord)>, DecodeError> {
-        let numbers = self.numbers.unpack()?;
-        let mut reader = ByteReader::new(&numbers);
-        let mut wanted = Vec::new();
-        for at in 0..self.summary.records {
-            let number = usize::try_from(reader.varint()?).unwrap_or(usize::MAX);
-            if let Some(Some(message_path)) = paths.get(number) {
-                wanted.push((at, message_path));
-            }
-        }
-        if wanted.is_empty() {
-            return Ok(Vec::new());
-        }
-        let columns = BlockColumns::read(&self.columns.unpack()?, &self.summary)?;
-        let record = |(at, message_path): (usize, &MessagePath)| {
-            let digest = self.digests.get(at * 8..).and_then(|d| d.first_chunk());
-            let (ended, took) = columns.times.get(at)?;
-            let record = TrailRecord {
-                id: *columns.ids.get(at)?,
-                cause: columns.causes.get(&at).copied(),
-                message_path: message_path.clone(),
-                ended: *ended,
-                took: *took,
-                entry: columns.entries.get(&at).copied(),
-                outcome: *columns.outcomes.get(at)?,
-                size: *columns.sizes.get(at)?,
-                digest: PayloadDigest(*digest?),
-            };
-            Some((at, record))
-        };
-        wanted
-            .into_iter()
-            .map(|wanted| record(wanted).ok_or(DecodeError("a column is too short")))
-            .collect()
-    }
-}
-
-/// The columns that [`write_columns`] has written.
-struct BlockColumns {
-    times: Vec<(Timestamp, Duration)>,
-    ids: Vec<MessageId>,
-    sizes: Vec<u64>,
-    outcomes: Vec<MessageOutcome>,
-    causes: HashMap<usize, MessageId>,
-    entries: HashMap<usize, Seq>,
-}
-
-#[expect(
-    clippy::many_single_char_names,
-    reason = "the bytes of an id, in their order"
-)]
-impl BlockColumns {
-    fn read(bytes: &[u8], summary: &BlockSummary) -> Result<Self, DecodeError> {
-        let (count, mut reader) = (summary.records, ByteReader::new(bytes));
-        let mut end = summary.earliest.as_millis();
-        let mut ends = Vec::with_capacity(count);
-        for _ in 0..count {
-            end = read_difference(&mut reader, end)?;
-            ends.push(end);
-        }
-        let mut times = Vec::with_capacity(count);
-        for end in &ends {
-            times.push((*end, reader.varint()?));
-        }
-        let mut arrivals = Vec::with_capacity(count);
-        for (end, took) in &times {
-            arrivals.push(read_difference(&mut reader, arrival(*end, *took))?);
-        }
-        let (mut ids, mut origins) = (Vec::with_capacity(count), IdCompressor::default());
-        for arrived in arrivals {
-            let [_, _, m0, m1, m2, m3, m4, m5] = arrived.to_be_bytes();
-            let [a, b, c, d, e, f, g, h, i, j] = origins.read(&mut reader)?;
-            let id = [m0, m1, m2, m3, m4, m5, a, b, c, d, e, f, g, h, i, j];
-            ids.push(MessageId::from_bytes(id));
-        }
-        let mut sizes = Vec::with_capacity(count);
-        for _ in 0..count {
-            sizes.push(reader.varint()?);
-        }
-        let mut outcomes = vec![MessageOutcome::Delivered; count];
-        let mut causes = HashMap::new();
-        read_exceptions(&mut reader, count, |at, text| {
-            let outcome = std::str::from_utf8(text).ok().and_then(|t| t.parse().ok());
-            let place = outcomes.get_mut(at);
-            *place.ok_or(DecodeError("there is no such record"))? =
-                outcome.ok_or(DecodeError("an outcome is unknown"))?;
-            Ok(())
-        })?;
-        read_exceptions(&mut reader, count, |at, bytes| {
-            let id = bytes
-                .try_into()
-                .map_err(|_| DecodeError("an id has 16 bytes"))?;
-            causes.insert(at, MessageId::from_bytes(id));
-            Ok(())
-        })?;
-        let mut entries = HashMap::new();
-        read_exceptions(&mut reader, count, |at, bytes| {
-            let number = bytes
-                .try_into()
-                .map_err(|_| DecodeError("a number has 8 bytes"))?;
-            entries.insert(at, Seq::new(u64::from_le_bytes(number)));
-            Ok(())
-        })?;
-        let time = |(end, took)| (Timestamp::from_millis(end), Duration::from_micros(took));
-        Ok(Self {
-            times: times.into_iter().map(time).collect(),
-            ids,
-            sizes,
-            outcomes,
-            causes,
-            entries,
-        })
-    }
-}
-
-/// Compressed bytes, and their original length.
-#[derive(Debug, Clone, Copy)]
-struct CompressedBytes<'a> {
-    length: usize,
-    bytes: &'a [u8],
-}
-
-fn pack(out: &mut Vec<u8>, bytes: &[u8]) {
-    let packed = miniz_oxide::deflate::compress_to_vec(bytes, COMPRESSION_LEVEL);
-    // If compression saves little, the bytes are stored uncompressed, because they can be read
-    // faster.
-    let packed = if packed.len() < bytes.len() / 4 * 3 {
-        &packed
-    } else {
-        bytes
-    };
-    put_varint(out, bytes.len() as u64);
-    put_varint(out, packed.len() as u64);
-    out.extend_from_slice(packed);
-}
-
-impl<'a> CompressedBytes<'a> {
-    fn read(reader: &mut ByteReader<'a>) -> Result<Self, DecodeError> {
-        let too_long = DecodeError("a column is too long");
-        let mut length = || match reader.varint()? {
-            length if length > MAX_COLUMN_BYTES => Err(too_long),
-            length => usize::try_from(length).map_err(|_| too_long),
-        };
-        let (length, packed) = (length()?, length()?);
-        let bytes = reader.bytes(packed)?;
-        Ok(Self { length, bytes })
+        self,
+        records: &[TrailRecord],
+        lost: u64,
+        paths: &mut PathDictionary,
+    ) -> Vec<u8> {
+        let mut out = self.begin(RECORDS);
+        records::encode(&mut out, records, lost, self.now, paths);
+        out
     }
 
-    fn unpack(&self) -> Result<Cow<'a, [u8]>, DecodeError> {
-        if self.length == self.bytes.len() {
-            return Ok(Cow::Borrowed(self.bytes));
-        }
-        miniz_oxide::inflate::decompress_to_vec_with_limit(self.bytes, self.length)
-            .map(Cow::Owned)
-            .map_err(|_| DecodeError("a column does not decompress"))
+    pub(crate) fn event(self, previous: u64, bytes: &[u8]) -> Vec<u8> {
+        let mut out = self.begin(EVENT);
+        put_varint(&mut out, previous);
+        out.extend_from_slice(bytes);
+        out
+    }
+
+    pub(crate) fn close(self, ends_run: bool, lost: u64, key_filter: &[u8]) -> Vec<u8> {
+        let mut out = self.begin(CLOSE);
+        out.push(u8::from(ends_run));
+        put_varint(&mut out, lost);
+        out.extend_from_slice(key_filter);
+        out
     }
 }
-
-/// Appends the difference between `value` and `from`, which may be negative. A small difference
-/// takes one byte.
-fn put_difference(out: &mut Vec<u8>, value: u64, from: u64) {
-    let difference = value.wrapping_sub(from).cast_signed();
-    put_varint(
-        out,
-        ((difference << 1) ^ (difference >> 63)).cast_unsigned(),
-    );
-}
-
-fn read_difference(reader: &mut ByteReader<'_>, from: u64) -> Result<u64, DecodeError> {
-    let zigzag = reader.varint()?;
-    let difference = (zigzag >> 1) ^ (zigzag & 1).wrapping_neg();
-    Ok(from.wrapping_add(difference))
-}
-
-#[cfg(test)]
-mod tests;

@@ -2,17 +2,27 @@
 //! has settled.
 //!
 //! [`Trail::record`] only appends to a list in memory. A separate thread writes this list once a
-//! second as one compressed block, so the trail never holds up a message. If the disk is full or
-//! slow, or the bridge is killed, records are lost, and the next block contains their number.
-//! [`Trail::search`] reads the files while they are written. [`verify`] shows whether a block was
+//! second as one compressed block to a [`TrailStorage`], so the trail never holds up a message. If
+//! the storage fails for long, or the bridge is killed, records are lost, and a search says so.
+//! [`Trail::search`] reads the blocks while they are written. [`verify`] shows whether a block was
 //! changed or removed.
 //!
-//! The trail never contains a payload, only its length and its digest.
+//! The trail never contains a payload, only its length, its digest, and the key that a route names.
 
 mod block;
-mod file;
+mod chain;
+mod events;
+mod folder;
+mod gap;
+mod key;
+mod key_filter;
+mod query;
 mod record;
+mod recorder;
 mod search;
+mod segment;
+mod storage;
+mod summary;
 mod verify;
 mod writer;
 #[doc(hidden)]
@@ -20,85 +30,56 @@ pub mod testing {
     pub use crate::writer::TrailWriter;
 }
 
-use std::collections::VecDeque;
 use std::io;
-use std::path::Path;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::thread::JoinHandle;
-use std::time::Duration;
+use std::sync::Arc;
+use std::time::Instant;
 
-use bridge_core::{Clock, Timestamp};
-use bytes::Bytes;
-use futures_channel::oneshot;
-use tracing::{error, info, warn};
+use bridge_core::{Clock, Message, Timestamp};
+use tracing::warn;
 
-pub use self::file::{ChainHash, TrailGap};
+pub use self::chain::ChainHash;
+pub use self::events::TrailEvent;
+pub use self::folder::TrailFolder;
+pub use self::gap::{GapCause, TrailGap};
+pub use self::key::{InvalidTrailKey, TrailKey};
+pub use self::query::{InvalidTrailPosition, TrailPosition, TrailQuery};
 pub use self::record::{
-    DropPolicy, MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, TrailRecord,
-    UnknownOutcome,
+    DropPolicy, InvalidPayloadDigest, MessageOutcome, MessagePath, OutcomeKind, PayloadDigest,
+    TrailRecord, UnknownOutcome,
 };
-pub use self::search::{InvalidTrailPosition, SearchResult, TrailPosition, TrailQuery, visit};
+use self::recorder::Recorder;
+pub use self::recorder::TrailThread;
+pub use self::search::{SearchResult, visit};
+pub use self::storage::{ReplicaProgress, TrailCatalog, TrailSegment, TrailStorage};
+pub use self::summary::SegmentSummary;
 pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyReport, verify};
 pub use self::writer::TrailRetention;
 use self::writer::TrailWriter;
 
-/// How long records wait in memory. If the bridge is killed, these records are lost.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
-/// How many records may wait in memory while the disk is slow. Further ones are lost.
-const MAX_BUFFERED_RECORDS: usize = 4 * block::MAX_RECORDS;
-/// How many bytes of payloads may wait for their digests.
-const MAX_BUFFERED_BYTES: usize = 32 << 20;
-
 /// Records and finds messages of a running bridge. Cheap to clone. The default records nothing.
 #[derive(Debug, Clone, Default)]
 pub struct Trail {
-    folder: Option<Arc<Path>>,
-    writer: Option<Arc<TrailShared>>,
+    storage: Option<Arc<dyn TrailStorage>>,
+    recorder: Option<Arc<Recorder>>,
     /// Whether a bridge is writing the trail.
     is_written: bool,
-}
-
-#[derive(Debug, Default)]
-struct TrailShared {
-    buffer: Mutex<RecordBuffer>,
-    changed: Condvar,
-}
-
-#[derive(Debug, Default)]
-struct RecordBuffer {
-    /// The records, with their payloads if the digests are still missing.
-    records: VecDeque<(TrailRecord, Option<Bytes>)>,
-    /// The size of these payloads in bytes.
-    bytes: usize,
-    /// How many records were lost since the last block.
-    lost: u64,
-    lost_total: u64,
-    /// Callers of [`Trail::flush`] that wait.
-    flushes: Vec<oneshot::Sender<()>>,
-    closing: bool,
-    /// The writer has ended, so nothing is recorded any more.
-    has_ended: bool,
-}
-
-/// The thread that writes a trail. Dropping this value writes the remaining records.
-#[derive(Debug)]
-pub struct TrailThread {
-    shared: Arc<TrailShared>,
-    thread: Option<JoinHandle<()>>,
+    /// Where the messages that this value records have their key.
+    key: Option<TrailKey>,
 }
 
 impl Trail {
-    /// Opens the trail in `folder` and starts to write. There must be no other writer.
+    /// Opens the trail in `storage` and starts to write. Its chain must have no other writer.
     ///
     /// # Errors
     ///
-    /// Fails if the folder cannot be created or read, or if the writer thread cannot be started.
+    /// Fails if a folder cannot be read, or if the writer thread cannot be started. A storage that
+    /// cannot be written is not an error: the thread retries, and [`Trail::problem`] says why.
     pub fn open(
-        folder: &Path,
+        storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, TrailThread)> {
-        let writer = TrailWriter::open(folder, limits, clock.wall())?;
+        let writer = TrailWriter::open(storage.clone(), limits, clock.wall())?;
         if writer.was_killed {
             warn!(
                 event = "trail_cut_short",
@@ -106,243 +87,147 @@ impl Trail {
                  be missing"
             );
         }
-        let shared = Arc::new(TrailShared::default());
-        let thread = std::thread::Builder::new()
-            .name("trail".to_owned())
-            .spawn({
-                let shared = shared.clone();
-                move || {
-                    let _over = WriterExitGuard(&shared);
-                    shared.write(writer, &*clock);
-                }
-            })?;
-        let keeper = TrailThread {
-            shared: shared.clone(),
-            thread: Some(thread),
-        };
+        let (recorder, thread) = TrailThread::start(writer, storage.is_shared(), clock)?;
         let trail = Self {
-            folder: Some(folder.into()),
-            writer: Some(shared),
-            is_written: true,
+            recorder: Some(recorder),
+            ..Self::reading(storage, true)
         };
-        Ok((trail, keeper))
+        Ok((trail, thread))
     }
 
-    /// Opens the trail in `folder` only for reading. `is_written` says whether a bridge is writing
-    /// it.
-    pub fn reading(folder: &Path, is_written: bool) -> Self {
+    /// Opens the trail in `storage` only for reading. `is_written` says whether a bridge is writing
+    /// to a folder. A shared storage knows this by itself.
+    pub fn reading(storage: Arc<dyn TrailStorage>, is_written: bool) -> Self {
         Self {
-            folder: Some(folder.into()),
-            writer: None,
-            is_written,
+            is_written: is_written && !storage.is_shared(),
+            storage: Some(storage),
+            recorder: None,
+            key: None,
         }
+    }
+
+    /// The same trail for the messages of a route with this `trail_key`.
+    pub fn with_key(&self, key: Option<TrailKey>) -> Self {
+        Self {
+            key,
+            ..self.clone()
+        }
+    }
+
+    /// Whether there is no trail.
+    pub const fn is_off(&self) -> bool {
+        self.storage.is_none()
+    }
+
+    /// Whether all replicas write to this trail.
+    pub fn is_shared(&self) -> bool {
+        self.storage.as_ref().is_some_and(|it| it.is_shared())
     }
 
     /// Searches for at most `most` records. This call blocks the thread.
     ///
     /// # Errors
     ///
-    /// Fails if the folder or one of its files cannot be read. Damaged blocks are not an error: the
-    /// result counts them.
+    /// Fails if the storage cannot be read. Damaged blocks and deleted segments are not an error:
+    /// the result names them.
     pub fn search(&self, query: &TrailQuery, most: usize) -> io::Result<SearchResult> {
-        match &self.folder {
-            Some(folder) => search::search(folder, query, most, self.is_written),
+        match &self.storage {
+            Some(storage) => search::search(&**storage, query, most, self.is_written),
             None => Ok(SearchResult::default()),
         }
     }
 
-    /// When the trail begins, if there is one.
+    /// When the trail begins, if there is one and it can be read. This call blocks the thread.
     pub fn begins(&self) -> Option<Timestamp> {
-        search::earliest(self.folder.as_ref()?)
+        let storage = self.storage.as_deref()?;
+        search::earliest(storage, &storage.catalog().ok()?)
     }
 
-    /// Adds a record. `record` is called only if the trail is on. The writer computes the digest of
-    /// `payload` later.
-    pub fn record(&self, payload: &Bytes, record: impl FnOnce() -> TrailRecord) {
-        let Some(shared) = &self.writer else { return };
-        let mut record = record();
-        let mut waiting = shared.lock();
-        if waiting.records.len() >= MAX_BUFFERED_RECORDS || waiting.has_ended {
-            waiting.lost += 1;
+    /// Adds a record of `message`. `record` is called only if the trail is on. The trail sets the
+    /// digest and the key; the writer thread does this if the payload has to be read.
+    pub fn record(&self, message: &Message, record: impl FnOnce() -> TrailRecord) {
+        let Some(recorder) = &self.recorder else {
             return;
-        }
-        let payload = if waiting.bytes + payload.len() <= MAX_BUFFERED_BYTES {
-            waiting.bytes += payload.len();
-            Some(payload.clone())
-        } else {
-            drop(waiting);
-            record.digest = PayloadDigest::of(payload);
-            waiting = shared.lock();
-            None
         };
-        waiting.records.push_back((record, payload));
-        let wakes = waiting.records.len() == 1 || waiting.should_flush();
-        drop(waiting);
-        if wakes {
-            shared.changed.notify_one();
+        let (mut record, mut pointer) = (record(), None);
+        match &self.key {
+            Some(TrailKey::Pointer(levels)) => pointer = Some(levels.clone()),
+            Some(header) => record.key = header.of(message),
+            None => {}
+        }
+        recorder.add(record, Some((message.payload.clone(), pointer)));
+    }
+
+    /// Adds the record of a message whose payload the bridge never had. `lost` records before it
+    /// could not be made.
+    pub fn record_without_payload(&self, record: TrailRecord, lost: u64) {
+        if let Some(recorder) = &self.recorder {
+            recorder.add_lost(lost);
+            recorder.add(record, None);
         }
     }
 
-    /// Waits until a search can find everything that was recorded so far. Returns `false` if this
-    /// cannot be known, because another process writes the trail.
+    /// Adds a block with these bytes to the chain. The event is queued by the call, and the future
+    /// is ready when it is durable.
+    ///
+    /// # Errors
+    ///
+    /// Fails if this process does not write a trail, or if the storage cannot be written. In the
+    /// second case the event stays queued, unless too many events wait already.
+    pub fn record_event(&self, bytes: Vec<u8>) -> impl Future<Output = io::Result<()>> + use<> {
+        let written = self.recorder.as_ref().map(|it| it.flush(Some(bytes)));
+        async {
+            let off = || io::Error::other("this process does not write a trail");
+            written.ok_or_else(off)?.await
+        }
+    }
+
+    /// The intact events of all chains that were written at `since` or later, the oldest first. This
+    /// call blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
+    pub fn events(&self, since: Option<Timestamp>) -> io::Result<Vec<TrailEvent>> {
+        let storage = self.storage.as_deref();
+        storage.map_or(Ok(Vec::new()), |storage| events::read(storage, since))
+    }
+
+    /// Waits until a search can find everything that this process has recorded so far. Returns
+    /// `false` if the records could not be written, or if another process writes to the folder.
     pub async fn flush(&self) -> bool {
-        let Some(shared) = &self.writer else {
-            return !self.is_written;
-        };
-        let (sender, written) = oneshot::channel();
-        {
-            let mut waiting = shared.lock();
-            if waiting.has_ended {
-                return true;
-            }
-            waiting.flushes.push(sender);
+        match &self.recorder {
+            Some(recorder) => recorder.flush(None).await.is_ok(),
+            None => !self.is_written,
         }
-        shared.changed.notify_one();
-        // An error means that the writer has ended. It has written everything that it could.
-        let _ = written.await;
-        true
     }
 
-    /// The number of records that could not be written since the start.
+    /// Whether a search can find everything that other running replicas had recorded at the moment
+    /// `since`. They need about a second for this. This call blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
+    pub fn replicas_have_written(&self, since: Instant) -> io::Result<bool> {
+        match self.storage.as_deref().filter(|it| it.is_shared()) {
+            Some(storage) => search::replicas_have_written(storage, since),
+            None => Ok(true),
+        }
+    }
+
+    /// The number of records that were lost since the start.
     pub fn lost(&self) -> u64 {
-        self.writer.as_ref().map_or(0, |shared| {
-            let waiting = shared.lock();
-            waiting.lost_total + waiting.lost
-        })
-    }
-}
-
-impl Drop for TrailThread {
-    fn drop(&mut self) {
-        self.shared.lock().closing = true;
-        self.shared.changed.notify_one();
-        if let Some(thread) = self.thread.take() {
-            // A panic of the writer was logged when it happened.
-            let _ = thread.join();
-        }
-    }
-}
-
-/// Marks the writer as ended, also when it has panicked.
-struct WriterExitGuard<'a>(&'a TrailShared);
-
-impl Drop for WriterExitGuard<'_> {
-    fn drop(&mut self) {
-        if std::thread::panicking() {
-            error!(
-                event = "trail_failed",
-                "a defect ended the writer of the trail: nothing is recorded until the next start; \
-                 please report it"
-            );
-        }
-        let mut waiting = self.0.lock();
-        waiting.has_ended = true;
-        // Dropping the senders ends the calls that wait.
-        waiting.flushes.clear();
-    }
-}
-
-impl RecordBuffer {
-    /// Whether to write the records at once.
-    fn should_flush(&self) -> bool {
-        self.closing
-            || !self.flushes.is_empty()
-            || self.records.len() >= block::MAX_RECORDS
-            || self.bytes >= MAX_BUFFERED_BYTES / 2
-    }
-}
-
-impl TrailShared {
-    fn lock(&self) -> MutexGuard<'_, RecordBuffer> {
-        self.buffer.lock().unwrap_or_else(PoisonError::into_inner)
+        self.recorder.as_ref().map_or(0, |it| it.lost().1)
     }
 
-    fn write(&self, mut writer: TrailWriter, clock: &dyn Clock) {
-        let mut fails = false;
-        loop {
-            let idle =
-                |waiting: &mut RecordBuffer| waiting.records.is_empty() && !waiting.should_flush();
-            let waiting = self.changed.wait_while(self.lock(), idle);
-            let waiting = waiting.unwrap_or_else(PoisonError::into_inner);
-            let collected = self
-                .changed
-                .wait_timeout_while(waiting, FLUSH_INTERVAL, |waiting| !waiting.should_flush());
-            let (mut waiting, _) = collected.unwrap_or_else(PoisonError::into_inner);
-            let count = waiting.records.len().min(block::MAX_RECORDS);
-            let taken: Vec<_> = waiting.records.drain(..count).collect();
-            let bytes: usize = taken
-                .iter()
-                .flat_map(|(_, payload)| payload)
-                .map(Bytes::len)
-                .sum();
-            waiting.bytes -= bytes;
-            let is_all = waiting.records.is_empty();
-            let flushes = if is_all {
-                std::mem::take(&mut waiting.flushes)
-            } else {
-                Vec::new()
-            };
-            let ends = waiting.closing && is_all;
-            let lost = if taken.is_empty() && !ends {
-                0
-            } else {
-                std::mem::take(&mut waiting.lost)
-            };
-            drop(waiting);
-            let hashed = taken.into_iter().map(|(record, payload)| match payload {
-                Some(payload) => TrailRecord {
-                    digest: PayloadDigest::of(&payload),
-                    ..record
-                },
-                None => record,
-            });
-            let records: Vec<TrailRecord> = hashed.collect();
-            let written = if records.is_empty() {
-                Ok(())
-            } else {
-                writer.write(&records, lost, clock.wall())
-            };
-            let written = written.and_then(|()| {
-                // If there were records, the lost ones were already written with them.
-                let lost = if records.is_empty() { lost } else { 0 };
-                if ends {
-                    writer.end(lost, clock.wall())
-                } else {
-                    Ok(())
-                }
-            });
-            if ends || !records.is_empty() {
-                self.log_result(&written, records.len() as u64, lost, &mut fails);
-            }
-            for flush in flushes {
-                let _ = flush.send(());
-            }
-            if ends {
-                return;
-            }
-        }
+    /// Whether records were lost that a search does not report yet.
+    pub fn has_unreported_loss(&self) -> bool {
+        self.recorder.as_ref().is_some_and(|it| it.lost().0 > 0)
     }
 
-    fn log_result(&self, written: &io::Result<()>, records: u64, lost: u64, fails: &mut bool) {
-        match written {
-            Ok(()) => {
-                self.lock().lost_total += lost;
-                if std::mem::take(fails) {
-                    info!(event = "trail_recovered", "the trail is written again");
-                }
-            }
-            Err(error) => {
-                self.lock().lost += records + lost;
-                if !std::mem::replace(fails, true) {
-                    error!(
-                        event = "trail_failed",
-                        %error,
-                        "cannot write the trail: retrying; until then, it does not record what \
-                         becomes of messages. The messages themselves are not affected"
-                    );
-                }
-            }
-        }
+    /// Why the trail cannot be written at the moment.
+    pub fn problem(&self) -> Option<String> {
+        self.recorder.as_ref()?.problem()
     }
 }
 

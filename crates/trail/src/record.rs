@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, MessageId, Name, Reason, Seq, Timestamp, Topic};
+use bridge_core::{BindingKey, DiscardReason, MessageId, Name, Reason, Seq, Timestamp, Topic};
 
 /// What became of one message at one binding.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -25,8 +25,10 @@ pub struct TrailRecord {
     pub entry: Option<Seq>,
     /// The length of the payload in bytes.
     pub size: u64,
-    /// The digest of the payload.
+    /// The digest of the payload; the default if the bridge never had the payload.
     pub digest: PayloadDigest,
+    /// The value by which people know the message, if its route has a `trail_key`.
+    pub key: Option<String>,
 }
 
 impl TrailRecord {
@@ -36,17 +38,17 @@ impl TrailRecord {
     }
 }
 
-/// The binding, the session and the topics of a message. Many messages have the same way.
+/// The binding, the session and the topics of a message. Many messages have the same path.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct MessagePath {
-    /// The binding.
-    pub binding: BindingKey,
+    /// The binding; `None` if no binding had the message.
+    pub binding: Option<BindingKey>,
     /// The session that received the message.
     pub session: Name,
     /// The topic at the source.
     pub topic: Topic,
-    /// The topic at the destination.
-    pub sent_to: Topic,
+    /// The topic at the destination; `None` if no binding had the message.
+    pub sent_to: Option<Topic>,
 }
 
 /// What became of a message at a binding.
@@ -60,6 +62,8 @@ pub enum MessageOutcome {
     DeadLetter(Reason),
     /// A policy of the configuration dropped it.
     Dropped(DropPolicy),
+    /// The bridge acknowledged it, but gave it to no binding.
+    Discarded(DiscardReason),
 }
 
 /// An [`MessageOutcome`] without its reason.
@@ -69,7 +73,7 @@ pub enum OutcomeKind {
     Delivered,
     /// [`MessageOutcome::DeadLetter`]
     DeadLetter,
-    /// [`MessageOutcome::Dropped`]
+    /// [`MessageOutcome::Dropped`] or [`MessageOutcome::Discarded`]
     Dropped,
 }
 
@@ -79,7 +83,7 @@ impl MessageOutcome {
         match self {
             Self::Delivered | Self::Sent => OutcomeKind::Delivered,
             Self::DeadLetter(_) => OutcomeKind::DeadLetter,
-            Self::Dropped(_) => OutcomeKind::Dropped,
+            Self::Dropped(_) | Self::Discarded(_) => OutcomeKind::Dropped,
         }
     }
 }
@@ -143,6 +147,7 @@ impl fmt::Display for MessageOutcome {
             Self::Sent => f.write_str("sent"),
             Self::DeadLetter(reason) => write!(f, "{DEAD_LETTER}{reason}"),
             Self::Dropped(limit) => write!(f, "{DROPPED}{}", limit.as_str()),
+            Self::Discarded(reason) => write!(f, "{DROPPED}{}", reason.as_str()),
         }
     }
 }
@@ -159,8 +164,9 @@ impl FromStr for MessageOutcome {
         let outcome = if let Some(reason) = text.strip_prefix(DEAD_LETTER) {
             reason.parse().ok().map(Self::DeadLetter)
         } else if let Some(limit) = text.strip_prefix(DROPPED) {
-            let limit = DropPolicy::ALL.into_iter().find(|l| l.as_str() == limit);
-            limit.map(Self::Dropped)
+            let policy = DropPolicy::ALL.into_iter().find(|l| l.as_str() == limit);
+            let reason = DiscardReason::ALL.into_iter().find(|r| r.as_str() == limit);
+            policy.map(Self::Dropped).or(reason.map(Self::Discarded))
         } else {
             match text {
                 "delivered" => Some(Self::Delivered),
@@ -182,6 +188,22 @@ impl PayloadDigest {
     pub fn of(payload: &[u8]) -> Self {
         let whole = blake3::hash(payload);
         Self(whole.as_bytes().first_chunk().copied().unwrap_or_default())
+    }
+}
+
+/// The text is not a [`PayloadDigest`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+#[error("a digest has 16 to 64 hexadecimal digits, as `b3sum` prints them")]
+pub struct InvalidPayloadDigest;
+
+impl FromStr for PayloadDigest {
+    type Err = InvalidPayloadDigest;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        let is_valid = text.len() <= 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let start = text.get(..16).filter(|_| is_valid);
+        let number = start.and_then(|start| u64::from_str_radix(start, 16).ok());
+        Ok(Self(number.ok_or(InvalidPayloadDigest)?.to_be_bytes()))
     }
 }
 
@@ -215,6 +237,7 @@ mod tests {
         for outcome in dropped
             .into_iter()
             .chain(others)
+            .chain(DiscardReason::ALL.map(MessageOutcome::Discarded))
             .chain([MessageOutcome::Delivered, MessageOutcome::Sent])
         {
             assert_eq!(outcome.to_string().parse(), Ok(outcome));
@@ -225,5 +248,10 @@ mod tests {
     #[test]
     fn a_digest_is_what_b3sum_begins_with() {
         assert_eq!(PayloadDigest::of(b"abc").to_string(), "6437b3ac38465133");
+        assert_eq!(
+            "6437B3AC38465133ffb6".parse(),
+            Ok(PayloadDigest::of(b"abc"))
+        );
+        assert!("6437b3ac3846513".parse::<PayloadDigest>().is_err());
     }
 }

@@ -1,21 +1,46 @@
 //! The trail on a real disk.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bridge_core::{
     BindingKey, ManualClock, MessageId, Name, Reason, Timestamp, Topic, TopicFilter, TopicSearch,
 };
-use bytes::Bytes;
 use futures_executor::block_on;
 
 use super::*;
+
+mod gaps;
+mod keys;
 
 const START: u64 = 1_764_486_000_000;
 const LIMITS: TrailRetention = TrailRetention {
     keep: Duration::from_secs(7 * 24 * 3_600),
     max_bytes: 1 << 30,
 };
+
+fn storage(folder: &Path) -> Arc<dyn TrailStorage> {
+    Arc::new(TrailFolder::new(folder))
+}
+
+fn file(folder: &Path, number: u64) -> PathBuf {
+    TrailFolder::new(folder).path(number)
+}
+
+fn numbers(folder: &Path) -> Vec<u64> {
+    let segments = storage(folder).catalog().unwrap().segments;
+    segments.iter().map(|segment| segment.number).collect()
+}
+
+fn message() -> Message {
+    Message::new(Topic::parse("t").unwrap(), "")
+}
+
+fn search(folder: &Path, query: &TrailQuery) -> SearchResult {
+    let trail = Trail::reading(storage(folder), true);
+    trail.search(query, 1_000).unwrap()
+}
 
 fn topics(filter: &str) -> TopicSearch {
     TopicFilter::parse(filter).unwrap().into()
@@ -31,10 +56,10 @@ fn record(n: u64, topic: &str, outcome: MessageOutcome) -> TrailRecord {
         id: MessageId::new(received, rest),
         cause: None,
         message_path: MessagePath {
-            binding: BindingKey::new(name("telemetry"), name("cloud")),
+            binding: Some(BindingKey::new(name("telemetry"), name("cloud"))),
             session: name("plant"),
             topic: Topic::parse(topic).unwrap(),
-            sent_to: Topic::parse(&format!("plants/7/{topic}")).unwrap(),
+            sent_to: Topic::parse(&format!("plants/7/{topic}")).ok(),
         },
         ended: received.after(Duration::from_millis(1)),
         took: Duration::from_micros(400 + n % 100),
@@ -42,15 +67,18 @@ fn record(n: u64, topic: &str, outcome: MessageOutcome) -> TrailRecord {
         entry: None,
         size: 20,
         digest: PayloadDigest::of(&n.to_le_bytes()),
+        key: None,
     }
 }
 
 /// Writes a trail with these records, a hundred in each block.
 fn write(folder: &Path, records: impl IntoIterator<Item = TrailRecord>, limits: TrailRetention) {
     let records: Vec<TrailRecord> = records.into_iter().collect();
-    let mut writer = TrailWriter::open(folder, limits, records[0].received()).unwrap();
+    let mut writer = TrailWriter::open(storage(folder), limits, records[0].received()).unwrap();
     for block in records.chunks(100) {
-        writer.write(block, 0, block.last().unwrap().ended).unwrap();
+        writer
+            .write(block.to_vec(), 0, block.last().unwrap().ended)
+            .unwrap();
     }
 }
 
@@ -59,7 +87,9 @@ fn find(folder: &Path, filter: &str) -> Vec<u64> {
         topics: topics(filter),
         ..TrailQuery::default()
     };
-    let found = Trail::reading(folder, false).search(&query, 1_000).unwrap();
+    let found = Trail::reading(storage(folder), false)
+        .search(&query, 1_000)
+        .unwrap();
     let times = found
         .records
         .iter()
@@ -72,19 +102,19 @@ fn i30_what_was_recorded_is_found_at_once_and_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
     for n in 0..3 {
-        let (trail, keeper) = Trail::open(folder.path(), LIMITS, clock.clone()).unwrap();
-        trail.record(&Bytes::new(), || {
+        let (trail, keeper) = Trail::open(storage(folder.path()), LIMITS, clock.clone()).unwrap();
+        trail.record(&message(), || {
             record(n, "sensors/1", MessageOutcome::Delivered)
         });
         block_on(trail.flush());
         assert_eq!(find(folder.path(), "sensors/+").len() as u64, n + 1);
-        trail.record(&Bytes::new(), || {
+        trail.record(&message(), || {
             record(n, "other", MessageOutcome::DeadLetter(Reason::Expired))
         });
         drop(keeper);
         assert_eq!(find(folder.path(), "plants/+/other").len() as u64, n + 1);
     }
-    let verified = verify(folder.path(), None).unwrap();
+    let verified = verify(&*storage(folder.path()), None).unwrap();
     assert_eq!((verified.records, verified.problems), (6, Vec::new()));
 }
 
@@ -110,7 +140,7 @@ fn a_search_returns_the_latest_first_and_goes_on_where_it_ended() {
     };
     let mut times = Vec::new();
     loop {
-        let found = Trail::reading(folder.path(), false)
+        let found = Trail::reading(storage(folder.path()), false)
             .search(&query, 7)
             .unwrap();
         times.extend(
@@ -140,7 +170,7 @@ fn a_message_is_found_by_its_id_and_so_is_what_was_redriven_from_it() {
         ..TrailQuery::default()
     };
     write(folder.path(), records.clone(), LIMITS);
-    let found = Trail::reading(folder.path(), false)
+    let found = Trail::reading(storage(folder.path()), false)
         .search(&query, 10)
         .unwrap();
     let found: Vec<TrailRecord> = found
@@ -159,20 +189,22 @@ fn a_changed_and_a_removed_block_are_named() {
         (0..1_000).map(|n| record(n, "t", MessageOutcome::Delivered)),
         LIMITS,
     );
-    let file = file::path(folder.path(), file::list(folder.path()).unwrap()[0]);
-    let sound = fs::read(&file).unwrap();
-    let verified = verify(folder.path(), None).unwrap();
+    let path = file(folder.path(), numbers(folder.path())[0]);
+    let sound = fs::read(&path).unwrap();
+    let verified = verify(&*storage(folder.path()), None).unwrap();
     assert_eq!((verified.records, verified.problems.len()), (1_000, 0));
     let chain = verified.chain.to_string();
     assert!(
-        verify(folder.path(), Some(&chain))
+        verify(&*storage(folder.path()), Some(&chain))
             .unwrap()
             .has_expected_chain
     );
 
-    let mut blocks = file::BlockReader::open(folder.path(), START).unwrap();
+    let files = storage(folder.path());
+    let listed = files.catalog().unwrap().segments;
+    let mut blocks = segment::BlockReader::open(&*files, &listed[0]).unwrap();
     let places: Vec<u64> = std::iter::from_fn(|| match blocks.next().unwrap() {
-        file::NextBlock::Block { at, .. } => Some(at),
+        segment::NextBlock::Block { at, .. } => Some(at),
         _ => None,
     })
     .collect();
@@ -180,8 +212,8 @@ fn a_changed_and_a_removed_block_are_named() {
 
     let mut changed = sound.clone();
     changed[place(4) + 60] ^= 1;
-    fs::write(&file, &changed).unwrap();
-    let problems = verify(folder.path(), None).unwrap().problems;
+    fs::write(&path, &changed).unwrap();
+    let problems = verify(&*storage(folder.path()), None).unwrap().problems;
     assert_eq!(
         (problems[0].at, problems[0].kind),
         (places[4], IntegrityErrorKind::Changed)
@@ -198,11 +230,11 @@ fn a_changed_and_a_removed_block_are_named() {
     for hide in hide {
         let mut hidden = sound.clone();
         hide(&mut hidden[place(4)..place(4) + 44]);
-        fs::write(&file, &hidden).unwrap();
-        let verified = verify(folder.path(), None).unwrap();
+        fs::write(&path, &hidden).unwrap();
+        let verified = verify(&*storage(folder.path()), None).unwrap();
         assert_eq!(verified.problems[0].at, places[4]);
         let mut seen = 0;
-        let damaged = visit(folder.path(), |_| {
+        let damaged = visit(&*storage(folder.path()), |_| {
             seen += 1;
             true
         });
@@ -210,20 +242,20 @@ fn a_changed_and_a_removed_block_are_named() {
     }
 
     // A renamed file is reported as changed, and its records are still found.
-    fs::write(&file, &sound).unwrap();
-    let other = file::path(folder.path(), START + 1);
-    fs::rename(&file, &other).unwrap();
-    let problems = verify(folder.path(), None).unwrap().problems;
+    fs::write(&path, &sound).unwrap();
+    let other = file(folder.path(), START + 1);
+    fs::rename(&path, &other).unwrap();
+    let problems = verify(&*storage(folder.path()), None).unwrap().problems;
     assert_eq!(
         (problems.len(), problems[0].kind),
         (1, IntegrityErrorKind::Changed)
     );
     assert_eq!(find(folder.path(), "t").len(), 1_000);
-    fs::rename(&other, &file).unwrap();
+    fs::rename(&other, &path).unwrap();
 
     let removed = [&sound[..place(4)], &sound[place(5)..]].concat();
-    fs::write(&file, &removed).unwrap();
-    let problems = verify(folder.path(), None).unwrap().problems;
+    fs::write(&path, &removed).unwrap();
+    let problems = verify(&*storage(folder.path()), None).unwrap().problems;
     assert_eq!(
         (problems.len(), problems[0].kind),
         (1, IntegrityErrorKind::Gap)
@@ -245,10 +277,12 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
     );
     let size: u64 = fs::read_dir(folder.path())
         .unwrap()
-        .map(|file| file.unwrap().metadata().unwrap().len())
+        .map(Result::unwrap)
+        .filter(|file| file.file_name() != "catalog")
+        .map(|file| file.metadata().unwrap().len())
         .sum();
     assert!((40_000..=50_000).contains(&size), "{size}");
-    let left = verify(folder.path(), None).unwrap();
+    let left = verify(&*storage(folder.path()), None).unwrap();
     assert!(left.problems.is_empty(), "{:?}", left.problems);
     let newest = START + 9_999 + 1;
     assert_eq!(left.span.unwrap().1.as_millis(), newest);
@@ -257,40 +291,43 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
         keep: Duration::from_secs(16),
         ..LIMITS
     };
-    // Each record is in a file of its own. A file is deleted when the next one is too old.
-    for n in [30_000, 60_000] {
+    // Each record is in a file of its own. A file is deleted when its records are too old.
+    for n in [30_000, 50_000, 60_000] {
         write(
             folder.path(),
             [record(n, "t", MessageOutcome::Delivered)],
             short,
         );
     }
-    assert_eq!(verify(folder.path(), None).unwrap().records, 2);
+    assert_eq!(verify(&*storage(folder.path()), None).unwrap().records, 2);
 }
 
 #[test]
-fn a_failed_write_is_counted_and_harms_nothing_before_it() {
+fn a_failed_write_is_repeated_and_harms_nothing_before_it() {
     let folder = tempfile::tempdir().unwrap();
     let inner = folder.path().join("trail");
     write(&inner, [record(0, "t", MessageOutcome::Delivered)], LIMITS);
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START + 50)));
-    let (trail, keeper) = Trail::open(&inner, LIMITS, clock).unwrap();
+    let (trail, keeper) = Trail::open(storage(&inner), LIMITS, clock).unwrap();
     let aside = folder.path().join("aside");
     fs::rename(&inner, &aside).unwrap();
     // The current file is deleted, and no other one can be created.
-    let current = *file::list(&aside).unwrap().last().unwrap();
-    fs::remove_file(file::path(&aside, current)).unwrap();
+    let current = *numbers(&aside).last().unwrap();
+    fs::remove_file(file(&aside, current)).unwrap();
     fs::write(&inner, "no folder").unwrap();
-    trail.record(&Bytes::new(), || record(1, "t", MessageOutcome::Delivered));
-    block_on(trail.flush());
-    assert_eq!(trail.lost(), 1);
+    trail.record(&message(), || record(1, "t", MessageOutcome::Delivered));
+    assert!(!block_on(trail.flush()));
+    assert!(trail.problem().is_some());
     fs::remove_file(&inner).unwrap();
     fs::rename(&aside, &inner).unwrap();
-    trail.record(&Bytes::new(), || record(2, "t", MessageOutcome::Delivered));
+    trail.record(&message(), || record(2, "t", MessageOutcome::Delivered));
+    // The first attempt finds out that the file is gone.
+    assert!(block_on(trail.flush()) || block_on(trail.flush()));
+    assert_eq!(trail.problem(), None);
     drop(keeper);
-    assert_eq!(find(&inner, "t"), [2, 0]);
-    let verified = verify(&inner, None).unwrap();
-    assert_eq!((verified.lost, verified.problems), (1, Vec::new()));
+    assert_eq!(find(&inner, "t"), [2, 1, 0]);
+    let verified = verify(&*storage(&inner), None).unwrap();
+    assert_eq!((verified.lost, verified.problems), (0, Vec::new()));
 }
 
 #[test]
@@ -305,14 +342,14 @@ fn a_file_whose_only_block_was_changed_is_kept_and_named() {
             );
         };
         run(0);
-        let file = file::path(folder.path(), START);
-        let mut changed = fs::read(&file).unwrap();
+        let path = file(folder.path(), START);
+        let mut changed = fs::read(&path).unwrap();
         let last = changed.len() - 1;
-        changed[if is_length { file::HEADER } else { last }] ^= 1;
-        fs::write(&file, &changed).unwrap();
+        changed[if is_length { segment::HEADER } else { last }] ^= 1;
+        fs::write(&path, &changed).unwrap();
         run(1_000);
-        assert_eq!(fs::read(&file).unwrap(), changed);
-        let problems = verify(folder.path(), None).unwrap().problems;
+        assert_eq!(fs::read(&path).unwrap(), changed);
+        let problems = verify(&*storage(folder.path()), None).unwrap().problems;
         let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
         assert_eq!(kinds, [IntegrityErrorKind::Changed]);
     }
@@ -323,25 +360,31 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     let folder = tempfile::tempdir().unwrap();
     let open = |millis| {
         let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(millis)));
-        Trail::open(folder.path(), LIMITS, clock).unwrap()
+        Trail::open(storage(folder.path()), LIMITS, clock).unwrap()
     };
     let gaps = |is_written, query: &TrailQuery| {
-        let found = Trail::reading(folder.path(), is_written).search(query, 10);
+        let found = Trail::reading(storage(folder.path()), is_written).search(query, 10);
         let gaps = found.unwrap().gaps.into_iter();
         let millis = |at: Timestamp| at.as_millis().cast_signed() - START.cast_signed();
-        gaps.map(|gap| (millis(gap.from), gap.to.map(millis), gap.was_killed))
-            .collect::<Vec<_>>()
+        gaps.map(|gap| {
+            (
+                millis(gap.from),
+                gap.to.map(millis),
+                gap.cause == GapCause::Killed,
+            )
+        })
+        .collect::<Vec<_>>()
     };
     let all = TrailQuery::default();
     // Dropping a writer leaves the same files as a kill.
     let killed = |millis| {
         let now = Timestamp::from_millis(millis);
-        drop(TrailWriter::open(folder.path(), LIMITS, now).unwrap());
+        drop(TrailWriter::open(storage(folder.path()), LIMITS, now).unwrap());
     };
     killed(START - 9);
     assert_eq!(gaps(false, &all), [(-9, None, true)]);
     let (trail, keeper) = open(START);
-    trail.record(&Bytes::new(), || record(0, "t", MessageOutcome::Delivered));
+    trail.record(&message(), || record(0, "t", MessageOutcome::Delivered));
     drop(keeper);
     let first = (-9, Some(0), true);
     assert_eq!(gaps(false, &all), [(0, None, false), first]);
@@ -354,9 +397,7 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     killed(START + 2_000);
     let (trail, keeper) = open(START + 3_000);
     assert_eq!(gaps(true, &all), [(0, Some(3_000), true), first]);
-    trail.record(&Bytes::new(), || {
-        record(3_001, "t", MessageOutcome::Delivered)
-    });
+    trail.record(&message(), || record(3_001, "t", MessageOutcome::Delivered));
     drop(keeper);
     assert_eq!(find(folder.path(), "t"), [3_001, 0]);
     let later = TrailQuery {
@@ -377,14 +418,14 @@ fn files_with_other_names_are_left_alone() {
         );
     };
     run(0);
-    let file = file::path(folder.path(), START);
+    let path = file(folder.path(), START);
     for name in ["7.trail", "18446744073709551615.trail", "notes.txt"] {
-        fs::copy(&file, folder.path().join(name)).unwrap();
+        fs::copy(&path, folder.path().join(name)).unwrap();
     }
-    fs::create_dir(file::path(folder.path(), 9)).unwrap();
+    fs::create_dir(file(folder.path(), 9)).unwrap();
     run(1);
     assert_eq!(find(folder.path(), "t"), [1, 0]);
-    assert_eq!(verify(folder.path(), None).unwrap().problems, []);
+    assert_eq!(verify(&*storage(folder.path()), None).unwrap().problems, []);
     assert!(folder.path().join("7.trail").exists());
 }
 
@@ -393,18 +434,18 @@ fn a_trail_that_somebody_deletes_goes_on_in_a_new_file() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("trail");
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
-    let (trail, _keeper) = Trail::open(&folder, LIMITS, clock).unwrap();
+    let (trail, _keeper) = Trail::open(storage(&folder), LIMITS, clock).unwrap();
     for n in 0..2 {
-        trail.record(&Bytes::new(), || record(n, "t", MessageOutcome::Delivered));
+        trail.record(&message(), || record(n, "t", MessageOutcome::Delivered));
         block_on(trail.flush());
         assert_eq!(find(&folder, "t"), [n]);
         fs::remove_dir_all(&folder).unwrap();
     }
-    trail.record(&Bytes::new(), || record(2, "t", MessageOutcome::Delivered));
+    trail.record(&message(), || record(2, "t", MessageOutcome::Delivered));
     block_on(trail.flush());
-    let current = file::path(&folder, *file::list(&folder).unwrap().last().unwrap());
+    let current = file(&folder, *numbers(&folder).last().unwrap());
     fs::File::create(&current).unwrap();
-    trail.record(&Bytes::new(), || record(3, "t", MessageOutcome::Delivered));
+    trail.record(&message(), || record(3, "t", MessageOutcome::Delivered));
     block_on(trail.flush());
     assert_eq!(find(&folder, "t"), [3], "the file was emptied");
 }

@@ -2,12 +2,13 @@
 
 use std::fmt;
 use std::io;
-use std::path::{Path, PathBuf};
 
 use bridge_core::Timestamp;
 
-use crate::block::TrailBlock;
-use crate::file::{self, BlockReader, ChainHash, NextBlock};
+use crate::block::BlockContent;
+use crate::chain::ChainHash;
+use crate::segment::{BlockReader, NextBlock};
+use crate::storage::{TrailSegment, TrailStorage};
 
 /// The result of checking the whole trail.
 #[derive(Debug, Clone, Default)]
@@ -33,8 +34,8 @@ pub struct VerifyReport {
 /// A change that the writer did not make.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntegrityError {
-    /// The file.
-    pub file: PathBuf,
+    /// The name of the segment.
+    pub segment: String,
     /// The position of the block in bytes.
     pub at: u64,
     /// When the last message before the block ended.
@@ -60,12 +61,7 @@ impl fmt::Display for IntegrityError {
                 "does not follow the block before it, which was changed or removed"
             }
         };
-        write!(
-            f,
-            "{}: the block at byte {} {what}",
-            self.file.display(),
-            self.at
-        )?;
+        write!(f, "{}: the block at byte {} {what}", self.segment, self.at)?;
         match self.after {
             Some(after) => write!(f, "; the last intact record before it is from {after}"),
             None => Ok(()),
@@ -73,29 +69,41 @@ impl fmt::Display for IntegrityError {
     }
 }
 
-/// Checks the whole trail in `folder`. `asked` is a chain that was noted earlier.
+/// Checks all chains of the trail in `storage`. `asked` is a chain that was noted earlier.
 ///
 /// # Errors
 ///
-/// Fails if the folder or one of its files cannot be read. Changed or missing blocks are not an
+/// Fails if the storage cannot be read. Changed or missing blocks are not an
 /// error: the report lists them.
-pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<VerifyReport> {
+pub fn verify(storage: &dyn TrailStorage, asked: Option<&str>) -> io::Result<VerifyReport> {
     let mut verified = VerifyReport::default();
+    let catalog = storage.catalog()?;
+    for chain in catalog.chains() {
+        verify_chain(storage, &chain, asked, &mut verified)?;
+    }
+    Ok(verified)
+}
+
+fn verify_chain(
+    storage: &dyn TrailStorage,
+    chain: &[&TrailSegment],
+    asked: Option<&str>,
+    verified: &mut VerifyReport,
+) -> io::Result<()> {
     let mut last = None;
-    for number in file::list(folder)? {
-        let path = file::path(folder, number);
+    for segment in chain {
         let problem = |at, after, kind| IntegrityError {
-            file: path.clone(),
+            segment: storage.describe(segment.number),
             at,
             after,
             kind,
         };
-        let mut blocks = match BlockReader::open(folder, number) {
+        let mut blocks = match BlockReader::open(storage, segment) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             blocks => blocks?,
         };
         let after = verified.span.map(|(_, to)| to);
-        let kind = match (blocks.header, last) {
+        let kind = match (&blocks.header, last) {
             (None, _) => Some(IntegrityErrorKind::Changed),
             (Some(header), Some(last)) if header.before != last => Some(IntegrityErrorKind::Gap),
             // If this is the first file, older ones were deleted because of their age.
@@ -103,7 +111,7 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<VerifyReport> {
         };
         let found = kind.map(|kind| problem(0, after, kind));
         verified.problems.extend(found);
-        let header = blocks.header.map(|header| header.before);
+        let header = blocks.header.as_ref().map(|header| header.before);
         let mut before = header.or(last).unwrap_or_default();
         loop {
             let after = verified.span.map(|(_, to)| to);
@@ -117,14 +125,17 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<VerifyReport> {
                     before = chain;
                     verified.has_expected_chain |=
                         asked.is_some_and(|asked| asked == chain.to_string());
-                    if let Ok(block) = TrailBlock::read(&blocks.body) {
-                        let summary = block.summary;
-                        verified.records += summary.records as u64;
-                        verified.lost += summary.lost;
-                        if summary.records > 0 {
-                            let from = verified.span.map_or(summary.earliest, |(from, _)| from);
-                            verified.span = Some((from, summary.latest));
+                    match blocks.block().map(|block| block.content) {
+                        Ok(BlockContent::Records(block)) => {
+                            let summary = block.summary;
+                            verified.records += summary.records as u64;
+                            verified.lost += summary.lost;
+                            let span = (summary.earliest, summary.latest);
+                            let (from, to) = verified.span.unwrap_or(span);
+                            verified.span = Some((from.min(span.0), to.max(span.1)));
                         }
+                        Ok(BlockContent::Close { lost, .. }) => verified.lost += lost,
+                        Ok(BlockContent::Event { .. }) | Err(_) => {}
                     }
                 }
                 NextBlock::Damaged { at } => {
@@ -142,5 +153,5 @@ pub fn verify(folder: &Path, asked: Option<&str>) -> io::Result<VerifyReport> {
         last = Some(before);
         verified.chain = before;
     }
-    Ok(verified)
+    Ok(())
 }

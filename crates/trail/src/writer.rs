@@ -1,31 +1,38 @@
-//! Writing the trail: adds blocks, begins new files, and deletes the oldest ones.
+//! Writing the trail: adds blocks, begins new segments, and deletes the oldest ones.
 
 use std::collections::VecDeque;
-use std::fs::{self, DirBuilder, File, OpenOptions};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
-use std::path::{Path, PathBuf};
+use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{duration, size};
 use bridge_core::Timestamp;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use tracing::error;
+use tracing::{error, warn};
 
-use crate::block::{self, PathDictionary, TrailBlock};
-use crate::file::{self, BlockReader, ChainHash, NextBlock, TrailGap};
+use crate::block::records::PathDictionary;
+use crate::block::{BlockEncoder, TrailBlock};
+use crate::chain::ChainHash;
+use crate::gap::{GapCause, TrailGap};
+use crate::key_filter;
 use crate::record::TrailRecord;
+use crate::segment::{self, BlockReader, HEADER};
+use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
+use crate::summary::SegmentSummary;
 
-/// The trail is split into about this many files, so that its oldest part can be deleted.
-const TARGET_FILE_COUNT: u32 = 16;
-/// A new file begins when the paths of the current one have more text than this. The writer and
+/// A chain is split into about this many segments, so that its oldest part can be deleted.
+const TARGET_SEGMENT_COUNT: u32 = 16;
+/// A search reads a whole segment before it can stop, and a database deletes it in one statement.
+const MAX_SEGMENT_BYTES: u64 = 256 << 20;
+/// A new segment begins when the paths of the current one have more text than this. The writer and
 /// each search keep them in memory.
 const MAX_DICTIONARY_BYTES: usize = 16 << 20;
-
-/// The same permissions as for the journal: other users of the machine must not read the messages.
-const FILE_MODE: u32 = 0o640;
-const FOLDER_MODE: u32 = 0o750;
+/// A new segment begins after this many keys. The writer keeps eight bytes for each one, and a
+/// search by key decompresses all keys of a segment whose filter has the key.
+const MAX_SEGMENT_KEYS: usize = 1 << 19;
+/// How often the retention looks for old segments while the trail has room.
+pub(crate) const RETENTION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How much of the trail is kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -33,285 +40,460 @@ pub struct TrailRetention {
     /// How long the record of a message is kept; a file is deleted when all its records are older.
     #[schemars(transform = duration("1h", "3650d"), extend("default" = "7d"))]
     pub keep: Duration,
-    /// The disk space for the records; the bridge deletes the oldest ones first.
+    /// The space for the records, on the disk or, for all replicas together, in the database of the
+    /// shared queue; the bridge deletes the oldest ones first.
     #[schemars(transform = size("1 MiB", "1024 GiB"), extend("default" = "1 GiB"))]
     pub max_bytes: u64,
 }
 
-/// The only writer of a trail.
+/// The only writer of a chain.
 #[derive(Debug)]
 pub struct TrailWriter {
-    folder: PathBuf,
+    storage: Arc<dyn TrailStorage>,
     limits: TrailRetention,
-    /// The numbers and lengths of the finished files.
-    complete: VecDeque<(u64, u64)>,
-    current: Option<CurrentFile>,
+    current: Option<CurrentSegment>,
     /// The chain of the last block.
     chain: ChainHash,
-    /// The period without records before the next file.
+    /// The lowest number that the next segment may have. Numbers and stamps increase even if the
+    /// clock was set back.
+    next_number: u64,
+    /// The period without records before the next segment.
     gap: Option<TrailGap>,
+    /// The blocks that are not written yet, because the storage has failed.
+    pending: VecDeque<PendingBlock>,
+    /// The retention runs again when this many bytes were written, or an interval after this time.
+    retention: (u64, Timestamp),
+    /// Segments for which the catalog has no summary, because an older program wrote them.
+    unsummarised: Vec<TrailSegment>,
     /// Whether the previous run was killed.
     pub(crate) was_killed: bool,
 }
 
 #[derive(Debug)]
-struct CurrentFile {
-    file: File,
+struct CurrentSegment {
     number: u64,
-    length: u64,
+    begun: Timestamp,
+    summary: SegmentSummary,
     paths: PathDictionary,
-    /// The period without records that the header of the file contains.
+    key_hashes: Vec<u64>,
+    /// The period without records that the header contains.
     gap: Option<TrailGap>,
+    /// The bytes of the first pending block, and the summary with them. A write that has failed may
+    /// have had its effect, so the next attempt writes the same bytes.
+    attempt: Option<(Vec<u8>, SegmentSummary)>,
 }
 
-impl CurrentFile {
-    /// Whether the file has no block yet.
+#[derive(Debug)]
+enum PendingBlock {
+    Records {
+        records: Vec<TrailRecord>,
+        lost: u64,
+    },
+    Event(Vec<u8>),
+    Close {
+        ends_run: bool,
+        lost: u64,
+    },
+}
+
+impl CurrentSegment {
     const fn is_empty(&self) -> bool {
-        self.length <= file::HEADER as u64
+        self.summary.length <= HEADER as u64
     }
 
-    /// Whether the file is still in `folder` and has not been shortened.
-    fn is_in(&self, folder: &Path) -> io::Result<bool> {
-        let own = self.file.metadata()?;
-        Ok(match fs::metadata(file::path(folder, self.number)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => false,
-            found => {
-                let found = found?;
-                found.ino() == own.ino() && found.dev() == own.dev() && own.len() >= self.length
+    fn is_full(&self, limits: TrailRetention, now: Timestamp) -> bool {
+        let most = limits.max_bytes / u64::from(TARGET_SEGMENT_COUNT);
+        !self.is_empty()
+            && self.attempt.is_none()
+            && (self.summary.length >= most.min(MAX_SEGMENT_BYTES)
+                || now.since(self.begun) >= limits.keep / TARGET_SEGMENT_COUNT
+                || self.paths.bytes > MAX_DICTIONARY_BYTES
+                || self.key_hashes.len() >= MAX_SEGMENT_KEYS)
+    }
+
+    /// Appends `block` to this segment.
+    fn append(
+        &mut self,
+        storage: &dyn TrailStorage,
+        block: &PendingBlock,
+        now: Timestamp,
+    ) -> io::Result<()> {
+        let attempt = match self.attempt.take() {
+            Some(attempt) => attempt,
+            None => self.encode(block, now)?,
+        };
+        let (bytes, summary) = self.attempt.insert(attempt);
+        storage.append(self.number, bytes, summary)?;
+        if let PendingBlock::Close { ends_run, .. } = block {
+            storage.finish(self.number, summary, *ends_run)?;
+        }
+        self.summary = *summary;
+        self.attempt = None;
+        Ok(())
+    }
+
+    fn encode(
+        &mut self,
+        block: &PendingBlock,
+        now: Timestamp,
+    ) -> io::Result<(Vec<u8>, SegmentSummary)> {
+        let mut summary = self.summary;
+        let after = summary.stamp;
+        let encoder = BlockEncoder { now, after };
+        let body = match block {
+            PendingBlock::Records { records, lost } => {
+                let keys = records.iter().filter_map(|record| record.key.as_deref());
+                self.key_hashes.extend(keys.map(key_filter::hash));
+                encoder.records(records, *lost, &mut self.paths)
             }
-        })
+            PendingBlock::Event(bytes) => encoder.event(summary.last_event, bytes),
+            PendingBlock::Close { ends_run, lost } => {
+                encoder.close(*ends_run, *lost, &key_filter::build(&mut self.key_hashes))
+            }
+        };
+        let (bytes, chain) = segment::frame(summary.chain, &body)?;
+        let block = TrailBlock::read(&body).map_err(io::Error::other)?;
+        let place = (summary.length, summary.length + bytes.len() as u64);
+        summary.add(place, chain, &block);
+        Ok((bytes, summary))
     }
 }
 
 impl TrailWriter {
-    /// Continues the trail in `folder`.
+    /// Continues the chain of `storage`. In a shared storage each process has a new chain, so this
+    /// does not wait for the database.
     ///
     /// # Errors
     ///
-    /// Fails if the folder cannot be created, or if it or one of its files cannot be read.
-    pub fn open(folder: &Path, limits: TrailRetention, now: Timestamp) -> io::Result<Self> {
-        create_folder(folder)?;
-        let mut complete = VecDeque::new();
-        for number in file::list(folder)? {
-            complete.push_back((number, fs::metadata(file::path(folder, number))?.len()));
-        }
-        let (chain, gap) = last_state(folder, &mut complete)?;
+    /// Fails if a folder or its last file cannot be read.
+    pub fn open(
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        now: Timestamp,
+    ) -> io::Result<Self> {
         let mut writer = Self {
-            chain,
-            gap,
-            was_killed: gap.is_some_and(|gap| gap.was_killed),
-            folder: folder.to_owned(),
+            storage,
             limits,
-            complete,
             current: None,
+            chain: ChainHash::default(),
+            next_number: 0,
+            gap: None,
+            pending: VecDeque::new(),
+            retention: (0, now),
+            unsummarised: Vec::new(),
+            was_killed: false,
         };
-        writer.delete_old(now);
-        // Begin a file now, so that the next run notices a kill even if nothing was recorded. If
-        // this fails, the next write tries again.
-        let _ = writer.begin(now);
+        if !writer.storage.is_shared() {
+            writer.resume()?;
+            writer.apply_retention(now);
+            // Begin a file now, so that the next run notices a kill even if nothing was recorded. If
+            // this fails, the next write tries again and reports the error.
+            let _ = writer.begin(now);
+        }
         Ok(writer)
     }
 
-    /// Writes `records` as one block. If this fails, the records are lost, and the next block
-    /// contains their number.
+    /// Finds the last intact block, and since when nothing was recorded. Removes segments without a
+    /// block, which were left by killed runs. Keeps damaged ones as evidence.
+    fn resume(&mut self) -> io::Result<()> {
+        let storage = &*self.storage;
+        let mut segments = storage.catalog()?.segments;
+        let gap = |from, cause| TrailGap {
+            from,
+            to: None,
+            cause,
+        };
+        while let Some(last) = segments.pop() {
+            let stamp = last.summary.map_or(last.number, |summary| summary.stamp);
+            self.next_number = self.next_number.max(stamp.saturating_add(1));
+            if let Some(summary) = last.summary.filter(|summary| last.length < summary.length) {
+                // The chain goes on from the deleted block, so that it shows the deletion.
+                self.chain = summary.chain;
+                self.gap
+                    .get_or_insert(gap(summary.end(), GapCause::Stopped));
+                break;
+            }
+            if last.is_missing {
+                continue;
+            }
+            let mut end = None;
+            let scanned = BlockReader::open(storage, &last).and_then(|mut blocks| {
+                blocks.scan(|_, block| {
+                    end = Some((block.written, block.ends_run()));
+                    Ok(())
+                })
+            });
+            let summary = match scanned {
+                Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+                summary => Some(summary?).filter(|summary| end.is_some() || summary.damaged > 0),
+            };
+            let Some(summary) = summary else {
+                let begun = Timestamp::from_millis(last.number);
+                self.gap = Some(gap(begun, GapCause::Killed));
+                storage.delete(last.number, None)?;
+                continue;
+            };
+            self.chain = summary.chain;
+            self.next_number = self.next_number.max(summary.stamp.saturating_add(1));
+            self.gap = end.map(|(from, ends_run)| match self.gap.take() {
+                Some(TrailGap {
+                    cause: GapCause::Killed,
+                    ..
+                }) => gap(from, GapCause::Killed),
+                _ if ends_run => gap(from, GapCause::Stopped),
+                _ => gap(from, GapCause::Killed),
+            });
+            // If this fails, the summary is made again later.
+            if last.summary.is_none() && storage.finish(last.number, &summary, true).is_err() {
+                segments.push(last);
+            }
+            break;
+        }
+        self.was_killed = self.gap.as_ref().map(|gap| &gap.cause) == Some(&GapCause::Killed);
+        segments.retain(|segment| segment.summary.is_none() && !segment.is_missing);
+        self.unsummarised = segments;
+        Ok(())
+    }
+
+    /// Writes `records` as one block. `lost` earlier records could not be written.
     ///
     /// # Errors
     ///
-    /// Fails if a new file cannot be created or the block cannot be written, for example on a full
-    /// disk. The next call begins a new file.
-    pub fn write(&mut self, records: &[TrailRecord], lost: u64, now: Timestamp) -> io::Result<()> {
-        if self
-            .current
-            .as_ref()
-            .is_some_and(|file| !file.is_empty() && self.is_full(file, now))
-        {
-            self.close();
+    /// Fails if the storage cannot be written, for example on a full disk. The writer keeps the
+    /// block, and each later call tries it again first.
+    pub fn write(
+        &mut self,
+        records: Vec<TrailRecord>,
+        lost: u64,
+        now: Timestamp,
+    ) -> io::Result<()> {
+        self.pending
+            .push_back(PendingBlock::Records { records, lost });
+        self.write_pending(now)
+    }
+
+    /// Writes an event as one block, in the same way as [`TrailWriter::write`].
+    pub(crate) fn write_event(&mut self, bytes: Vec<u8>, now: Timestamp) -> io::Result<()> {
+        self.pending.push_back(PendingBlock::Event(bytes));
+        self.write_pending(now)
+    }
+
+    /// Closes the segment. This shows that no records are missing after the last one of this run. A
+    /// run that has recorded nothing leaves no segment.
+    pub(crate) fn end(&mut self, lost: u64, now: Timestamp) -> io::Result<()> {
+        self.write_pending(now)?;
+        // After a full segment, only the next one can say that the run has ended.
+        let is_first = self.gap.is_some() || self.chain == ChainHash::default();
+        if lost == 0 && is_first && self.current.is_none() {
+            return Ok(());
         }
-        let written = self.append(records, lost, now);
-        if written.is_err() {
-            self.close();
+        let is_unused = |current: &mut CurrentSegment| {
+            lost == 0 && current.is_empty() && (is_first || current.gap.is_some())
+        };
+        if let Some(current) = self.current.take_if(is_unused) {
+            return self.storage.delete(current.number, None);
         }
-        self.delete_old(now);
+        let ends_run = true;
+        self.pending
+            .push_back(PendingBlock::Close { ends_run, lost });
+        self.write_pending(now)
+    }
+
+    /// Writes the blocks that earlier calls could not write.
+    pub(crate) fn write_pending(&mut self, now: Timestamp) -> io::Result<()> {
+        let written = self.append_pending(now);
+        if self.retention.0 == 0 {
+            self.apply_retention(now);
+        }
         written
     }
 
-    /// Writes a block without records. It shows that no records are missing after the last one of
-    /// this run. A run that has recorded nothing leaves no file.
-    pub(crate) fn end(&mut self, lost: u64, now: Timestamp) -> io::Result<()> {
-        if lost == 0 && self.current.as_ref().is_none_or(CurrentFile::is_empty) {
-            self.close();
+    fn append_pending(&mut self, now: Timestamp) -> io::Result<()> {
+        let mut may_replace_segment = true;
+        while let Some(block) = self.pending.front() {
+            let Some(current) = &mut self.current else {
+                self.begin(now)?;
+                continue;
+            };
+            let closes = matches!(block, PendingBlock::Close { .. });
+            if !closes && current.is_full(self.limits, now) {
+                self.pending.push_front(NEXT_SEGMENT);
+                continue;
+            }
+            let before = current.summary.length;
+            match current.append(&*self.storage, block, now) {
+                Err(error) if error.kind() == io::ErrorKind::NotFound && may_replace_segment => {
+                    may_replace_segment = false;
+                    self.abandon_segment()?;
+                    continue;
+                }
+                appended => appended?,
+            }
+            let summary = current.summary;
+            self.chain = summary.chain;
+            self.next_number = summary.stamp.saturating_add(1);
+            self.retention.0 = self.retention.0.saturating_sub(summary.length - before);
+            self.pending.pop_front();
+            if closes {
+                self.current = None;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives up the current segment, which somebody has deleted. The catalog keeps its summary, so
+    /// that a search can say which records are missing.
+    fn abandon_segment(&mut self) -> io::Result<()> {
+        let Some(current) = self.current.take() else {
             return Ok(());
+        };
+        error!(
+            event = "trail_deleted",
+            segment = self.storage.describe(current.number),
+            "somebody has deleted, moved or shortened the current file of the trail: its records \
+             are missing; a new file begins"
+        );
+        if current.is_empty() {
+            self.gap = current.gap;
+            return self.storage.delete(current.number, None);
         }
-        self.append(&[], lost, now)
+        self.storage.finish(current.number, &current.summary, false)
     }
 
-    fn is_full(&self, file: &CurrentFile, now: Timestamp) -> bool {
-        let age = now.since(Timestamp::from_millis(file.number));
-        file.length >= self.limits.max_bytes / u64::from(TARGET_FILE_COUNT)
-            || age >= self.limits.keep / TARGET_FILE_COUNT
-            || file.paths.bytes > MAX_DICTIONARY_BYTES
+    /// Begins a new segment.
+    fn begin(&mut self, now: Timestamp) -> io::Result<()> {
+        let mut number = now.as_millis().max(self.next_number);
+        let summary = loop {
+            let header = segment::header(number, self.chain, self.gap.as_ref());
+            let summary = segment::empty_summary(number, self.chain);
+            match self.storage.create(number, &header, &summary) {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
+                created => break created.map(|()| summary)?,
+            }
+        };
+        self.next_number = number.saturating_add(1);
+        self.current = Some(CurrentSegment {
+            number,
+            begun: now,
+            summary,
+            paths: PathDictionary::default(),
+            key_hashes: Vec::new(),
+            gap: self.gap.take(),
+            attempt: None,
+        });
+        Ok(())
     }
 
-    fn append(&mut self, records: &[TrailRecord], lost: u64, now: Timestamp) -> io::Result<()> {
-        if let Some(current) = &self.current
-            && !current.is_in(&self.folder)?
-        {
-            error!(
-                event = "trail_deleted",
-                folder = %self.folder.display(),
-                "somebody has deleted, moved or shortened the current file of the trail: its \
-                 records are missing; a new file begins"
-            );
-            self.current = None;
+    /// The work that is due also while no records arrive. The thread calls this after each cycle.
+    pub(crate) fn maintain(&mut self, now: Timestamp) -> io::Result<()> {
+        // An idle bridge finishes its segment too, so that the retention can delete it.
+        let is_full = |current: &CurrentSegment| current.is_full(self.limits, now);
+        if self.pending.is_empty() && self.current.as_ref().is_some_and(is_full) {
+            self.pending.push_back(NEXT_SEGMENT);
         }
+        self.write_pending(now)?;
         if self.current.is_none() {
             self.begin(now)?;
         }
-        let Some(current) = &mut self.current else {
+        if now < self.retention.1 || now.since(self.retention.1) >= RETENTION_INTERVAL {
+            self.apply_retention(now);
+        }
+        // One at a time, so that new records do not wait long.
+        if let Some(old) = self.unsummarised.pop()
+            && let Ok(summary) = BlockReader::open(&*self.storage, &old)
+                .and_then(|mut blocks| blocks.scan(|_, _| Ok(())))
+        {
+            // A segment that cannot be read has no summary. A search reads it and reports the error.
+            self.storage.finish(old.number, &summary, true)?;
+        }
+        Ok(())
+    }
+
+    /// Tells other replicas that all records are written that are older than `age`.
+    pub(crate) fn heartbeat(&mut self, age: Duration) -> io::Result<()> {
+        let Some(current) = &self.current else {
             return Ok(());
         };
-        let mut bytes = Vec::new();
-        let body = block::encode(records, lost, now, &mut current.paths);
-        let chain = file::append(&mut bytes, self.chain, &body)?;
-        current.file.write_all(&bytes)?;
-        current.file.sync_data()?;
-        current.length += bytes.len() as u64;
-        self.chain = chain;
-        Ok(())
-    }
-
-    /// Begins a new file.
-    fn begin(&mut self, now: Timestamp) -> io::Result<()> {
-        // Numbers increase even if the clock was set back.
-        let next = self.complete.back().map_or(0, |(number, _)| number + 1);
-        let mut number = now.as_millis().max(next);
-        create_folder(&self.folder)?;
-        let mut options = OpenOptions::new();
-        let options = options.write(true).create_new(true).mode(FILE_MODE);
-        let file = loop {
-            match options.open(file::path(&self.folder, number)) {
-                // This file exists already. Somebody may have emptied it.
-                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
-                opened => break opened?,
-            }
-        };
-        let mut current = CurrentFile {
-            file,
-            number,
-            length: file::HEADER as u64,
-            paths: PathDictionary::default(),
-            gap: self.gap.take(),
-        };
-        let header = file::header(number, self.chain, current.gap);
-        let written = current.file.write_all(&header);
-        let written = written.and_then(|()| current.file.sync_data());
-        self.current = Some(current);
-        if let Err(error) = written.and_then(|()| File::open(&self.folder)?.sync_all()) {
-            self.close();
-            return Err(error);
-        }
-        Ok(())
-    }
-
-    /// Finishes the current file. Removes incomplete bytes that a failed write has left at its end.
-    fn close(&mut self) {
-        let Some(current) = self.current.take() else {
-            return;
-        };
-        if current.is_empty() {
-            // The next attempt creates another file. If removing this one fails, a search ignores
-            // it.
-            let _ = fs::remove_file(file::path(&self.folder, current.number));
-            self.gap = current.gap;
-            return;
-        }
-        let _ = current.file.set_len(current.length);
-        self.complete.push_back((current.number, current.length));
-    }
-
-    pub(crate) fn delete_old(&mut self, now: Timestamp) {
-        let current = self.current.as_ref().map(|file| (file.number, file.length));
-        loop {
-            let bytes: u64 = self
-                .complete
-                .iter()
-                .chain(&current)
-                .map(|(_, length)| length)
-                .sum();
-            // Everything in a file is older than the next file.
-            let next = self.complete.iter().chain(&current).nth(1);
-            let is_old = next.is_some_and(|(number, _)| {
-                now.since(Timestamp::from_millis(*number)) > self.limits.keep
-            });
-            if !is_old && bytes <= self.limits.max_bytes {
-                return;
-            }
-            let Some((number, _)) = self.complete.pop_front() else {
-                return;
-            };
-            if let Err(error) = fs::remove_file(file::path(&self.folder, number)) {
-                tracing::warn!(
-                    event = "trail_not_deleted",
-                    number,
-                    %error,
-                    "cannot delete an old file of the trail"
-                );
-            }
+        match self.storage.heartbeat(current.number, age) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => self.abandon_segment(),
+            other => other,
         }
     }
-}
 
-/// Returns the chain of the last intact block, and since when nothing was recorded. Removes files
-/// without a block, which were left by killed runs. Keeps damaged files as evidence.
-fn last_state(
-    folder: &Path,
-    files: &mut VecDeque<(u64, u64)>,
-) -> io::Result<(ChainHash, Option<TrailGap>)> {
-    let mut killed = None;
-    while let Some((number, _)) = files.back().copied() {
-        let mut blocks = match BlockReader::open(folder, number) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            blocks => Some(blocks?),
-        };
-        let header = blocks.as_ref().map(|blocks| blocks.header);
-        let mut is_damaged = header == Some(None);
-        let mut last = None;
-        while let Some(blocks) = &mut blocks {
-            match blocks.next()? {
-                NextBlock::Block { chain, .. } => {
-                    let summary = TrailBlock::read(&blocks.body).map(|block| block.summary);
-                    last = Some((chain, summary));
-                }
-                NextBlock::Damaged { .. } => is_damaged = true,
-                NextBlock::Unfinished { .. } | NextBlock::End => break,
+    /// Deletes the segments that are too old, and the oldest ones while the trail is too large.
+    fn apply_retention(&mut self, now: Timestamp) {
+        let applied = self.storage.catalog().and_then(|mut catalog| {
+            while let Some((expired, end)) = self.next_expired(&catalog, now) {
+                self.expire(&expired, end)?;
+                catalog
+                    .segments
+                    .retain(|kept| kept.number != expired.number);
             }
-        }
-        if let Some((chain, summary)) = last {
-            let gap = summary.ok().map(|summary| TrailGap {
-                from: summary.latest,
-                to: None,
-                was_killed: killed.is_some() || summary.records > 0,
-            });
-            return Ok((chain, gap));
-        }
-        if is_damaged {
-            let before = header.flatten().map(|header| header.before);
-            return Ok((before.unwrap_or_default(), None));
-        }
-        killed = Some(TrailGap {
-            from: Timestamp::from_millis(number),
-            to: None,
-            was_killed: true,
+            Ok(catalog)
         });
-        fs::remove_file(file::path(folder, number))?;
-        files.pop_back();
+        let room = match applied {
+            // Each replica may fill its share of the room before it looks again.
+            Ok(catalog) => {
+                let writers = catalog.segments.iter().filter(|it| is_being_written(it));
+                let room = self.limits.max_bytes.saturating_sub(total_length(&catalog));
+                room / writers.count().max(1) as u64
+            }
+            Err(error) => {
+                warn!(
+                    event = "trail_not_deleted",
+                    trail = %self.storage,
+                    %error,
+                    "cannot delete old records of the trail; retrying"
+                );
+                self.limits.max_bytes / u64::from(TARGET_SEGMENT_COUNT)
+            }
+        };
+        self.retention = (room.max(1), now);
     }
-    Ok((ChainHash::default(), killed))
+
+    /// The segment to delete next, with the time of its last record. It is the first of its chain.
+    fn next_expired(
+        &self,
+        catalog: &TrailCatalog,
+        now: Timestamp,
+    ) -> Option<(TrailSegment, Timestamp)> {
+        let current = self.current.as_ref().map(|current| current.number);
+        let firsts = catalog.chains().into_iter().filter_map(|chain| {
+            let (first, next) = (*chain.first()?, chain.get(1));
+            if current == Some(first.number) || (next.is_none() && is_being_written(first)) {
+                return None;
+            }
+            // Everything in a segment was written before the next one began.
+            let next = next.map_or(now, |next| Timestamp::from_millis(next.number));
+            Some((first, first.summary.map_or(next, |summary| summary.end())))
+        });
+        let (oldest, end) = firsts.min_by_key(|(_, end)| *end)?;
+        // A replica whose clock is ahead must not delete the records of the others.
+        let age = oldest.writer.as_ref().map_or(now.since(end), |it| it.age);
+        (age > self.limits.keep || total_length(catalog) > self.limits.max_bytes)
+            .then(|| (oldest.clone(), end))
+    }
+
+    /// The one place where records are deleted. `end` is the time of the last one.
+    fn expire(&mut self, segment: &TrailSegment, end: Timestamp) -> io::Result<()> {
+        self.unsummarised.retain(|old| old.number != segment.number);
+        self.storage.delete(segment.number, Some(end))
+    }
 }
 
-fn create_folder(folder: &Path) -> io::Result<()> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(FOLDER_MODE)
-        .create(folder)
+/// Closes a segment after which the run goes on.
+const NEXT_SEGMENT: PendingBlock = PendingBlock::Close {
+    ends_run: false,
+    lost: 0,
+};
+
+fn total_length(catalog: &TrailCatalog) -> u64 {
+    catalog.segments.iter().map(|segment| segment.length).sum()
+}
+
+/// Whether a replica may still append to this segment.
+fn is_being_written(segment: &TrailSegment) -> bool {
+    let is_closed = segment.summary.is_some_and(|summary| summary.close > 0);
+    let writer = segment.writer.as_ref();
+    !is_closed && writer.is_some_and(|writer| writer.age < RETENTION_INTERVAL)
 }

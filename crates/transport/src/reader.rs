@@ -6,6 +6,7 @@
 //! processed or is already settled, the reader recognises it and does not hand it out again.
 
 mod ack;
+mod discards;
 mod drain;
 mod inbox;
 mod known_filters;
@@ -19,8 +20,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BoxFuture, Clock, Delivery, Outage, Permit, ReconnectOutcome, Source, SourceState,
-    TopicFilter, UnsettledMessages,
+    Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, Outage, Permit, ReconnectOutcome,
+    Source, SourceState, TopicFilter, UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::DesiredSubscriptions;
@@ -37,6 +38,7 @@ use crate::stats::Counters;
 use crate::{SessionConfig, SessionKind, SessionStats};
 
 use ack::AckSender;
+use discards::DiscardQueue;
 use inbox::Inbox;
 use known_filters::KnownFilters;
 use planner::SubscribePlanner;
@@ -93,6 +95,7 @@ struct ReaderShared {
     counters: Arc<Counters>,
     state: Observable<SourceState>,
     inbox: Inbox,
+    discards: DiscardQueue,
     acks: Arc<AckSender>,
     /// A message was left with the broker, and the next connection has not begun yet.
     leaving: AtomicBool,
@@ -178,6 +181,7 @@ impl MqttReader {
             counters,
             state: Observable::new(SourceState::Down),
             inbox: Inbox::new(INBOX_MAX_QOS0, INBOX_MAX_BYTES),
+            discards: DiscardQueue::default(),
             acks: Arc::new(acks),
             leaving: AtomicBool::new(false),
             subscription_status: Mutex::default(),
@@ -244,6 +248,10 @@ impl MqttReader {
 impl Source for MqttReader {
     fn next(&self) -> BoxFuture<'_, Option<Delivery>> {
         Box::pin(self.shared.inbox.next())
+    }
+
+    fn discarded(&self) -> BoxFuture<'_, DiscardedMessage> {
+        Box::pin(self.shared.discards.next())
     }
 
     fn state(&self) -> SourceState {

@@ -11,6 +11,7 @@ use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
 use bridge_runtime::{OfflineRuntime, Trail};
 use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
+use bridge_trail::TrailFolder;
 
 use super::admin::{AdminClient, block_on};
 use super::error::ClientError;
@@ -119,7 +120,10 @@ impl LocalServer<'_> {
     ) -> anyhow::Result<T> {
         let holder = self.snapshot.as_ref().map(|status| &status.holder);
         let is_written = holder.is_some_and(|holder| !matches!(holder, LockHolder::Nobody));
-        let trail = Trail::reading(&self.folder.join(TRAIL), is_written);
+        let trail = Trail::reading(
+            Arc::new(TrailFolder::new(self.folder.join(TRAIL))),
+            is_written,
+        );
         let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,

@@ -3,12 +3,15 @@
 use std::borrow::Cow;
 use std::fmt::Write as _;
 use std::io::{self, BufWriter, Write as _};
-use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::Context as _;
+use bridge_core::Topic;
 use bridge_service::TRAIL;
-use bridge_trail::{TrailRecord, VerifyReport, verify, visit};
+use bridge_trail::{
+    PayloadDigest, TrailFolder, TrailRecord, TrailStorage, VerifyReport, verify, visit,
+};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -65,17 +68,24 @@ fn parse_digest(text: &str) -> Result<String, String> {
 /// Runs the command.
 pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
     match command {
-        TrailCommand::Verify { args, contains } => check(
-            &args.folder.path()?.join(TRAIL),
-            contains.as_deref(),
-            args.json,
-        ),
-        TrailCommand::Export { folder, format } => export(&folder.path()?.join(TRAIL), *format),
+        TrailCommand::Verify { args, contains } => {
+            check(&*storage(&args.folder)?, contains.as_deref(), args.json)
+        }
+        TrailCommand::Export { folder, format } => export(&*storage(folder)?, *format),
     }
 }
 
-fn check(trail: &Path, asked: Option<&str>, json: bool) -> anyhow::Result<ExitCode> {
-    let verified = verify(trail, asked).with_context(|| format!("reading {}", trail.display()))?;
+/// The trail that the options name.
+fn storage(args: &DataDirArgs) -> anyhow::Result<Arc<dyn TrailStorage>> {
+    let folder = args.path()?.join(TRAIL);
+    // A wrong folder must not pass as an empty trail.
+    let reading = || format!("reading {}", folder.display());
+    folder.read_dir().with_context(reading)?;
+    Ok(Arc::new(TrailFolder::new(folder)))
+}
+
+fn check(trail: &dyn TrailStorage, asked: Option<&str>, json: bool) -> anyhow::Result<ExitCode> {
+    let verified = verify(trail, asked).with_context(|| format!("reading {trail}"))?;
     let found = asked.map(|_| verified.has_expected_chain);
     if json {
         output::print_json(&to_json(&verified, found))?;
@@ -150,21 +160,22 @@ struct ExportRow<'a> {
     id: String,
     redriven_from: Option<String>,
     session: &'a str,
-    route: &'a str,
-    binding: &'a str,
+    route: Option<&'a str>,
+    binding: Option<&'a str>,
     topic: Cow<'a, str>,
     destination_topic: Cow<'a, str>,
     outcome: String,
     took_microseconds: u64,
     payload_bytes: u64,
-    payload_b3sum_start: String,
+    payload_b3sum_start: Option<String>,
+    key: Cow<'a, str>,
 }
 
 impl ExportRow<'_> {
     /// Puts an apostrophe before a topic that a spreadsheet would run as a formula. A topic that
     /// begins with an apostrophe gets one too, so that a program can always remove the first one.
     fn without_formulas(mut self) -> Self {
-        for topic in [&mut self.topic, &mut self.destination_topic] {
+        for topic in [&mut self.topic, &mut self.destination_topic, &mut self.key] {
             if topic.starts_with(['=', '+', '-', '@', '\t', '\r', '\'']) {
                 topic.to_mut().insert(0, '\'');
             }
@@ -176,25 +187,28 @@ impl ExportRow<'_> {
 impl<'a> From<&'a TrailRecord> for ExportRow<'a> {
     fn from(record: &'a TrailRecord) -> Self {
         let way = &record.message_path;
+        let binding = way.binding.as_ref();
         Self {
             received: record.received().to_string(),
             ended: record.ended.to_string(),
             id: record.id.to_string(),
             redriven_from: record.cause.map(|id| id.to_string()),
             session: way.session.as_str(),
-            route: way.binding.route.as_str(),
-            binding: way.binding.binding.as_str(),
+            route: binding.map(|key| key.route.as_str()),
+            binding: binding.map(|key| key.binding.as_str()),
             topic: way.topic.as_str().into(),
-            destination_topic: way.sent_to.as_str().into(),
+            destination_topic: way.sent_to.as_ref().map_or("", Topic::as_str).into(),
             outcome: record.outcome.to_string(),
             took_microseconds: u64::try_from(record.took.as_micros()).unwrap_or(u64::MAX),
             payload_bytes: record.size,
-            payload_b3sum_start: record.digest.to_string(),
+            payload_b3sum_start: (record.digest != PayloadDigest::default())
+                .then(|| record.digest.to_string()),
+            key: record.key.as_deref().unwrap_or_default().into(),
         }
     }
 }
 
-fn export(trail: &Path, format: ExportFormat) -> anyhow::Result<ExitCode> {
+fn export(trail: &dyn TrailStorage, format: ExportFormat) -> anyhow::Result<ExitCode> {
     let mut json = BufWriter::new(io::stdout());
     // RFC 4180 ends lines with CRLF.
     let mut csv = csv::WriterBuilder::new()
@@ -214,7 +228,7 @@ fn export(trail: &Path, format: ExportFormat) -> anyhow::Result<ExitCode> {
         };
         written.is_ok()
     })
-    .with_context(|| format!("reading {}", trail.display()))?;
+    .with_context(|| format!("reading {trail}"))?;
     output::ignore_closed_pipe(
         written
             .and_then(|()| json.flush())

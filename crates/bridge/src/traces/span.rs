@@ -43,6 +43,7 @@ pub(super) fn of(passed: &TapRecord) -> Option<SpanData> {
         MessageOutcome::Sent => ("sent", None),
         MessageOutcome::DeadLetter(reason) => ("dead_letter", Some(reason.as_str().to_string())),
         MessageOutcome::Dropped(policy) => ("dropped", Some(policy.as_str().to_owned())),
+        MessageOutcome::Discarded(reason) => ("dropped", Some(reason.as_str().to_owned())),
     };
     attributes.push(text("bridge.outcome", end_as));
     if let Some(reason) = &reason {

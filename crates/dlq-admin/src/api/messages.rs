@@ -12,7 +12,8 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use bridge_core::MessageId;
 use bridge_runtime::{
-    EntryId, EntryOutcome, FindCursor, MessageFilter, MessageState, RedriveVerdict, TrailQuery,
+    EntryId, EntryOutcome, FindCursor, MessageFilter, MessageState, PayloadDigest, RedriveVerdict,
+    TrailQuery,
 };
 
 use super::dead_letters::filter::{read, topics};
@@ -34,6 +35,8 @@ impl MessageQuery {
             topic: text("topic")?,
             contains: text("contains")?,
             id: text("id")?,
+            key: text("key")?,
+            digest: text("digest")?,
             route: text("route")?,
             binding: text("binding")?,
             since: text("since")?,
@@ -52,6 +55,14 @@ impl MessageQuery {
                 })?
                 .into_iter()
                 .collect(),
+                key: read("key", self.key.as_ref(), |text| match text {
+                    "" => Err("it must not be empty".to_owned()),
+                    key => Ok(key.to_owned()),
+                })?,
+                digest: read("digest", self.digest.as_ref(), |text| {
+                    text.parse::<PayloadDigest>()
+                        .map_err(|error| error.to_string())
+                })?,
                 route: read("route", self.route.as_ref(), name)?,
                 binding: read("binding", self.binding.as_ref(), name)?,
                 since: read("since", self.since.as_ref(), |text| instant(text, now))?,

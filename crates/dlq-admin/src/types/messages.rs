@@ -14,6 +14,12 @@ pub struct MessageQuery {
     pub contains: Option<String>,
     /// The id of the message. This also finds messages that were redriven from it.
     pub id: Option<String>,
+    /// The value that the `trail_key` of the route names. Its first 128 bytes are compared.
+    #[param(example = "ORDER-4711")]
+    pub key: Option<String>,
+    /// The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are compared.
+    #[param(pattern = "^[0-9a-fA-F]{16,64}$")]
+    pub digest: Option<String>,
     /// The name of the route.
     pub route: Option<String>,
     /// The name of the binding.
@@ -32,10 +38,12 @@ pub struct MessageView {
     /// The id of the message: the same at all of its bindings.
     #[schema(example = "019ad4a2-5614-7707-8707-070707070707")]
     pub id: String,
-    /// The name of the route.
-    pub route: String,
-    /// The name of the binding.
-    pub binding: String,
+    /// The name of the route; absent if the message was dropped before a route took it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub route: Option<String>,
+    /// The name of the binding; absent together with `route`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub binding: Option<String>,
     /// The session that received it.
     pub session: String,
     /// When it was received, or redriven.
@@ -46,10 +54,16 @@ pub struct MessageView {
     /// Its topic at the destination, where that is known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destination_topic: Option<String>,
+    /// The value that the `trail_key` of its route names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub key: Option<String>,
+    /// The replica at which it waits, if that is not the one that answers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub replica: Option<String>,
     /// The id that it had as a dead letter, if it was redriven.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub redriven_from: Option<String>,
-    /// The length of the payload.
+    /// The length of the payload; for a message that was too large to receive, of its packet.
     pub payload_bytes: u64,
     /// `in_progress`, `queued`, `deferred`, `dead_letter`, `delivered` or `dropped`.
     pub state: String,
@@ -84,7 +98,7 @@ pub struct MessagePage {
     /// has fewer messages than `limit`, or none, but still a next page.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub next: Option<String>,
-    /// The time of the oldest record in the trail; absent if there are no records.
+    /// When the trail begins; absent if there is none.
     #[schema(format = DateTime)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub trail_begins: Option<String>,

@@ -245,6 +245,7 @@ impl Fixture {
             subscriptions: vec![asked],
             except: Vec::new(),
             expect_every: None,
+            trail_key: None,
             mode: DeliveryMode::StoreAndForward,
             bindings,
         };

@@ -133,7 +133,7 @@ condition_types! {
     /// Stored data cannot be read.
     StoreDamaged "store_damaged", Warning, "BridgeDiskFails",
         "check the disk; `mqtt-bridge journal verify` says what is damaged";
-    /// Records of the trail were recently lost.
+    /// The trail cannot be written, or records of it were recently lost.
     TrailIncomplete "trail_incomplete", Warning, "BridgeDiskFails",
         "check the disk or the database with the trail; the log event `trail_failed` has the error";
     /// Messages wait at a replica that is on standby or has ended.

@@ -370,6 +370,12 @@ pub(crate) fn removed_binding(
         .map(move |symptom| symptom.at([key.clone()]))
 }
 
+/// The symptom for a trail that cannot be written.
+pub(crate) fn unwritten_trail(problem: String) -> Symptom {
+    let summary = "the trail cannot be written, so `find` does not know the latest messages";
+    Symptom::new(Type::TrailIncomplete, summary).because(problem)
+}
+
 /// The symptom for records that the trail has lost since the start.
 pub(crate) fn lost_records(lost: u64) -> Symptom {
     let summary = "the trail could not record some messages, so `find` does not know them";

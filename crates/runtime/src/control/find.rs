@@ -5,6 +5,7 @@
 
 mod cursor;
 mod location;
+mod peers;
 mod trail;
 
 use std::collections::{BTreeMap, HashSet};
@@ -14,7 +15,8 @@ use std::time::{Duration, Instant};
 use bridge_core::{
     BindingKey, MessageId, Name, ReadLimit, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
-use bridge_trail::{TrailGap, TrailQuery};
+use bridge_trail::{PayloadDigest, TrailGap, TrailQuery};
+use tokio::time::timeout;
 
 pub use self::cursor::{FindCursor, InvalidCursor};
 use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
@@ -26,6 +28,8 @@ use crate::{Condition, Severity};
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.
 const TIME_BUDGET: Duration = Duration::from_millis(300);
+/// How long a page waits for a shared store. Then it says that waiting messages are missing.
+const SHARED_STORE_TIMEOUT: Duration = Duration::from_secs(8);
 /// How much is read from a view at once.
 const READ_LIMIT: ReadLimit = ReadLimit {
     entries: 1_024,
@@ -36,7 +40,7 @@ const VIEWS: [View; 3] = [View::Queue, View::Deferred, View::DeadLetters];
 /// Which messages a search returns. The default returns all.
 #[derive(Debug, Clone, Default)]
 pub struct MessageFilter {
-    /// Filters by topic, id, binding and time of arrival.
+    /// Filters by topic, id, key, digest, binding and time of arrival.
     pub which: TrailQuery,
     /// Filters by state.
     pub state: Option<MessageState>,
@@ -49,8 +53,8 @@ pub struct FoundMessage {
     pub id: MessageId,
     /// The id that the message had as a dead letter, if it was redriven.
     pub cause: Option<MessageId>,
-    /// The binding.
-    pub binding: BindingKey,
+    /// The binding; `None` if no binding had the message.
+    pub binding: Option<BindingKey>,
     /// The session that received the message.
     pub session: Name,
     /// When the message was received, or redriven.
@@ -59,6 +63,8 @@ pub struct FoundMessage {
     pub topic: Topic,
     /// The topic at the destination, if it is known.
     pub sent_to: Option<Topic>,
+    /// The value that the `trail_key` of its route names.
+    pub key: Option<String>,
     /// The length of the payload in bytes.
     pub size: u64,
     /// Where the message is.
@@ -76,28 +82,25 @@ pub struct FoundPage {
     pub next: Option<FindCursor>,
     /// How far back the trail goes; `None` when nothing is recorded.
     pub trail_begins: Option<Timestamp>,
-    /// Periods in which nothing was recorded.
+    /// Whether the bridge has no trail.
+    pub trail_is_off: bool,
+    /// Whether all replicas write to the trail.
+    pub trail_is_shared: bool,
+    /// The periods about which the trail cannot answer, the latest first.
     pub trail_gaps: Vec<TrailGap>,
     /// Whether records are missing because they could not be written.
     pub trail_is_incomplete: bool,
-    /// Whether the latest records may be missing, because they are not on the disk yet.
+    /// Whether the latest records may be missing, because they are not written yet.
     pub trail_is_late: bool,
     /// Why the trail could not be searched.
     pub trail_problem: Option<String>,
+    /// Why the waiting messages of a shared store could not be searched.
+    pub store_problem: Option<String>,
     /// The number of damaged entries and blocks that the search skipped.
     pub damaged: u64,
 }
 
 impl MessageFilter {
-    fn matches(&self, stored: &StoredMessage, sent_to: Option<&Topic>) -> bool {
-        let cause = stored.cause.map(|cause| cause.id);
-        self.which.matches_message(stored.id, cause)
-            && self
-                .which
-                .topics
-                .matches_either(&stored.message.topic, sent_to)
-    }
-
     fn includes_view(&self, view: View) -> bool {
         self.state.is_none_or(|state| {
             state
@@ -110,27 +113,6 @@ impl MessageFilter {
     }
 }
 
-impl FoundMessage {
-    pub(super) fn of(
-        binding: &BindingKey,
-        stored: &StoredMessage,
-        sent_to: Option<Topic>,
-        place: MessageLocation,
-    ) -> Self {
-        Self {
-            id: stored.id,
-            cause: stored.cause.map(|cause| cause.id),
-            binding: binding.clone(),
-            session: stored.session.clone(),
-            received: stored.id.created_at(),
-            topic: stored.message.topic.clone(),
-            sent_to,
-            size: stored.message.payload.len() as u64,
-            place,
-        }
-    }
-}
-
 impl Control {
     /// One page of the messages that match `filter`. A search for an id follows the message through
     /// all its redrives.
@@ -138,8 +120,8 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Stopping`] if the bridge is stopping, or [`ControlError::Store`] if
-    /// the store cannot be read. A trail that cannot be searched is reported in
-    /// [`FoundPage::trail_problem`].
+    /// the journal cannot be read. A trail or a shared store that cannot be searched is reported in
+    /// [`FoundPage::trail_problem`] and [`FoundPage::store_problem`].
     pub async fn find(
         &self,
         filter: &MessageFilter,
@@ -174,7 +156,18 @@ impl Control {
         let from = cursor.cloned().unwrap_or_default();
         // Waiting messages are read first. If one of them is delivered in the meantime, the search
         // then finds it in the trail.
-        let mut waiting = shared.find_waiting(filter, limit, &from.waiting).await?;
+        let waiting = shared.find_waiting(filter, limit, &from.waiting);
+        let (mut waiting, store_problem) = match shared.peers.get() {
+            None => (waiting.await?, None),
+            Some(_) => match timeout(SHARED_STORE_TIMEOUT, waiting).await {
+                Ok(Ok(waiting)) => (waiting, None),
+                Ok(Err(error)) => (SearchBatch::empty(), Some(error.to_string())),
+                Err(_) => {
+                    let problem = "the database does not answer".to_owned();
+                    (SearchBatch::empty(), Some(problem))
+                }
+            },
+        };
         let mut trail = TrailState::default();
         let mut left = shared
             .find_in_trail(filter, half, &from, &mut trail)
@@ -208,10 +201,13 @@ impl Control {
             messages,
             next: next.next_page(),
             trail_begins: trail.begins,
+            trail_is_off: shared.trail.is_off(),
+            trail_is_shared: shared.trail.is_shared(),
             trail_gaps: trail.gaps,
-            trail_is_incomplete: trail.is_incomplete || shared.trail.lost() > 0,
+            trail_is_incomplete: trail.is_incomplete || shared.trail.has_unreported_loss(),
             trail_is_late: trail.is_late,
             trail_problem: trail.problem,
+            store_problem,
             damaged: waiting.damaged + left.damaged,
         })
     }
@@ -225,6 +221,14 @@ struct SearchBatch<T> {
 }
 
 impl<T: Clone> SearchBatch<T> {
+    const fn empty() -> Self {
+        Self {
+            found: Vec::new(),
+            next: SearchProgress::End,
+            damaged: 0,
+        }
+    }
+
     /// Leaves the messages that do not fit to the next page.
     fn truncate(&mut self, most: usize, from: &SearchProgress<T>) {
         if self.found.len() > most {
@@ -243,6 +247,52 @@ impl ControlShared {
     pub(super) fn sent_to(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<Topic> {
         let config = self.topology.current().sending(binding)?.config();
         crate::mapping::topic(stored, &binding.route, &config.spec)
+    }
+
+    /// The key of a message, if the configuration has the route and gives it a `trail_key`.
+    fn key(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<String> {
+        let topology = self.topology.current();
+        let route = topology.routes.iter().find(|it| it.name == binding.route)?;
+        route.trail_key.as_ref()?.of(&stored.message)
+    }
+
+    /// Whether a waiting message matches `filter`. Its payload is read only if the rest matches.
+    fn matches(
+        &self,
+        filter: &MessageFilter,
+        binding: &BindingKey,
+        stored: &StoredMessage,
+        sent_to: Option<&Topic>,
+    ) -> bool {
+        let (which, message) = (&filter.which, &stored.message);
+        which.matches_message(stored.id, stored.cause.map(|cause| cause.id))
+            && which.topics.matches_either(&message.topic, sent_to)
+            && (which.key.is_none() || which.matches_key(self.key(binding, stored).as_deref()))
+            && which
+                .digest
+                .is_none_or(|digest| digest == PayloadDigest::of(&message.payload))
+    }
+
+    /// A waiting message as a search shows it.
+    pub(super) fn found(
+        &self,
+        binding: &BindingKey,
+        stored: &StoredMessage,
+        sent_to: Option<Topic>,
+        place: MessageLocation,
+    ) -> FoundMessage {
+        FoundMessage {
+            id: stored.id,
+            cause: stored.cause.map(|cause| cause.id),
+            binding: Some(binding.clone()),
+            session: stored.session.clone(),
+            received: stored.id.created_at(),
+            topic: stored.message.topic.clone(),
+            sent_to,
+            key: self.key(binding, stored),
+            size: stored.message.payload.len() as u64,
+            place,
+        }
     }
 
     /// For each binding, the most severe condition that delays its messages.
@@ -266,15 +316,12 @@ impl ControlShared {
         most: usize,
         from: &SearchProgress<WaitingPosition>,
     ) -> Result<SearchBatch<WaitingPosition>, ControlError> {
-        let mut batch = SearchBatch {
-            found: Vec::new(),
-            next: SearchProgress::End,
-            damaged: 0,
-        };
+        let mut batch = SearchBatch::empty();
         let obstacles = self.obstacles();
         let start = match from {
             SearchProgress::End => return Ok(batch),
             SearchProgress::After(WaitingPosition::Stored(stored)) => Some(stored),
+            SearchProgress::After(WaitingPosition::Peer(..)) => None,
             SearchProgress::Start | SearchProgress::After(WaitingPosition::Memory(..)) => {
                 batch.found = self.find_in_memory(filter, from, &obstacles);
                 if batch.found.len() >= most {
@@ -289,6 +336,14 @@ impl ControlShared {
                 None
             }
         };
+        // Messages move from other replicas to this one and to the dead letters, never back. In this
+        // order, the search misses none that moves meanwhile.
+        if start.is_none() {
+            self.find_at_peers(filter, most, from, &mut batch).await?;
+            if batch.next != SearchProgress::End {
+                return Ok(batch);
+            }
+        }
         let mut bindings = self.store.bindings();
         bindings.retain(|key| filter.which.matches_binding(key));
         bindings.sort();
@@ -364,13 +419,13 @@ impl ControlShared {
             messages.sort_by_key(|(stored, _)| stored.id);
             for (stored, in_flight) in messages {
                 let sent_to = self.sent_to(key, &stored);
-                if filter.matches(&stored, sent_to.as_ref()) {
+                if self.matches(filter, key, &stored, sent_to.as_ref()) {
                     let obstacle = obstacles.get(key).cloned();
                     let place = MessageLocation::InProgress {
                         in_flight,
                         obstacle,
                     };
-                    let message = FoundMessage::of(key, &stored, sent_to, place);
+                    let message = self.found(key, &stored, sent_to, place);
                     found.push((message, WaitingPosition::Memory(key.clone(), stored.id)));
                 }
             }
@@ -389,12 +444,12 @@ impl ControlShared {
         let key = &reached.id.binding;
         let stored = stored_entry.message.clone()?;
         let sent_to = self.sent_to(key, &stored);
-        if !filter.matches(&stored, sent_to.as_ref()) {
+        if !self.matches(filter, key, &stored, sent_to.as_ref()) {
             return Ok(None);
         }
         let (id, ahead) = (reached.id.clone(), Some(reached.before()));
         let place = self.location_of(stored_entry, id, sent_to.as_ref(), ahead, obstacle.cloned());
-        Ok(Some(FoundMessage::of(key, &stored, sent_to, place)))
+        Ok(Some(self.found(key, &stored, sent_to, place)))
     }
 
     /// Where an entry of the store is. `ahead` is the number of entries before it.

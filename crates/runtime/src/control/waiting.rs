@@ -158,7 +158,7 @@ impl ControlShared {
         let sent_to = self.sent_to(&id.binding, stored);
         let obstacle = self.obstacles().remove(&id.binding);
         let place = self.location_of(entry, id.clone(), sent_to.as_ref(), None, obstacle);
-        FoundMessage::of(&id.binding, stored, sent_to, place)
+        self.found(&id.binding, stored, sent_to, place)
     }
 
     /// Where a message waits, in words; `None` if it does not wait any more.

@@ -101,12 +101,12 @@ impl LaneConfig {
         (outcome, entry, ended): (MessageOutcome, Option<Seq>, Timestamp),
         took: Duration,
     ) {
-        self.trail.record(&stored.message.payload, || {
+        self.trail.record(&stored.message, || {
             let message_path = MessagePath {
-                binding: self.key.clone(),
+                binding: Some(self.key.clone()),
                 session: stored.session.clone(),
                 topic: stored.message.topic.clone(),
-                sent_to: sent_to.unwrap_or_else(|| self.key_of(stored)),
+                sent_to: Some(sent_to.unwrap_or_else(|| self.key_of(stored))),
             };
             TrailRecord {
                 id: stored.id,
@@ -117,8 +117,9 @@ impl LaneConfig {
                 outcome,
                 entry,
                 size: stored.message.payload.len() as u64,
-                // The writer of the trail computes the digest.
+                // The trail sets these two.
                 digest: PayloadDigest::default(),
+                key: None,
             }
         });
     }

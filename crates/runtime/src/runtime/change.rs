@@ -179,7 +179,7 @@ impl Runtime {
             backoff: self.backoff,
             redelivers: source.is_none_or(|source| source.redelivers()),
             random: rand::random,
-            trail: self.control.trail.clone(),
+            trail: self.control.trail.with_key(route.trail_key.clone()),
             taps: self.control.taps.clone(),
             annotate: self.annotate,
         }
@@ -254,6 +254,7 @@ impl Runtime {
             metrics: self.overview.metrics.source(name),
             unsettled: room.clone(),
             pressure: SourcePressure::new(self.overview.clock.clone()),
+            trail: self.control.trail.clone(),
             _ended: ended.clone().drop_guard(),
         };
         let work = process_task(self.overview.clock.clone(), intake.run(stop.clone()));

@@ -17,7 +17,7 @@ use bridge_runtime::{
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, Runtime,
     RuntimeParts,
 };
-use bridge_trail::{OutcomeKind, Trail, TrailQuery, TrailRetention, TrailThread};
+use bridge_trail::{OutcomeKind, Trail, TrailFolder, TrailQuery, TrailRetention, TrailThread};
 use prometheus::Registry;
 
 pub(crate) use self::sink::{SinkReply, TestSink};
@@ -164,6 +164,7 @@ impl Setup {
             }],
             except: Vec::new(),
             expect_every: None,
+            trail_key: None,
             mode: self.mode,
             bindings: bindings.collect(),
         }
@@ -187,7 +188,12 @@ impl Setup {
             keep: Duration::from_secs(365 * 86_400),
             max_bytes: 1 << 30,
         };
-        let (trail, keeper) = Trail::open(folder.path(), limits, self.clock.clone()).unwrap();
+        let (trail, keeper) = Trail::open(
+            Arc::new(TrailFolder::new(folder.path())),
+            limits,
+            self.clock.clone(),
+        )
+        .unwrap();
         let as_sink = |(n, sink): (usize, &Arc<TestSink>)| {
             (name(&format!("b{n}")), sink.clone() as Arc<dyn Sink>)
         };

@@ -191,6 +191,7 @@ impl Running {
                 subscriptions: vec![asking("t")],
                 except: Vec::new(),
                 expect_every: None,
+                trail_key: None,
                 mode,
                 bindings: vec![binding],
             }],

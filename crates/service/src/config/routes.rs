@@ -80,6 +80,7 @@ fn read_route<'a>(
 ) -> Option<PendingRoute<'a>> {
     let fields: RouteSection = section.parse()?;
     let mode = fields.mode(section);
+    let trail_key = fields.trail_key(section);
     let mut usage = SourceUse {
         section: section.at("from"),
         filters: Vec::new(),
@@ -136,6 +137,7 @@ fn read_route<'a>(
         except,
         mode,
         expect_every: fields.expect_every,
+        trail_key,
         bindings: specs,
     };
     Some(PendingRoute { spec, bindings })

@@ -35,6 +35,7 @@ impl DeliveryHandler {
     /// kind.
     fn discard(&mut self, why: &UnusableMessage) {
         let (config, counters) = (&self.shared.config, &self.shared.counters);
+        self.shared.discards.push(why, self.shared.clock.wall());
         match why {
             UnusableMessage::InvalidTopic => {
                 counters.invalid_topics.add(1);

@@ -101,6 +101,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("except: [\"sensors/test/#\"]", "except: [\"sensors/x/#\"]"),
     ("      qos: 1\n", "      qos: 2\n"),
     ("delivery: store_and_forward", "delivery: outbox"),
+    ("trail_key: /order/id", "trail_key: order-id"),
     ("delivery: direct_hold\n", "delivery: outbox\n"),
     ("send_retry_budget: 60s", "send_retry_budget: 50s"),
     ("expect_every: 15m", "expect_every: 20m"),

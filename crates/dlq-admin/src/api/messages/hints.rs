@@ -1,14 +1,31 @@
 //! What a search could not see, and why it may have found nothing. The command line and the page
 //! show these sentences.
 
+use std::collections::HashMap;
+use std::mem::discriminant;
+
 use bridge_core::Topic;
-use bridge_runtime::{FoundPage, MessageFilter, TrailGap as Gap};
+use bridge_runtime::{FoundPage, GapCause, MessageFilter};
 
 use crate::bridge::ManagedBridge;
+
+/// How many gaps of one cause a page names.
+const MAX_GAPS: usize = 3;
 
 /// Why messages may be missing in this page.
 pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
     let mut gaps = Vec::new();
+    if let Some(problem) = &page.store_problem {
+        gaps.push(format!(
+            "waiting messages and dead letters are missing here, because the shared queue cannot be read: {problem}"
+        ));
+    }
+    if page.trail_is_off {
+        gaps.push(
+            "messages that have left the bridge are missing here, because the trail is off or could not be opened"
+                .to_owned(),
+        );
+    }
     if let Some(problem) = &page.trail_problem {
         gaps.push(format!(
             "messages that have left the bridge are missing here, because the trail cannot be read: {problem}"
@@ -20,9 +37,9 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
                 .to_owned(),
         );
     }
-    if page.trail_is_late {
+    if page.trail_is_late && page.trail_problem.is_none() {
         gaps.push(
-            "messages that left the bridge in the last seconds may be missing, because their records are not on the disk yet: search again"
+            "messages that left the bridge in the last seconds may be missing, because their records are not written yet: search again"
                 .to_owned(),
         );
     }
@@ -32,7 +49,31 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
                 .to_owned(),
         );
     }
+    gaps.extend(periods(page, |cause| *cause != GapCause::Stopped));
     gaps
+}
+
+/// The latest gaps of the trail for each of the causes that `is_wanted`, and how many others there
+/// are.
+fn periods(page: &FoundPage, is_wanted: impl Fn(&GapCause) -> bool) -> Vec<String> {
+    let (mut named, mut others) = (Vec::new(), Vec::new());
+    let mut counts = HashMap::new();
+    for gap in page.trail_gaps.iter().filter(|gap| is_wanted(&gap.cause)) {
+        let count = counts.entry(discriminant(&gap.cause)).or_insert(0);
+        *count += 1;
+        if *count <= MAX_GAPS {
+            named.push(gap.to_string());
+        } else {
+            others.push(gap.from);
+        }
+    }
+    if let Some(from) = others.iter().min() {
+        named.push(format!(
+            "earlier gaps like these since {from}: {}",
+            others.len()
+        ));
+    }
+    named
 }
 
 /// Why a search with `filter` may have found nothing.
@@ -46,27 +87,13 @@ pub(super) fn hints(
     let mut hints = Vec::new();
     match page.trail_begins {
         Some(at) => hints.push(format!("the trail goes back to {at}")),
+        None if page.trail_problem.is_some() => {}
         None => {
             hints
                 .push("the trail has no records, so delivered messages cannot be found".to_owned());
         }
     }
-    for Gap {
-        from,
-        to,
-        was_killed,
-    } in &page.trail_gaps
-    {
-        let between = match to {
-            Some(to) => format!("between {from} and {to}"),
-            None => format!("after {from}"),
-        };
-        hints.push(if *was_killed {
-            format!("the bridge was killed {between}: what it did in its last second may be missing")
-        } else {
-            format!("nothing was recorded {between}: the bridge did not run, had no messages, or its trail was off")
-        });
-    }
+    hints.extend(periods(page, |cause| *cause == GapCause::Stopped));
     // Without a configuration the routes are not known.
     if !routes.is_empty() {
         let which = &filter.which;
@@ -80,6 +107,20 @@ pub(super) fn hints(
         {
             hints.push(format!("the configuration has no binding {name}"));
         }
+        if which.key.is_some() {
+            let without = routes.iter().filter(|route| route.trail_key.is_none());
+            let without: Vec<_> = without.map(|route| route.name.as_str()).collect();
+            hints.push(match without.as_slice() {
+                [] => {
+                    "a message has a key only if its route had `trail_key` at that time".to_owned()
+                }
+                [route] => format!("route {route} has no `trail_key`, so its messages have no key"),
+                all => format!(
+                    "{} routes have no `trail_key`, so their messages have no key",
+                    all.len()
+                ),
+            });
+        }
         let topic = which.topics.filter.as_ref();
         let topic = topic.and_then(|filter| Topic::parse(filter.as_str()).ok());
         if let Some(topic) = topic
@@ -88,7 +129,7 @@ pub(super) fn hints(
             hints.push(format!("no route takes {topic} as a source topic"));
         }
     }
-    if bridge.lease().is_some_and(|lease| !lease.active) {
+    if !page.trail_is_shared && bridge.lease().is_some_and(|lease| !lease.active) {
         hints.push("this replica is on standby: ask the active one as well".to_owned());
     }
     let conditions = bridge

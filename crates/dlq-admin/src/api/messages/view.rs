@@ -4,7 +4,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bridge_core::StoredMessage;
 use bridge_runtime::{
-    EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome, RedriveVerdict,
+    EntryId, FoundMessage, FoundPage, MessageLocation, MessageOutcome, PayloadDigest,
+    RedriveVerdict,
 };
 
 use super::hints::gaps;
@@ -39,12 +40,17 @@ impl From<FoundMessage> for MessageView {
             |took: &std::time::Duration| u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
         Self {
             id: found.id.to_string(),
-            route: found.binding.route.to_string(),
-            binding: found.binding.binding.to_string(),
+            route: found.binding.as_ref().map(|key| key.route.to_string()),
+            binding: found.binding.as_ref().map(|key| key.binding.to_string()),
             session: found.session.to_string(),
             received: found.received.to_string(),
             topic: found.topic.to_string(),
             destination_topic: found.sent_to.map(|topic| topic.to_string()),
+            key: found.key,
+            replica: match place {
+                MessageLocation::AtReplica { replica, .. } => Some(replica.clone()),
+                _ => None,
+            },
             redriven_from: found.cause.map(|id| id.to_string()),
             payload_bytes: found.size,
             state: place.state().as_str().to_owned(),
@@ -53,7 +59,9 @@ impl From<FoundMessage> for MessageView {
             reason: reason(place),
             ended: left.map(|(ended, ..)| ended.to_string()),
             took_microseconds: left.map(|(_, took, _)| micros(took)),
-            payload_b3sum_start: left.map(|(.., digest)| digest.to_string()),
+            payload_b3sum_start: left
+                .filter(|(.., digest)| **digest != PayloadDigest::default())
+                .map(|(.., digest)| digest.to_string()),
         }
     }
 }
@@ -66,7 +74,9 @@ fn reason(place: &MessageLocation) -> Option<String> {
             MessageOutcome::Delivered | MessageOutcome::Sent => return None,
             MessageOutcome::DeadLetter(reason) => reason.to_string(),
             MessageOutcome::Dropped(policy) => policy.as_str().to_owned(),
+            MessageOutcome::Discarded(reason) => reason.as_str().to_owned(),
         },
+        MessageLocation::AtReplica { deferred, .. } => deferred.as_ref()?.reason.to_string(),
         MessageLocation::InProgress { .. } | MessageLocation::Queued { .. } => return None,
     })
 }

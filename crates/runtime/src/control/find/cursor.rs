@@ -49,6 +49,8 @@ pub(super) enum LateRecords {
 pub(super) enum WaitingPosition {
     /// A message that is only in memory.
     Memory(BindingKey, MessageId),
+    /// A message that waits at another replica. Without a binding: all messages before this number.
+    Peer(Seq, Option<BindingKey>),
     Stored(StorePosition),
 }
 
@@ -156,6 +158,10 @@ impl fmt::Display for WaitingPosition {
             Self::Memory(BindingKey { route, binding }, id) => {
                 write!(f, "memory~{route}~{binding}~{id}")
             }
+            Self::Peer(seq, None) => write!(f, "peer~~{}", seq.get()),
+            Self::Peer(seq, Some(BindingKey { route, binding })) => {
+                write!(f, "peer~{route}~{binding}~{}", seq.get())
+            }
             Self::Stored(StorePosition { view, id, count }) => {
                 write!(f, "{}~{id}~{count}", name(*view))
             }
@@ -209,12 +215,21 @@ impl FromStr for WaitingPosition {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         let (view, rest) = text.split_once('~').ok_or(InvalidCursor)?;
         let (place, last) = rest.rsplit_once('~').ok_or(InvalidCursor)?;
-        if view == "memory" {
+        let binding = || {
             let (route, binding) = place.split_once('~').ok_or(InvalidCursor)?;
             let name = |text| Name::parse(text).map_err(|_| InvalidCursor);
-            let binding = BindingKey::new(name(route)?, name(binding)?);
+            Ok(BindingKey::new(name(route)?, name(binding)?))
+        };
+        if view == "memory" {
             let id = last.parse().map_err(|_| InvalidCursor)?;
-            return Ok(Self::Memory(binding, id));
+            return Ok(Self::Memory(binding()?, id));
+        }
+        if view == "peer" {
+            let seq = Seq::new(last.parse().map_err(|_| InvalidCursor)?);
+            return Ok(Self::Peer(
+                seq,
+                (!place.is_empty()).then(binding).transpose()?,
+            ));
         }
         let view = VIEWS.into_iter().find(|known| name(*known) == view);
         Ok(Self::Stored(StorePosition {
@@ -233,11 +248,13 @@ mod tests {
     fn a_cursor_reads_back_what_it_prints_and_nothing_else() {
         for text in [
             "start.end",
-            "end.12-345-6",
+            "end.13-12-345-6",
+            "peer~~7.start",
+            "peer~a~b~7.start",
             "queue~telemetry~cloud~4711~17.start",
-            "dead~a~b_c-d~1~18446744073709551615.12-345-6.later.1-2-3",
+            "dead~a~b_c-d~1~18446744073709551615.13-12-345-6.later.1-1-2-3",
             "memory~a~b~019ad4a2-5614-7707-8707-070707070707.start",
-            "end.start.now.1-2-3",
+            "end.start.now.1-1-2-3",
         ] {
             let cursor: FindCursor = text.parse().unwrap();
             assert_eq!(cursor.to_string(), text);
@@ -250,7 +267,7 @@ mod tests {
             "queue~a~b~0~1.end",
             "x~a~b~1~1.end",
             "end.end.now",
-            "end.end.now.1-2-3.4",
+            "end.end.now.1-1-2-3.4",
         ] {
             assert_eq!(text.parse::<FindCursor>(), Err(InvalidCursor), "{text}");
         }

@@ -116,6 +116,13 @@ pub enum MessageLocation {
         /// Why the binding has given it up.
         info: DeadLetterInfo,
     },
+    /// The message waits at another replica.
+    AtReplica {
+        /// The name of that replica.
+        replica: String,
+        /// Why the message is deferred; `None` if it is in the queue.
+        deferred: Option<DeferInfo>,
+    },
     /// The message is not in the bridge any more.
     Left {
         /// When it left the binding.
@@ -134,13 +141,13 @@ impl MessageLocation {
     pub const fn state(&self) -> MessageState {
         match self {
             Self::InProgress { .. } => MessageState::InProgress,
-            Self::Queued { .. } => MessageState::Queued,
-            Self::Deferred { .. } => MessageState::Deferred,
+            Self::Queued { .. } | Self::AtReplica { deferred: None, .. } => MessageState::Queued,
+            Self::Deferred { .. } | Self::AtReplica { .. } => MessageState::Deferred,
             Self::DeadLetter { .. } => MessageState::DeadLetter,
             Self::Left { outcome, .. } => match outcome {
                 MessageOutcome::Delivered | MessageOutcome::Sent => MessageState::Delivered,
                 MessageOutcome::DeadLetter(_) => MessageState::DeadLetter,
-                MessageOutcome::Dropped(_) => MessageState::Dropped,
+                MessageOutcome::Dropped(_) | MessageOutcome::Discarded(_) => MessageState::Dropped,
             },
         }
     }
@@ -150,7 +157,7 @@ impl MessageLocation {
         match self {
             Self::Queued { entry, .. } | Self::Deferred { entry, .. } => Some(entry),
             Self::DeadLetter { id, .. } => Some(id),
-            Self::InProgress { .. } | Self::Left { .. } => None,
+            Self::InProgress { .. } | Self::AtReplica { .. } | Self::Left { .. } => None,
         }
     }
 }
@@ -218,6 +225,10 @@ impl fmt::Display for MessageLocation {
                 write!(f, ": {}", info.reason)?;
                 write_obstacle(f, obstacle.as_ref())
             }
+            Self::AtReplica { replica, deferred } => match deferred {
+                Some(info) => write!(f, "deferred at replica {replica}: {}", info.reason),
+                None => write!(f, "queued at replica {replica}"),
+            },
             Self::DeadLetter { id, info } => {
                 write!(
                     f,
@@ -247,6 +258,9 @@ impl fmt::Display for MessageLocation {
                     "became a dead letter {ended} ({reason}), and was redriven or deleted later"
                 ),
                 MessageOutcome::Dropped(policy) => write!(f, "dropped {ended}: {}", policy.why()),
+                MessageOutcome::Discarded(reason) => {
+                    write!(f, "dropped on arrival {ended}: {}", reason.why())
+                }
             },
         }
     }

@@ -1,17 +1,21 @@
 //! Searching messages that have left the bridge: the records of the trail.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use bridge_core::{Timestamp, View};
 use bridge_trail::{SearchResult, TrailGap, TrailPosition, TrailQuery, TrailRecord};
-use tokio::time::timeout;
+use tokio::task::spawn_blocking;
+use tokio::time::{sleep, timeout};
 
 use super::cursor::{FindCursor, LateRecords, SearchProgress};
 use super::{FoundMessage, MessageFilter, MessageLocation, MessageState, SearchBatch, TIME_BUDGET};
 use crate::control::{ControlError, ControlShared, EntryId};
 
-/// How long a search waits until the latest records are on disk.
+/// How long a search waits until the latest records are written.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
+/// The same for the records of other replicas, which write once a second, and how often it looks.
+const REPLICAS_TIMEOUT: Duration = Duration::from_secs(2);
+const REPLICAS_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long a search waits until no other search reads the trail.
 const SEARCH_LOCK_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -38,20 +42,23 @@ impl ControlShared {
         from: &FindCursor,
         trail: &mut TrailState,
     ) -> Result<SearchBatch<TrailPosition>, ControlError> {
-        let reading = self.trail.clone();
-        let begins = tokio::task::spawn_blocking(move || reading.begins());
-        trail.begins = begins.await.unwrap_or_default();
-        let mut batch = SearchBatch {
-            found: Vec::new(),
-            next: SearchProgress::End,
-            damaged: 0,
-        };
+        let mut batch = SearchBatch::empty();
         let end = filter.state.map(MessageState::end);
         if from.left == SearchProgress::End || end == Some(None) {
+            let reading = self.trail.clone();
+            trail.begins = spawn_blocking(move || reading.begins())
+                .await
+                .unwrap_or_default();
             return Ok(batch);
         }
-        // A slow disk must not hold up the search.
-        trail.is_late = timeout(FLUSH_TIMEOUT, self.trail.flush()).await != Ok(true);
+        // Later pages are about earlier records. A slow storage must not hold up the search.
+        if from.left == SearchProgress::Start {
+            let (own, others) = tokio::join!(
+                timeout(FLUSH_TIMEOUT, self.trail.flush()),
+                timeout(REPLICAS_TIMEOUT, self.replicas_have_written()),
+            );
+            trail.is_late = (own, others) != (Ok(true), Ok(true));
+        }
         let mut query = TrailQuery {
             end: end.flatten(),
             before: match from.left {
@@ -77,6 +84,7 @@ impl ControlShared {
                     return Ok(batch);
                 }
             };
+            trail.begins = found.begins;
             trail.end.get_or_insert(found.end);
             for gap in found.gaps {
                 if !trail.gaps.contains(&gap) {
@@ -102,13 +110,28 @@ impl ControlShared {
         }
     }
 
+    /// Waits until the other replicas have written the records that they have now. Returns `false`
+    /// if the trail cannot be read.
+    async fn replicas_have_written(&self) -> bool {
+        let since = Instant::now();
+        while self.trail.is_shared() {
+            let trail = self.trail.clone();
+            match spawn_blocking(move || trail.replicas_have_written(since)).await {
+                Ok(Ok(true)) => break,
+                Ok(Ok(false)) => sleep(REPLICAS_POLL_INTERVAL).await,
+                _ => return false,
+            }
+        }
+        true
+    }
+
     async fn search_trail(&self, query: TrailQuery, most: usize) -> Result<SearchResult, String> {
         // Only one search reads the trail at a time, because a search may read a gigabyte. This
         // also holds after its client has disconnected.
         let turn = timeout(SEARCH_LOCK_TIMEOUT, self.searching.clone().lock_owned()).await;
         let turn = turn.map_err(|_| "other searches take too long; try again".to_owned())?;
         let trail = self.trail.clone();
-        let searched = tokio::task::spawn_blocking(move || {
+        let searched = spawn_blocking(move || {
             let _turn = turn;
             trail.search(&query, most)
         });
@@ -124,19 +147,23 @@ impl ControlShared {
         record: TrailRecord,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let (entry, mut found) = (record.entry, left(record));
-        let Some(seq) = entry else {
+        let Some((seq, binding)) = entry.zip(found.binding.clone()) else {
             return Ok(Some(found));
         };
-        let binding = found.binding.clone();
         let id = EntryId { binding, seq };
         if let Some(stored_entry) = self.entry_in(View::DeadLetters, &id).await? {
             if let Ok(stored) = &stored_entry.message
-                && filter.matches(stored, self.sent_to(&id.binding, stored).as_ref())
+                && self.matches(
+                    filter,
+                    &id.binding,
+                    stored,
+                    self.sent_to(&id.binding, stored).as_ref(),
+                )
             {
                 return Ok(None);
             }
             // The search of the store does not find this dead letter: only the trail knows its
-            // topic at the destination, or its earlier id.
+            // topic at the destination, its key, or its earlier id.
             found.place = self.location_of(stored_entry, id, None, None, None);
         } else if filter.state == Some(MessageState::DeadLetter) {
             // It was redriven or deleted later.
@@ -154,7 +181,8 @@ fn left(record: TrailRecord) -> FoundMessage {
         binding: record.message_path.binding,
         session: record.message_path.session,
         topic: record.message_path.topic,
-        sent_to: Some(record.message_path.sent_to),
+        sent_to: record.message_path.sent_to,
+        key: record.key,
         size: record.size,
         place: MessageLocation::Left {
             ended: record.ended,

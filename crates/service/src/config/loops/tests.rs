@@ -61,6 +61,7 @@ fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)
             .collect(),
         except: Vec::new(),
         expect_every: None,
+        trail_key: None,
         mode: DeliveryMode::StoreAndForward,
         bindings: bindings
             .iter()

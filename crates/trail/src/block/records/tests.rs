@@ -7,10 +7,10 @@ use crate::record::DropPolicy;
 fn message_path(topic: u8) -> MessagePath {
     let name = |text: &str| Name::parse(text).unwrap();
     MessagePath {
-        binding: BindingKey::new(name("telemetry"), name("cloud")),
+        binding: (topic > 0).then(|| BindingKey::new(name("telemetry"), name("cloud"))),
         session: name("plant"),
         topic: Topic::parse(&format!("sensors/{topic}")).unwrap(),
-        sent_to: Topic::parse(&format!("plants/7/sensors/{topic}")).unwrap(),
+        sent_to: (topic > 0).then(|| Topic::parse(&format!("plants/7/sensors/{topic}")).unwrap()),
     }
 }
 
@@ -19,6 +19,7 @@ prop_compose! {
         id in any::<[u8; 16]>(), cause in any::<Option<[u8; 16]>>(), topic in 0..4_u8,
         ended in any::<u64>(), took in 0..u64::MAX / 1_000, size in any::<u64>(),
         digest in any::<[u8; 8]>(), outcome in 0..5_u8, entry in any::<Option<u64>>(),
+        key in prop::option::of(".{1,20}"),
     ) -> TrailRecord {
         let outcome = match outcome {
             0 => MessageOutcome::DeadLetter(Reason::Broker(ReasonCode::NOT_AUTHORIZED)),
@@ -29,7 +30,7 @@ prop_compose! {
         TrailRecord {
             id: MessageId::from_bytes(id), cause: cause.map(MessageId::from_bytes), message_path: message_path(topic),
             ended: Timestamp::from_millis(ended), took: Duration::from_micros(took), outcome, size,
-            digest: PayloadDigest(digest), entry: entry.map(Seq::new),
+            digest: PayloadDigest(digest), entry: entry.map(Seq::new), key,
         }
     }
 }
@@ -41,8 +42,9 @@ proptest! {
     ) {
         let (mut paths, mut known) = (PathDictionary::default(), Vec::new());
         for records in [first, then] {
-            let bytes = encode(&records, 7, Timestamp::default(), &mut paths);
-            let block = TrailBlock::read(&bytes).unwrap();
+            let mut bytes = Vec::new();
+            encode(&mut bytes, &records, 7, Timestamp::default(), &mut paths);
+            let block = RecordBlock::read(ByteReader::new(&bytes), true).unwrap();
             prop_assert_eq!(block.summary.lost, 7);
             block.add_paths(&mut known, |_| true).unwrap();
             let read: Vec<TrailRecord> =
@@ -55,13 +57,15 @@ proptest! {
     fn damage_is_an_error_and_no_panic(
         records in prop::collection::vec(record(), 1..9), at in any::<prop::sample::Index>(), byte: u8,
     ) {
-        let mut bytes = encode(&records, 0, Timestamp::default(), &mut PathDictionary::default());
+        let mut bytes = Vec::new();
+        encode(&mut bytes, &records, 0, Timestamp::default(), &mut PathDictionary::default());
         let at = at.index(bytes.len());
         bytes[at] ^= byte;
-        if let Ok(block) = TrailBlock::read(&bytes) {
+        if let Ok(block) = RecordBlock::read(ByteReader::new(&bytes), true) {
             let mut paths = Vec::new();
             let _ = block.add_paths(&mut paths, |_| true);
             let _ = block.records(&paths);
+            let _ = block.has_key("A");
         }
     }
 }

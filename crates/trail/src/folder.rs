@@ -1,0 +1,239 @@
+//! A trail in a folder: one file for each segment, and the file `catalog`.
+//!
+//! The catalog is replaced when a segment begins, is finished or is deleted. It has no summary of
+//! the segment that still grows. A file that it does not list belongs to the trail nevertheless, so
+//! a folder without a catalog can be read.
+
+use std::collections::BTreeMap;
+use std::fs::{self, DirBuilder, File, OpenOptions};
+use std::io::{Read as _, Seek as _, SeekFrom, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+use std::{fmt, io};
+
+use bridge_core::Timestamp;
+use bridge_core::codec::{ByteReader, DecodeError, put_short, put_varint};
+
+use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
+use crate::summary::SegmentSummary;
+
+/// The same permissions as for the journal: other users of the machine must not read the messages.
+const FILE_MODE: u32 = 0o640;
+const FOLDER_MODE: u32 = 0o750;
+const CATALOG: &str = "catalog";
+const CATALOG_MAGIC: &[u8; 8] = b"BRDGTRC1";
+
+/// The folder with the files of a trail. It is created with the first file.
+#[derive(Debug, Clone)]
+pub struct TrailFolder(PathBuf);
+
+/// The content of the file `catalog`.
+#[derive(Debug, Default)]
+struct CatalogFile {
+    deleted_until: Option<Timestamp>,
+    segments: BTreeMap<u64, Option<SegmentSummary>>,
+}
+
+impl TrailFolder {
+    /// The trail in `folder`.
+    pub fn new(folder: impl Into<PathBuf>) -> Self {
+        Self(folder.into())
+    }
+
+    /// The path of a file. Names sort by number.
+    pub(crate) fn path(&self, number: u64) -> PathBuf {
+        self.0.join(format!("{number:015}.trail"))
+    }
+
+    /// When a file of the trail was last written, if there is one.
+    ///
+    /// # Errors
+    /// The folder cannot be read.
+    pub fn last_written(&self) -> io::Result<Option<std::time::SystemTime>> {
+        let files = self.files()?.into_values();
+        Ok(files.filter_map(|file| file.modified().ok()).max())
+    }
+
+    /// The files of the trail by their numbers. Files with other names are ignored.
+    fn files(&self) -> io::Result<BTreeMap<u64, fs::Metadata>> {
+        let mut files = BTreeMap::new();
+        for entry in existing(self.0.read_dir())?.into_iter().flatten() {
+            let entry = entry?;
+            let found = entry.path();
+            let stem = found.file_stem().and_then(|stem| stem.to_str());
+            let number = stem.and_then(|stem| stem.parse().ok());
+            let is_ours = |number: &u64| *number < u64::MAX && self.path(*number) == found;
+            if let Some(number) = number.filter(is_ours)
+                && let Some(file) = existing(entry.metadata())?.filter(fs::Metadata::is_file)
+            {
+                files.insert(number, file);
+            }
+        }
+        Ok(files)
+    }
+
+    /// A damaged catalog counts as none: a search then reads all files.
+    fn load(&self) -> io::Result<CatalogFile> {
+        let bytes = existing(fs::read(self.0.join(CATALOG)))?;
+        let catalog = bytes.and_then(|bytes| CatalogFile::decode(&bytes).ok());
+        Ok(catalog.unwrap_or_default())
+    }
+
+    /// Replaces the catalog atomically, and syncs the folder.
+    fn change(&self, change: impl FnOnce(&mut CatalogFile)) -> io::Result<()> {
+        let mut catalog = self.load()?;
+        for number in self.files()?.into_keys() {
+            catalog.segments.entry(number).or_default();
+        }
+        change(&mut catalog);
+        let new = self.0.join("catalog.new");
+        let mut file = self.create_file(&new, OpenOptions::new().create(true).truncate(true))?;
+        file.write_all(&catalog.encode())?;
+        file.sync_data()?;
+        fs::rename(new, self.0.join(CATALOG))?;
+        File::open(&self.0)?.sync_all()
+    }
+
+    fn create_file(&self, path: &Path, options: &mut OpenOptions) -> io::Result<File> {
+        let mut folder = DirBuilder::new();
+        let created = folder.recursive(true).mode(FOLDER_MODE).create(&self.0);
+        // `AlreadyExists` would say that the number of the segment is taken.
+        created.map_err(|error| match error.kind() {
+            io::ErrorKind::AlreadyExists => io::ErrorKind::NotADirectory.into(),
+            _ => error,
+        })?;
+        options.write(true).mode(FILE_MODE).open(path)
+    }
+}
+
+impl TrailStorage for TrailFolder {
+    fn catalog(&self) -> io::Result<TrailCatalog> {
+        // The writer lists a file after it has created it, and unlists it before it deletes it. So a
+        // file is missing only if it is listed before and after the folder is read.
+        let (before, files, mut listed) = (self.load()?, self.files()?, self.load()?);
+        let is_there = |number: &u64| files.contains_key(number);
+        listed
+            .segments
+            .retain(|number, _| is_there(number) || before.segments.contains_key(number));
+        for (number, summary) in &mut listed.segments {
+            // The file may have been finished after its length was read.
+            *summary = before.segments.get(number).copied().flatten();
+        }
+        for number in files.keys() {
+            listed.segments.entry(*number).or_default();
+        }
+        let segment = |(number, summary)| TrailSegment {
+            number,
+            length: files.get(&number).map_or(0, fs::Metadata::len),
+            is_missing: !is_there(&number),
+            summary,
+            ..TrailSegment::default()
+        };
+        Ok(TrailCatalog {
+            segments: listed.segments.into_iter().map(segment).collect(),
+            deleted_until: listed.deleted_until,
+            local_until: None,
+        })
+    }
+
+    fn read(&self, number: u64, at: u64, length: usize, into: &mut Vec<u8>) -> io::Result<()> {
+        let mut file = File::open(self.path(number))?;
+        file.seek(SeekFrom::Start(at))?;
+        into.clear();
+        into.reserve(length);
+        file.take(length as u64).read_to_end(into).map(drop)
+    }
+
+    fn create(&self, number: u64, header: &[u8], _: &SegmentSummary) -> io::Result<()> {
+        let path = self.path(number);
+        let mut file = self.create_file(&path, OpenOptions::new().create_new(true))?;
+        let written = file.write_all(header).and_then(|()| file.sync_data());
+        written.and_then(|()| self.change(|_| ())).inspect_err(|_| {
+            // The next attempt creates another file. If this one stays, it has no records.
+            let _ = fs::remove_file(&path);
+        })
+    }
+
+    fn append(&self, number: u64, bytes: &[u8], summary: &SegmentSummary) -> io::Result<()> {
+        let at = summary.length.saturating_sub(bytes.len() as u64);
+        let file = OpenOptions::new().write(true).open(self.path(number))?;
+        if file.metadata()?.len() < at {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        file.write_all_at(bytes, at)?;
+        file.sync_data()
+    }
+
+    fn finish(&self, number: u64, summary: &SegmentSummary, _: bool) -> io::Result<()> {
+        self.change(|catalog| {
+            catalog.segments.insert(number, Some(*summary));
+        })
+    }
+
+    fn delete(&self, number: u64, until: Option<Timestamp>) -> io::Result<()> {
+        let unlist = || {
+            self.change(|catalog| {
+                catalog.segments.remove(&number);
+                catalog.deleted_until = catalog.deleted_until.max(until);
+            })
+        };
+        let unlisted = unlist();
+        existing(fs::remove_file(self.path(number)))?;
+        // On a full disk, there is room for the catalog only now.
+        unlisted.or_else(|_| unlist())
+    }
+
+    fn describe(&self, number: u64) -> String {
+        self.path(number).display().to_string()
+    }
+
+    fn chain(&self) -> &'static str {
+        ""
+    }
+}
+
+impl fmt::Display for TrailFolder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.display().fmt(f)
+    }
+}
+
+impl CatalogFile {
+    fn encode(&self) -> Vec<u8> {
+        let mut out = CATALOG_MAGIC.to_vec();
+        put_varint(&mut out, self.deleted_until.map_or(0, Timestamp::as_millis));
+        for (number, summary) in &self.segments {
+            put_varint(&mut out, *number);
+            put_short(&mut out, &summary.map_or(Vec::new(), |it| it.to_bytes()));
+        }
+        out.extend_from_slice(&crc32c::crc32c(&out).to_le_bytes());
+        out
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
+        let damaged = DecodeError("the catalog is damaged");
+        let (bytes, sum) = bytes.split_last_chunk().ok_or(damaged)?;
+        let mut reader = ByteReader::new(bytes);
+        if crc32c::crc32c(bytes).to_le_bytes() != *sum || reader.array()? != *CATALOG_MAGIC {
+            return Err(damaged);
+        }
+        let until = reader.varint()?;
+        let mut segments = BTreeMap::new();
+        while !reader.is_empty() {
+            let number = reader.varint()?;
+            segments.insert(number, SegmentSummary::from_bytes(reader.short()?).ok());
+        }
+        Ok(Self {
+            deleted_until: (until > 0).then_some(Timestamp::from_millis(until)),
+            segments,
+        })
+    }
+}
+
+/// `None` in place of the error that a file does not exist.
+fn existing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        other => other.map(Some),
+    }
+}

@@ -1,0 +1,89 @@
+//! The periods about which the trail cannot answer, and why.
+
+use std::fmt;
+
+use bridge_core::Timestamp;
+
+/// A period whose records are missing, or may be.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct TrailGap {
+    /// When the period begins.
+    pub from: Timestamp,
+    /// When it ends; `None` if it has not.
+    pub to: Option<Timestamp>,
+    /// Why records are missing.
+    pub cause: GapCause,
+}
+
+/// Why the trail has a gap.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum GapCause {
+    /// The bridge was stopped properly. Records are missing only if it ran without a trail.
+    Stopped,
+    /// The bridge was killed, so the records of its last second are missing.
+    Killed,
+    /// This replica did not stop properly, and has not written since the gap began.
+    SilentReplica(String),
+    /// Somebody has deleted the segment with this name, or a part of it.
+    Deleted(String),
+    /// The retention has deleted the records.
+    Retention,
+    /// The search asks for a time before the first record.
+    BeforeBeginning,
+    /// Replicas did not write their records to the database.
+    NotShared,
+}
+
+impl TrailGap {
+    /// Everything up to `to` is missing.
+    pub(crate) fn until(to: Timestamp, cause: GapCause) -> Self {
+        Self {
+            from: Timestamp::default(),
+            to: Some(to),
+            cause,
+        }
+    }
+}
+
+impl fmt::Display for TrailGap {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (from, to) = (self.from, self.to.unwrap_or(self.from));
+        let period = match self.to {
+            Some(to) => format!("between {from} and {to}"),
+            None => format!("after {from}"),
+        };
+        match &self.cause {
+            GapCause::Stopped => write!(
+                f,
+                "nothing was recorded {period}: the bridge did not run, had no messages, or its \
+                 trail was off"
+            ),
+            GapCause::Killed => write!(
+                f,
+                "the bridge was killed {period}: what it did in its last second may be missing"
+            ),
+            GapCause::SilentReplica(replica) => write!(
+                f,
+                "replica {replica} was killed or cannot write to the database: what it did \
+                 {period} may be missing"
+            ),
+            GapCause::Deleted(segment) => write!(
+                f,
+                "records {period} are missing, because somebody has deleted or shortened {segment}"
+            ),
+            GapCause::Retention => write!(
+                f,
+                "records up to {to} were deleted because of trail.keep or trail.max_bytes"
+            ),
+            GapCause::BeforeBeginning => write!(
+                f,
+                "the trail begins at {to}: messages that left the bridge earlier cannot be found"
+            ),
+            GapCause::NotShared => write!(
+                f,
+                "until {to}, not all replicas wrote their trail to the database: search the data \
+                 folder of each one with `mqtt-bridge find --data-dir FOLDER`"
+            ),
+        }
+    }
+}

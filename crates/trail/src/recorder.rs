@@ -1,0 +1,297 @@
+//! The list of records in memory, and the thread that writes it.
+
+use std::collections::VecDeque;
+use std::io;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::thread::JoinHandle;
+use std::time::{Duration, Instant};
+
+use bridge_core::Clock;
+use bytes::Bytes;
+use futures_channel::oneshot;
+use tracing::{error, info};
+
+use crate::block::records::MAX_RECORDS;
+use crate::key;
+use crate::record::{PayloadDigest, TrailRecord};
+use crate::writer::{RETENTION_INTERVAL, TrailWriter};
+
+/// How long records wait in memory. If the bridge is killed, these records are lost.
+const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// How many records may wait in memory while the storage is slow or fails. Further ones are lost.
+const MAX_BUFFERED_RECORDS: usize = 4 * MAX_RECORDS;
+/// How many bytes of payloads may wait for their digests and keys.
+const MAX_BUFFERED_BYTES: usize = 32 << 20;
+/// How many bytes of events may wait. Further ones are refused.
+const MAX_BUFFERED_EVENT_BYTES: usize = 16 << 20;
+
+/// The state that the callers of a [`Trail`](crate::Trail) share with its thread.
+#[derive(Debug, Default)]
+pub(crate) struct Recorder {
+    buffer: Mutex<RecordBuffer>,
+    changed: Condvar,
+}
+
+/// The payload of a record whose digest is still missing, and the JSON pointer to its key.
+pub(crate) type UnreadPayload = (Bytes, Option<Arc<[String]>>);
+
+#[derive(Debug, Default)]
+struct RecordBuffer {
+    records: VecDeque<(TrailRecord, Option<UnreadPayload>)>,
+    /// The size of their payloads in bytes.
+    bytes: usize,
+    events: VecDeque<Vec<u8>>,
+    /// How many records were lost since the last block.
+    lost: u64,
+    /// How many were lost before that.
+    lost_earlier: u64,
+    /// Callers that wait until everything is written.
+    flushes: Vec<oneshot::Sender<io::Result<()>>>,
+    /// Why the latest attempt to write has failed.
+    problem: Option<String>,
+    closing: bool,
+    /// The thread has ended, so nothing is recorded any more.
+    has_ended: bool,
+}
+
+/// The thread that writes a trail. Dropping this value writes the remaining records.
+#[derive(Debug)]
+pub struct TrailThread {
+    recorder: Arc<Recorder>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl TrailThread {
+    /// `is_shared` says whether other replicas wait for the heartbeats of this one.
+    pub(crate) fn start(
+        writer: TrailWriter,
+        is_shared: bool,
+        clock: Arc<dyn Clock>,
+    ) -> io::Result<(Arc<Recorder>, Self)> {
+        let recorder = Arc::new(Recorder::default());
+        let inner = recorder.clone();
+        let thread = std::thread::Builder::new().name("trail".to_owned());
+        let thread = Some(thread.spawn(move || {
+            let _over = WriterExitGuard(&inner);
+            inner.run(writer, is_shared, &*clock);
+        })?);
+        Ok((recorder.clone(), Self { recorder, thread }))
+    }
+}
+
+impl Drop for TrailThread {
+    fn drop(&mut self) {
+        self.recorder.lock().closing = true;
+        self.recorder.changed.notify_one();
+        if let Some(thread) = self.thread.take() {
+            // A panic of the writer was logged when it happened.
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Marks the writer as ended, also when it has panicked.
+struct WriterExitGuard<'a>(&'a Recorder);
+
+impl Drop for WriterExitGuard<'_> {
+    fn drop(&mut self) {
+        let mut waiting = self.0.lock();
+        if std::thread::panicking() {
+            error!(
+                event = "trail_failed",
+                "a defect ended the writer of the trail: nothing is recorded until the next start; \
+                 please report it"
+            );
+            waiting.problem = Some("a defect ended the writer of the trail".to_owned());
+        }
+        waiting.has_ended = true;
+        // Dropping the senders ends the calls that wait.
+        waiting.flushes.clear();
+    }
+}
+
+impl RecordBuffer {
+    /// Whether to write at once. After a failure, the next attempt waits for its time.
+    fn should_flush(&self) -> bool {
+        self.closing
+            || !self.flushes.is_empty()
+            || self.problem.is_none()
+                && (self.records.len() >= MAX_RECORDS || self.bytes >= MAX_BUFFERED_BYTES / 2)
+    }
+
+    fn is_idle(&self) -> bool {
+        self.records.is_empty() && self.problem.is_none() && !self.should_flush()
+    }
+}
+
+impl Recorder {
+    fn lock(&self) -> MutexGuard<'_, RecordBuffer> {
+        self.buffer.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds a record. The thread reads its payload, unless too many payloads wait already.
+    pub(crate) fn add(&self, mut record: TrailRecord, mut payload: Option<UnreadPayload>) {
+        let mut waiting = self.lock();
+        if waiting.records.len() >= MAX_BUFFERED_RECORDS || waiting.has_ended {
+            waiting.lost += 1;
+            return;
+        }
+        let size = payload.as_ref().map_or(0, |(bytes, _)| bytes.len());
+        if waiting.bytes + size <= MAX_BUFFERED_BYTES {
+            waiting.bytes += size;
+        } else {
+            drop(waiting);
+            record = complete((record, payload.take()));
+            waiting = self.lock();
+        }
+        waiting.records.push_back((record, payload));
+        let wakes = waiting.records.len() == 1 || waiting.should_flush();
+        drop(waiting);
+        if wakes {
+            self.changed.notify_one();
+        }
+    }
+
+    pub(crate) fn add_lost(&self, count: u64) {
+        self.lock().lost += count;
+    }
+
+    /// Adds `event`, if there is one. The future is ready when everything that was added so far is
+    /// durable, or an attempt to write it has failed.
+    pub(crate) fn flush(
+        &self,
+        event: Option<Vec<u8>>,
+    ) -> impl Future<Output = io::Result<()>> + use<> {
+        let (sender, written) = oneshot::channel();
+        let mut waiting = self.lock();
+        let events = waiting.events.iter().chain(&event);
+        if event.is_some() && events.map(Vec::len).sum::<usize>() > MAX_BUFFERED_EVENT_BYTES {
+            let _ = sender.send(Err(io::Error::other("too many events wait for the trail")));
+        } else if !waiting.has_ended {
+            waiting.events.extend(event);
+            waiting.flushes.retain(|flush| !flush.is_canceled());
+            waiting.flushes.push(sender);
+        } else if event.is_none() && waiting.problem.is_none() {
+            let _ = sender.send(Ok(()));
+        }
+        drop(waiting);
+        self.changed.notify_one();
+        async {
+            let ended = |_| io::Error::other("the writer of the trail has ended");
+            written.await.map_err(ended)?
+        }
+    }
+
+    /// The number of lost records that no block reports yet, and of all lost records.
+    pub(crate) fn lost(&self) -> (u64, u64) {
+        let waiting = self.lock();
+        (waiting.lost, waiting.lost + waiting.lost_earlier)
+    }
+
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.lock().problem.clone()
+    }
+
+    fn run(&self, mut writer: TrailWriter, is_shared: bool, clock: &dyn Clock) {
+        loop {
+            let mut flushes = Vec::new();
+            let written = self.cycle(&mut writer, clock, &mut flushes);
+            self.note(written.as_ref().err());
+            if written.is_err() {
+                flushes.append(&mut self.lock().flushes);
+            }
+            for flush in flushes {
+                let result = written.as_ref().map(|_| ());
+                let _ = flush.send(result.map_err(|error| io::Error::other(error.to_string())));
+            }
+            let mut waiting = self.lock();
+            // A stop does not wait for a storage that fails.
+            if written.unwrap_or(waiting.closing) {
+                return;
+            }
+            if !is_shared {
+                let idle = |waiting: &mut RecordBuffer| waiting.is_idle();
+                let woken = self
+                    .changed
+                    .wait_timeout_while(waiting, RETENTION_INTERVAL, idle);
+                waiting = woken.unwrap_or_else(PoisonError::into_inner).0;
+            }
+            let collects = |waiting: &mut RecordBuffer| !waiting.should_flush();
+            drop(
+                self.changed
+                    .wait_timeout_while(waiting, FLUSH_INTERVAL, collects),
+            );
+        }
+    }
+
+    /// Writes what has been added up to now. Moves the callers that wait for it to `flushes`.
+    /// Returns whether the run has ended.
+    fn cycle(
+        &self,
+        writer: &mut TrailWriter,
+        clock: &dyn Clock,
+        flushes: &mut Vec<oneshot::Sender<io::Result<()>>>,
+    ) -> io::Result<bool> {
+        let (began, mut waiting) = (Instant::now(), self.lock());
+        let (mut records, events) = (waiting.records.len(), waiting.events.len());
+        let closing = waiting.closing;
+        flushes.append(&mut waiting.flushes);
+        drop(waiting);
+        // While this fails, the buffer keeps the rest, within its limits.
+        writer.write_pending(clock.wall())?;
+        while records > 0 {
+            let (count, mut waiting) = (records.min(MAX_RECORDS), self.lock());
+            let taken: Vec<_> = waiting.records.drain(..count).collect();
+            let payloads = taken.iter().flat_map(|(_, payload)| payload);
+            waiting.bytes -= payloads.map(|(bytes, _)| bytes.len()).sum::<usize>();
+            let lost = std::mem::take(&mut waiting.lost);
+            waiting.lost_earlier += lost;
+            drop(waiting);
+            records -= count;
+            writer.write(
+                taken.into_iter().map(complete).collect(),
+                lost,
+                clock.wall(),
+            )?;
+        }
+        for _ in 0..events {
+            let event = self.lock().events.pop_front();
+            writer.write_event(event.unwrap_or_default(), clock.wall())?;
+        }
+        if closing {
+            let lost = std::mem::take(&mut self.lock().lost);
+            writer.end(lost, clock.wall())?;
+        } else {
+            writer.maintain(clock.wall())?;
+            writer.heartbeat(began.elapsed())?;
+        }
+        Ok(closing)
+    }
+
+    /// Logs when writing begins to fail, and when it works again.
+    fn note(&self, error: Option<&io::Error>) {
+        let problem = error.map(ToString::to_string);
+        let before = std::mem::replace(&mut self.lock().problem, problem);
+        match (before, error) {
+            (Some(_), None) => info!(event = "trail_recovered", "the trail is written again"),
+            (None, Some(error)) => error!(
+                event = "trail_failed",
+                %error,
+                "cannot write the trail: retrying; until then, records wait in memory, and are lost \
+                 if there are too many or the bridge stops. The messages themselves are not affected"
+            ),
+            _ => {}
+        }
+    }
+}
+
+/// Adds what has to be read from the payload.
+fn complete((mut record, payload): (TrailRecord, Option<UnreadPayload>)) -> TrailRecord {
+    if let Some((payload, pointer)) = payload {
+        record.digest = PayloadDigest::of(&payload);
+        if let Some(levels) = pointer {
+            record.key = key::in_payload(&levels, &payload);
+        }
+    }
+    record
+}

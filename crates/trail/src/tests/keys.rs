@@ -1,0 +1,69 @@
+//! Searching by key and by digest.
+
+use super::*;
+
+fn by_key(key: &str) -> TrailQuery {
+    TrailQuery {
+        key: Some(key.to_owned()),
+        ..TrailQuery::default()
+    }
+}
+
+#[test]
+fn a_message_is_found_by_its_key_and_by_its_payload() {
+    let folder = tempfile::tempdir().unwrap();
+    let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
+    let (trail, _thread) = Trail::open(storage(folder.path()), LIMITS, clock).unwrap();
+    let long = "x".repeat(300);
+    let mut message = message();
+    message.payload = r#"{"order": {"id": 4711}}"#.into();
+    message.properties.user_properties = vec![("id".to_owned(), long.clone())];
+    for (n, setting) in [(0, "/order/id"), (1, "id"), (2, "other")] {
+        let trail = trail.with_key(TrailKey::parse(setting).ok());
+        trail.record(&message, || record(n, "t", MessageOutcome::Delivered));
+    }
+    trail.record(&super::message(), || {
+        record(3, "t", MessageOutcome::Delivered)
+    });
+    assert!(block_on(trail.flush()));
+    let times = |query: &TrailQuery| -> Vec<u64> {
+        let found = search(folder.path(), query).records.into_iter();
+        found
+            .map(|(_, it)| it.received().as_millis() - START)
+            .collect()
+    };
+    assert_eq!(times(&by_key("4711")), [0]);
+    assert_eq!(times(&by_key(&long)), [1]);
+    assert!(times(&by_key("471")).is_empty());
+    let by_digest = TrailQuery {
+        digest: Some(PayloadDigest::of(&message.payload)),
+        ..TrailQuery::default()
+    };
+    assert_eq!(times(&by_digest), [2, 1, 0]);
+}
+
+#[test]
+fn a_search_by_key_reads_no_records_of_a_file_without_the_key() {
+    let folder = tempfile::tempdir().unwrap();
+    let all = (0..3_000).map(|n| TrailRecord {
+        key: Some(format!("ORDER-{n}")),
+        ..record(n, "t", MessageOutcome::Delivered)
+    });
+    let small = TrailRetention {
+        max_bytes: 200_000,
+        ..LIMITS
+    };
+    write(folder.path(), all, small);
+    assert!(numbers(folder.path()).len() > 2);
+    for n in (0..3_000).step_by(97) {
+        let found = search(folder.path(), &by_key(&format!("ORDER-{n}")));
+        assert_eq!(found.records.len(), 1, "{n}");
+    }
+    // A search that reads the records of the first file meets this damage.
+    let path = file(folder.path(), START);
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[200] ^= 1;
+    fs::write(&path, bytes).unwrap();
+    let damaged = |key| search(folder.path(), &by_key(key)).damaged;
+    assert_eq!((damaged("ORDER-1"), damaged("ORDER-2999")), (1, 0));
+}

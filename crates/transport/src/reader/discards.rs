@@ -1,0 +1,52 @@
+//! The messages that the reader has acknowledged without delivering them, until the trail has them.
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use bridge_core::{DiscardReason, DiscardedMessage, Timestamp, Topic};
+use bridge_mqtt::UnusableMessage;
+use tokio::sync::Notify;
+
+/// How many may wait. When there are more, the oldest one is only counted.
+const MAX_WAITING: usize = 256;
+
+#[derive(Debug, Default)]
+pub(super) struct DiscardQueue {
+    waiting: Mutex<VecDeque<DiscardedMessage>>,
+    added: Notify,
+}
+
+impl DiscardQueue {
+    fn lock(&self) -> MutexGuard<'_, VecDeque<DiscardedMessage>> {
+        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn push(&self, why: &UnusableMessage, received: Timestamp) {
+        let (reason, topic, size) = match why {
+            UnusableMessage::InvalidTopic => (DiscardReason::InvalidTopic, None, 0),
+            UnusableMessage::InvalidProperties => (DiscardReason::InvalidProperties, None, 0),
+            UnusableMessage::TooLarge { topic, size } => {
+                (DiscardReason::TooLarge, Topic::parse(topic).ok(), *size)
+            }
+        };
+        let mut waiting = self.lock();
+        let oldest = (waiting.len() >= MAX_WAITING).then(|| waiting.pop_front());
+        waiting.push_back(DiscardedMessage {
+            topic,
+            size: size as u64,
+            received,
+            reason,
+            unreported: oldest.flatten().map_or(0, |oldest| oldest.unreported + 1),
+        });
+        self.added.notify_one();
+    }
+
+    pub(super) async fn next(&self) -> DiscardedMessage {
+        loop {
+            if let Some(next) = self.lock().pop_front() {
+                return next;
+            }
+            self.added.notified().await;
+        }
+    }
+}
