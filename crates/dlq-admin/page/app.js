@@ -1,20 +1,22 @@
 // Which view is shown, who is logged in, and whether the bridge answers.
 
-import { get, post, remove, whenEnded } from './api.js';
+import { get, post, remove, whenChanged, whenEnded } from './api.js';
 import { announce, field, h, pill, say } from './dom.js';
-import { duration, number, setClock } from './format.js';
+import { duration, number, setClock, visible } from './format.js';
 import { inject } from './inject.js';
 import { jobs } from './jobs.js';
 import { letter } from './letter.js';
 import { letters } from './letters.js';
 import { messages, search } from './messages.js';
 import { overview } from './overview.js';
+import { tail } from './tail.js';
 
 /** How often the page loads new data while it is visible, in milliseconds. */
 const PACE = 2000;
 
 const VIEWS = [
-  [/^#\/?$/, 'overview', overview],
+  [/^#\/?(?:\?(.*))?$/, 'overview', overview],
+  [/^#\/tail(?:\?(.*))?$/, 'tail', tail],
   [/^#\/dead-letters(?:\?(.*))?$/, 'dead-letters', letters],
   [/^#\/dead-letters\/([^/?]+)$/, 'dead-letters', letter],
   [/^#\/messages(?:\?(.*))?$/, 'messages', messages],
@@ -25,7 +27,7 @@ const VIEWS = [
 const at = (id) => document.getElementById(id);
 const content = at('content');
 const banner = at('banner');
-/** The view that is shown: `{ root, title, refresh? }`. */
+/** The view that is shown: `{ root, title, refresh?, outdated? }`. */
 let shown;
 let loggedIn = false;
 let timer;
@@ -37,7 +39,6 @@ async function show() {
   const hash = location.hash || '#/';
   const [found, name, make] = VIEWS.map(([pattern, ...rest]) => [pattern.exec(hash), ...rest])
     .find(([match]) => match) ?? [null, 'nowhere', nowhere];
-  shown?.root.dispatchEvent(new Event('left'));
   for (const link of document.querySelectorAll('#nav a')) {
     if (link.dataset.view === name) link.setAttribute('aria-current', 'page');
     else link.removeAttribute('aria-current');
@@ -47,6 +48,7 @@ async function show() {
 }
 
 function put(view) {
+  shown?.root.dispatchEvent(new Event('left'));
   shown = view;
   document.title = `${view.title} – ${at('bridge-id').textContent}`;
   content.replaceChildren(view.root);
@@ -62,8 +64,9 @@ function nowhere() {
   return { root, title: 'Not found' };
 }
 
-/** Loads new data, and does so again after a while as long as the page is visible. */
-async function refresh() {
+/** Loads new data, and does so again after a while as long as the page is visible. `hasChanged`
+    says that the user has just changed something. */
+async function refresh(hasChanged = false) {
   clearTimeout(timer);
   if (!loggedIn) return;
   turns += 1;
@@ -74,7 +77,7 @@ async function refresh() {
     try {
       const bridge = await get('/api/v1/bridge');
       setClock(bridge.now);
-      if (view === shown) await view.refresh?.(bridge);
+      if (view === shown) await view.refresh?.(bridge, hasChanged);
       if (isOver()) return;
       lastAnswer = Date.now();
       head(bridge);
@@ -88,7 +91,8 @@ async function refresh() {
 }
 
 function failed(problem) {
-  document.body.classList.toggle('stale', problem.status === 0);
+  document.body.classList.add('stale');
+  shown?.outdated?.();
   if (problem.status === 0) {
     const since = lastAnswer === 0 ? '' : ` This data is ${duration((Date.now() - lastAnswer) / 1000)} old.`;
     trouble(`The bridge does not answer.${since} Retrying every 2 s.`);
@@ -120,7 +124,9 @@ function head(bridge) {
 
 function enter(who) {
   loggedIn = true;
-  document.body.classList.toggle('read-only', who.read_only);
+  document.body.dataset.role = who.role;
+  at('who').replaceChildren(h('b', {}, visible(who.name)), who.name === who.role ? '' : ` ${who.role}`);
+  at('who').title = `Logged in as ${visible(who.name)}, with the role ${who.role}`;
   at('nav').hidden = false;
   at('find').hidden = false;
   at('log-out').hidden = false;
@@ -137,6 +143,7 @@ function leave(why) {
   at('log-out').hidden = true;
   trouble('');
   say(at('pulse'), '');
+  say(at('who'), '');
   put(login(why));
   content.querySelector('input').focus();
 }
@@ -161,35 +168,18 @@ function login(why) {
     } catch (problem) {
       token.select();
       token.focus();
-      if (problem.status === 429) return waitOut(problem.retryAfter ?? 2, button, tell);
       tell(problem.status === 401 ? 'That is not the token of this bridge.' : problem.message);
     }
     button.disabled = false;
   };
   const root = h('section', { class: 'login' },
     h('h1', {}, 'Log in'),
-    h('p', { class: 'muted' }, 'with the admin token of this bridge.'),
+    h('p', { class: 'muted' }, 'with your token for the admin API of this bridge.'),
     said,
     h('form', { method: 'post', submit },
       field('Admin token', token, 'This page sends it once and does not keep it. The session ends after an hour without use.'),
       button));
   return { root, title: 'Log in' };
-}
-
-function waitOut(seconds, button, tell) {
-  const end = Date.now() + seconds * 1000;
-  const tick = () => {
-    const left = Math.ceil((end - Date.now()) / 1000);
-    if (left <= 0) {
-      button.disabled = false;
-      say(button, 'Log in');
-      return;
-    }
-    say(button, `Log in (in ${left} s)`);
-    setTimeout(tick, 250);
-  };
-  tell('Too many wrong tokens from your address. For a moment the bridge accepts no token, not even the right one.');
-  tick();
 }
 
 at('find').addEventListener('submit', (event) => {
@@ -207,6 +197,7 @@ at('log-out').addEventListener('click', async () => {
   announce('You have logged out.');
 });
 whenEnded(() => loggedIn && leave('Your session has ended. Log in again to continue where you were.'));
+whenChanged(() => refresh(true));
 addEventListener('hashchange', () => loggedIn && show());
 document.addEventListener('visibilitychange', () => document.visibilityState === 'visible' && refresh());
 document.querySelector('.skip').addEventListener('click', (event) => {

@@ -34,6 +34,7 @@ export function say(element, text) {
     is the focus. Children without a key stay in front. `make` builds an element, and `show` updates
     it. */
 export function keyed(parent, items, key, make, show) {
+  const focused = document.activeElement;
   const children = [...parent.children];
   const kept = new Map(children.filter((child) => child.dataset.key).map((child) => [child.dataset.key, child]));
   const first = children.length - kept.size;
@@ -52,6 +53,8 @@ export function keyed(parent, items, key, make, show) {
     const there = parent.children[first + place];
     if (there !== element) parent.insertBefore(element, there ?? null);
   });
+  // An element that is moved loses the focus.
+  if (document.activeElement === document.body && parent.contains(focused)) focused.focus({ preventScroll: true });
 }
 
 /** A table with a caption; `columns` are `[title, class]`. */
@@ -72,6 +75,18 @@ export function cell(label, kind, ...children) {
 /** A word with a colour and a mark, so that it can be understood without the colour. */
 export function pill(kind, text) {
   return h('span', { class: `pill ${kind}` }, text);
+}
+
+/** Makes a pill the only child of `parent`, and keeps the element if it has one. */
+export function showPill(parent, kind, text) {
+  if (!parent.firstElementChild) parent.replaceChildren(pill(kind, text));
+  parent.firstElementChild.className = `pill ${kind}`;
+  say(parent.firstElementChild, text);
+}
+
+/** A round mark for a severity. A screen reader reads `name`. */
+export function mark(kind, name) {
+  return h('span', { class: `mark ${kind}`, role: 'img', 'aria-label': name, title: name });
 }
 
 /** A labelled control. */

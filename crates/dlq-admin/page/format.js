@@ -44,6 +44,12 @@ export function local(text) {
   return `${at.getDate()} ${month}${year} ${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}`;
 }
 
+/** The local time of day, as `14:03:07.120`. */
+export function clock(text) {
+  const at = new Date(text);
+  return `${pad(at.getHours())}:${pad(at.getMinutes())}:${pad(at.getSeconds())}.${String(at.getMilliseconds()).padStart(3, '0')}`;
+}
+
 /** A text of the bridge, with its times converted to local time. */
 export const localTimes = (text) => text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?Z/g, local);
 
@@ -56,10 +62,13 @@ export function setClock(now) {
 /** The seconds since the time `text`, by the clock of the bridge. */
 export const secondsSince = (text) => Math.max(0, (Date.now() + skew - new Date(text).getTime()) / 1000);
 
+/** The seconds until the time `text`, by the clock of the bridge. */
+export const secondsUntil = (text) => Math.max(0, (new Date(text).getTime() - Date.now() - skew) / 1000);
+
 /** How long ago the time `text` was. */
 export function ago(text) {
   const seconds = secondsSince(text);
-  return seconds < 1 ? 'just now' : `${duration(seconds)} ago`;
+  return seconds < 2 ? 'just now' : `${duration(seconds)} ago`;
 }
 
 /** A number with its noun, as `1 message` or `2 messages`. */

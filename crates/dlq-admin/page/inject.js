@@ -13,7 +13,7 @@ export function inject() {
   const payload = h('textarea', { name: 'payload', rows: 6, spellcheck: 'false' });
   const qos = select('qos', [['0', '0'], ['1', '1'], ['2', '2']], '1');
   const retain = h('input', { type: 'checkbox', name: 'retain', id: 'f-retain' });
-  const send = h('button', { class: 'main', disabled: true }, 'Send');
+  const send = h('button', { class: 'main needs-admin', disabled: true }, 'Send');
   const said = h('div', { class: 'result' });
   let known = [];
 

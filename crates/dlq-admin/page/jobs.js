@@ -50,7 +50,7 @@ function make(job, cancel) {
     cell('Progress', '', h('progress', { 'aria-label': `Progress of the ${job.kind}` }), h('span', { class: 'sub' })),
     cell('Moved', 'num'), cell('Not moved', ''),
     cell('Started', 'when', h('time', { datetime: job.started, title: `${job.started} (UTC)` }, local(job.started))),
-    cell('Actions', 'acts', h('button', { type: 'button', class: 'small', click: () => cancel(job) }, 'Cancel')));
+    cell('Actions', 'acts', h('button', { type: 'button', class: 'small needs-operator', click: () => cancel(job) }, 'Cancel')));
 }
 
 function display(row, job) {

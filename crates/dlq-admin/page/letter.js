@@ -4,7 +4,7 @@ import { ask } from './act.js';
 import { get } from './api.js';
 import { announce, h, pill, say } from './dom.js';
 import { ago, bytes, fromBase64, hex, local, many, number, visible, visibleLines } from './format.js';
-import { latestList } from './letters.js';
+import { latestList, listedLetter } from './letters.js';
 
 /** A payload may have megabytes. Only this many bytes are shown at first. */
 const SHOWN = 16 * 1024;
@@ -20,7 +20,8 @@ export function letter(escaped) {
     // Load it only once, because the audit log records every read.
     if (asked) return;
     try {
-      const whole = await get(`/api/v1/dead-letters/${encodeURIComponent(id)}`);
+      const row = document.body.dataset.role === 'viewer' ? listedLetter(id) : undefined;
+      const whole = row ?? await get(`/api/v1/dead-letters/${encodeURIComponent(id)}`);
       asked = true;
       say(title, visible(whole.topic));
       body.replaceChildren(...parts(whole));
@@ -39,8 +40,8 @@ function parts(whole) {
   const act = async (what) => {
     if (await ask(what, { ids: [whole.id], letters: [whole] }) && location.hash.endsWith(encodeURIComponent(whole.id))) location.hash = latestList();
   };
-  const redrive = h('button', { type: 'button', class: 'main', disabled: !whole.configured, click: () => act('redrive') }, 'Redrive');
-  const remove = h('button', { type: 'button', class: 'danger', click: () => act('delete') }, 'Delete');
+  const redrive = h('button', { type: 'button', class: 'main needs-operator', disabled: !whole.configured, click: () => act('redrive') }, 'Redrive');
+  const remove = h('button', { type: 'button', class: 'danger needs-admin', click: () => act('delete') }, 'Delete');
   return [
     h('div', { class: 'verdict' },
       h('p', {}, pill(whole.code === undefined ? 'calm' : 'bad', whole.reason), ' at ', h('b', {}, `${whole.route}/${whole.binding}`),
@@ -48,7 +49,7 @@ function parts(whole) {
       whole.reason_string && h('blockquote', {}, h('span', { class: 'muted' }, 'The broker said: '), visible(whole.reason_string)),
       !whole.configured && h('p', { class: 'notice bad' }, 'The configuration no longer has this binding. You can export or delete this dead letter, but not redrive it.'),
       h('div', { class: 'buttons' }, redrive, remove)),
-    h('div', { class: 'split' }, payload(whole), facts(whole)),
+    h('div', { class: 'split' }, whole.payload === undefined ? h('p', { class: 'empty' }, `Your role does not show payloads. This one has ${bytes(whole.payload_bytes)}.`) : payload(whole), facts(whole)),
   ];
 }
 
@@ -123,7 +124,7 @@ function indented(text) {
 function facts(whole) {
   const when = (text) => [h('time', { datetime: text, title: `${text} (UTC)` }, local(text)), h('span', { class: 'muted' }, ` ${ago(text)}`)];
   const code = (text) => h('code', {}, visible(text));
-  const { properties } = whole;
+  const { properties = { user_properties: [] } } = whole;
   const list = (pairs) => h('dl', { class: 'facts' }, pairs.filter(([, value]) => value !== undefined && value !== false)
     .flatMap(([name, value]) => [h('dt', {}, name), h('dd', {}, [value].flat())]));
   return h('section', { class: 'card' }, h('div', { class: 'card-head' }, h('h2', {}, 'Details')),

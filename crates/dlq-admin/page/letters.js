@@ -20,6 +20,9 @@ const COLUMNS = [['Select', 'unseen'], ['Topic'], ['Reason'], ['Binding'], ['Giv
 /** The address of the latest list, for the link back from a single dead letter. */
 let latest = '#/dead-letters';
 export const latestList = () => latest;
+/** The rows of the latest list. A role that may not read payloads gets a dead letter only in a list. */
+let listed = [];
+export const listedLetter = (id) => listed.find((letter) => letter.id === id);
 
 export function letters(hash) {
   latest = location.hash;
@@ -42,6 +45,7 @@ export function letters(hash) {
       const asked = here.asked ?? filterOf(wanted, now);
       const page = await get(`/api/v1/dead-letters${query({ ...asked, limit: PAGE, cursor })}`);
       Object.assign(here, { cursor, page, asked, known, until: asked.until ?? now });
+      listed = page.items;
       newer.hidden = true;
       chosen.clear();
       display(page);
@@ -89,13 +93,13 @@ export function letters(hash) {
     list.replaceChildren(...(page.items.length > 0 ? [rows(page)] : [nothing(page, narrowed)]));
     if (page.unreadable.length > 0) {
       list.prepend(h('p', { class: 'notice bad' }, `${many(page.unreadable.length, 'entry', 'entries')} cannot be read, because the disk lost them: ${page.unreadable.join(', ')}. They can be deleted.`));
-      for (const id of page.unreadable) list.firstChild.append(' ', h('button', { type: 'button', class: 'small', click: () => act('delete', { ids: [id] }) }, `Delete ${id}`));
+      for (const id of page.unreadable) list.firstChild.append(' ', h('button', { type: 'button', class: 'small needs-admin', click: () => act('delete', { ids: [id] }) }, `Delete ${id}`));
     }
     tools.show(page);
   }
 
   function rows(page) {
-    const all = h('input', { type: 'checkbox', 'aria-label': 'Select all on this page', change: () => {
+    const all = h('input', { type: 'checkbox', class: 'needs-operator', 'aria-label': 'Select all on this page', change: () => {
       for (const box of body.querySelectorAll('input')) if (box.checked !== all.checked) box.click();
     } });
     const body = h('tbody', {}, page.items.map((letter) => row(letter)));
@@ -106,7 +110,7 @@ export function letters(hash) {
   }
 
   function row(letter) {
-    const box = h('input', { type: 'checkbox', 'aria-label': `Select ${letter.id}`, change: () => {
+    const box = h('input', { type: 'checkbox', class: 'needs-operator', 'aria-label': `Select ${letter.id}`, change: () => {
       if (box.checked) chosen.set(letter.id, letter);
       else chosen.delete(letter.id);
       box.closest('tr').classList.toggle('chosen', box.checked);
@@ -134,7 +138,7 @@ export function letters(hash) {
   function toolbar() {
     const about = h('span', { class: 'muted' });
     const redrive = h('button', { type: 'button', click: () => act('redrive') });
-    const remove = h('button', { type: 'button', class: 'danger', click: () => act('delete') });
+    const remove = h('button', { type: 'button', class: 'danger needs-admin', click: () => act('delete') });
     const older = h('button', { type: 'button', click: () => step(1) }, 'Older →');
     const younger = h('button', { type: 'button', click: () => step(-1) }, '← Newer');
     const place = h('span', { class: 'muted' });
@@ -157,7 +161,7 @@ export function letters(hash) {
       say(place, `page ${here.before.length + 1}`);
     };
     return {
-      root: h('div', { class: 'tools', hidden: true }, about, redrive, remove),
+      root: h('div', { class: 'tools needs-operator', hidden: true }, about, redrive, remove),
       paging: h('nav', { class: 'paging', 'aria-label': 'Pages', hidden: true }, younger, place, older),
       show,
     };

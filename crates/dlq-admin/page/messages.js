@@ -9,6 +9,7 @@ const PAGE = 50;
     shown. */
 const ANSWERS = 20;
 const MESSAGE_ID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
+const DIGEST = /^[0-9a-f]{64}$/i;
 const TIMES = [['', 'any time'], ['10m', 'the last 10 min'], ['1h', 'the last hour'], ['24h', 'the last 24 hours'], ['7d', 'the last 7 days']];
 const STATES = ['queued', 'deferred', 'dead_letter', 'delivered', 'dropped', 'in_progress'];
 const KINDS = { delivered: 'good', queued: 'busy', in_progress: 'busy', deferred: 'warn', dead_letter: 'bad', dropped: 'bad' };
@@ -24,9 +25,13 @@ export function searched(text) {
 export function messages(hash) {
   const wanted = Object.fromEntries(new URLSearchParams(hash ?? ''));
   const said = h('p', { class: 'found', role: 'status' });
+  const unsearched = h('div', { class: 'notice warn', role: 'status', hidden: true }, h('b', {}, 'This result may be incomplete:'), h('ul', {}));
   const list = h('div', {});
   const more = h('button', { type: 'button', hidden: true, click: () => find(cursor) }, 'Continue the search');
-  const root = h('section', {}, h('h1', {}, 'Messages'), form(wanted), h('div', { class: 'list-head' }, said), list, h('p', { class: 'paging' }, more));
+  const root = h('section', {}, h('h1', {}, 'Messages'), form(wanted), h('div', { class: 'list-head' }, said), unsearched, list, h('p', { class: 'paging' }, more));
+  const text = (wanted.search ?? '').trim();
+  const subject = DIGEST.test(text) ? { digest: text.toLowerCase() } : searched(text);
+  const gaps = new Set();
   let body;
   let cursor;
   let count = 0;
@@ -38,9 +43,9 @@ export function messages(hash) {
     try {
       const items = [];
       let page;
-      const notes = { gaps: new Set(), hints: new Set() };
+      const notes = { gaps, hints: new Set() };
       for (let answers = 0; answers < ANSWERS; answers += 1) {
-        page = await get(`/api/v1/messages${query({ ...searched(wanted.search ?? ''), since: wanted.since, state: wanted.state, limit: PAGE - items.length, cursor: from })}`, { within: 60 });
+        page = await get(`/api/v1/messages${query({ ...subject, key: wanted.key, since: wanted.since, state: wanted.state, limit: PAGE - items.length, cursor: from })}`, { within: 60 });
         items.push(...page.items);
         for (const kind of ['gaps', 'hints']) page[kind].forEach((note) => notes[kind].add(note));
         from = page.next;
@@ -55,11 +60,13 @@ export function messages(hash) {
     }
   }
 
-  function show(page, { gaps, hints }) {
+  function show(page, { hints }) {
     count += page.items.length;
     cursor = page.next;
     more.hidden = !cursor;
-    say(said, [`${many(count, 'message')}${cursor ? ' so far' : ''}`, ...gaps].join('; '));
+    say(said, `${many(count, 'message')}${cursor ? ' so far' : ''}`);
+    unsearched.hidden = gaps.size === 0;
+    unsearched.lastChild.replaceChildren(...[...gaps].map((gap) => h('li', {}, visible(localTimes(gap)))));
     if (page.items.length > 0) {
       if (!body) {
         body = h('tbody', {});
@@ -67,7 +74,8 @@ export function messages(hash) {
       }
       body.append(...page.items.map(row));
     } else if (count === 0 && !cursor) {
-      list.replaceChildren(h('div', { class: 'empty' }, h('b', {}, 'no such message was found'), ...[...hints].map((hint) => h('p', {}, visible(localTimes(hint))))));
+      list.replaceChildren(h('div', { class: 'empty' }, h('b', {}, 'no such message was found'), ...[...hints].map((hint) => h('p', {}, visible(localTimes(hint)))),
+        Boolean(subject.contains) && !wanted.key && h('p', { class: 'needs-reader' }, h('a', { href: `#/messages${query({ ...wanted, search: '', key: text })}` }, `Search for the key ${visible(text)}`))));
     }
   }
 
@@ -78,9 +86,11 @@ export function messages(hash) {
     const place = h('span', {}, visible(localTimes(where)));
     const other = message.destination_topic && message.destination_topic !== message.topic;
     const element = h('tr', {},
-      h('th', { scope: 'row', class: 'topic' }, visible(message.topic), other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`)),
+      h('th', { scope: 'row', class: 'topic' }, visible(message.topic), other && h('span', { class: 'sub' }, `→ ${visible(message.destination_topic)}`),
+        message.key !== undefined && h('span', { class: 'sub' }, 'key ', h('code', {}, visible(message.key)))),
       cell('Where it is', 'place', pill(KINDS[message.state] ?? 'calm', state), ' ', place),
-      cell('Binding', '', `${message.route}/${message.binding}`),
+      cell('Binding', '', message.binding ? `${message.route}/${message.binding}` : h('span', { class: 'nothing' }, 'none'),
+        message.replica && h('span', { class: 'sub' }, `at replica ${visible(message.replica)}`)),
       cell('Received', 'when', h('time', { datetime: message.received, title: `${message.received} (UTC), message ${message.id}` }, local(message.received))),
       cell('Actions', 'acts', actions(message, place)));
     return element;
@@ -89,7 +99,7 @@ export function messages(hash) {
   function actions(message, place) {
     if (message.state === 'dead_letter' && message.entry) return h('a', { href: `#/dead-letters/${encodeURIComponent(message.entry)}` }, 'Look at it');
     if (!message.entry) return '';
-    const act = (verb, label, told) => h('button', { type: 'button', class: 'small', click: async ({ target }) => {
+    const act = (verb, label, told) => h('button', { type: 'button', class: 'small needs-operator', click: async ({ target }) => {
       target.disabled = true;
       try {
         const answer = await post(`/api/v1/messages/${encodeURIComponent(message.entry)}/${verb}`, undefined, { within: 30 });
@@ -123,6 +133,7 @@ function form(wanted) {
   };
   return h('form', { class: 'filters', role: 'search', 'aria-label': 'Messages', submit },
     h('div', { class: 'wide' }, field('Topic, a part of it, or message id', h('input', { type: 'search', name: 'search', value: wanted.search ?? '', placeholder: 'boiler, sensors/+/temperature, or the id of a message', autocapitalize: 'none', spellcheck: 'false' }))),
+    h('div', { class: 'needs-reader' }, field('Key', h('input', { name: 'key', value: wanted.key ?? '', placeholder: 'ORDER-4711', autocapitalize: 'none', spellcheck: 'false' }))),
     field('Received', select('since', TIMES, wanted.since ?? '')),
     field('State', select('state', states, wanted.state ?? '')),
     h('div', { class: 'go' }, h('button', { class: 'main' }, 'Search')));

@@ -1,48 +1,38 @@
-// The other replicas that share their store with this one, and their bindings.
+// The other replicas that share their store with this one: one row for each, with the sums of its
+// bindings. Each replica shows its conditions on its own page.
 
-import { cell, h, keyed, pill, say, table } from './dom.js';
-import { STATES, ago, duration, localTimes, number, rate, visible, words } from './format.js';
+import { cell, h, keyed, say, showPill, table } from './dom.js';
+import { STATES, ago, number, rate, visible, words } from './format.js';
+import { groups, nameOf, sums } from './model.js';
 
-const COLUMNS = [
-  ['Binding'], ['State'], ['In/s', 'num'], ['Out/s', 'num'], ['Queue', 'num'], ['Oldest', 'num'], ['Deferred', 'num'], ['Dead letters', 'num'],
-];
+const NUMBERS = ['In/s', 'Out/s', 'Queued', 'Deferred', 'Dead letters', 'Seen'];
+/** The number of bindings that are named for each state other than `live`. */
+const NAMED = 3;
 
 /** The section. It is hidden while there is no other replica. */
 export function replicas() {
-  const list = table('Bindings of the other replicas', COLUMNS);
-  const root = h('div', { class: 'part', hidden: true }, h('h2', {}, 'Other replicas'), list);
+  const body = h('tbody', {});
+  const root = h('div', { class: 'part', hidden: true }, h('div', { class: 'part-head' }, h('h2', {}, 'Other replicas')),
+    table('Bindings of the other replicas', [['Replica'], ['Bindings'], ...NUMBERS.map((title) => [title, 'num'])], body));
   const show = (items) => {
     root.hidden = items.length === 0;
-    keyed(list.querySelector('table'), items.map((item, place) => ({ ...item, place })), (replica) => `${replica.place} ${replica.name}`, make, (body, replica) => {
-      say(body.querySelector('.muted'), ` seen ${ago(replica.seen)}`);
-      keyed(body, replica.bindings, (binding) => `${binding.route}/${binding.binding}`, makeBinding, showBinding);
-    });
+    keyed(body, items.map((item, place) => ({ ...item, place })), (replica) => `${replica.place} ${replica.name}`, make, update);
   };
   return { root, show };
 }
 
 function make(replica) {
-  return h('tbody', {}, h('tr', { class: 'group' },
-    h('th', { scope: 'rowgroup', colspan: COLUMNS.length }, h('b', {}, visible(replica.name)), h('span', { class: 'muted' }))));
+  return h('tr', {}, h('th', { scope: 'row' }, h('b', {}, visible(replica.name))), cell('Bindings', ''), NUMBERS.map((label) => cell(label, 'num')));
 }
 
-function makeBinding(binding) {
-  return h('tr', {}, h('th', { scope: 'row' }, `${binding.route}/${binding.binding}`), COLUMNS.slice(1).map(([label, kind]) => cell(label, kind)));
-}
-
-function showBinding(row, binding) {
-  const [, state, ...rest] = row.children;
-  if (state.dataset.is !== binding.state) {
-    state.dataset.is = binding.state;
-    state.replaceChildren(pill(STATES[binding.state] ?? 'calm', words(binding.state)));
-  }
-  state.title = visible(localTimes(binding.why ?? ''));
-  const { queue, deferred, dead_letters: dead } = binding;
-  const texts = [
-    rate(binding.rates?.received), rate(binding.rates?.delivered), number(queue.entries),
-    queue.entries > 0 ? duration(binding.oldest_seconds) : '–', number(deferred.entries), number(dead.entries),
-  ];
-  texts.forEach((text, place) => {
+function update(row, replica) {
+  const [, states, ...rest] = row.children;
+  keyed(states, [...groups(replica.bindings, (binding) => binding.state)], ([state]) => state, () => h('div', {}, h('span', {}), ' ', h('span', { class: 'muted' })), (element, [state, bindings]) => {
+    showPill(element.firstChild, STATES[state] ?? 'calm', `${number(bindings.length)} ${words(state)}`);
+    say(element.lastChild, state === 'live' ? '' : `${bindings.slice(0, NAMED).map(nameOf).join(', ')}${bindings.length > NAMED ? ', …' : ''}`);
+  });
+  const { received, delivered, queued, deferred, dead } = sums(replica.bindings);
+  [rate(received), rate(delivered), number(queued), number(deferred), number(dead), ago(replica.seen)].forEach((text, place) => {
     say(rest[place], text);
     rest[place].classList.toggle('nothing', text === '0' || text === '–');
   });

@@ -44,23 +44,30 @@ macro_rules! script {
     };
 }
 
-const ASSETS: [Asset; 16] = [
+const ASSETS: [Asset; 23] = [
     asset!("/", "index.html", "text/html; charset=utf-8"),
     asset!("/page/style.css", "style.css", "text/css; charset=utf-8"),
     asset!("/page/icon.svg", "icon.svg", "image/svg+xml"),
     script!("act.js"),
     script!("api.js"),
     script!("app.js"),
-    script!("curves.js"),
+    script!("conditions.js"),
     script!("dom.js"),
+    script!("events.js"),
+    script!("flow.js"),
     script!("format.js"),
     script!("inject.js"),
     script!("jobs.js"),
     script!("letter.js"),
     script!("letters.js"),
     script!("messages.js"),
+    script!("model.js"),
     script!("overview.js"),
     script!("replicas.js"),
+    script!("routes.js"),
+    script!("sessions.js"),
+    script!("tail.js"),
+    script!("totals.js"),
 ];
 
 /// Every file at its path. The files need no login, because they contain no data.

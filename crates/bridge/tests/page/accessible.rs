@@ -103,7 +103,7 @@ async fn checked(desk: &Desk, view: &str) {
 
 #[tokio::test]
 async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() {
-    let stage = Stage::start().await;
+    let mut stage = Stage::start().await;
     let long = format!("sensors/{}", "very-long-name".repeat(20));
     stage
         .publish([
@@ -115,15 +115,27 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() 
     let desk = Desk::at(&stage).await;
     checked(&desk, "login").await;
     desk.log_in(crate::stage::TOKEN).await;
-    desk.browser
-        .sees("telemetry/cloud has 2 dead letters.")
-        .await;
+    desk.sees_condition("dead_letters", "telemetry/cloud").await;
     checked(&desk, "overview").await;
+    stage.historian.stop().await;
+    desk.sees_condition("destination_down", "historian").await;
+    desk.click("button", "2 routes").await;
+    desk.click("h2", "Recent events").await;
+    desk.browser.sees("connected to the broker").await;
+    checked(&desk, "overview with a critical condition").await;
+    desk.go("#/tail").await;
+    desk.browser.sees("Listening").await;
+    stage
+        .publish([RawPublish::new("sensors/line-1/speed", "1")])
+        .await;
+    desk.browser.sees("sensors/line-1/speed").await;
+    checked(&desk, "live tail").await;
     for (view, shows) in [
         ("#/dead-letters", "2 dead letters"),
         ("#/dead-letters?search=nothing", "No dead letter matches."),
         ("#/dead-letters?when=between", "Until"),
         ("#/dead-letters?search=a%23", "topic: "),
+        ("#/messages?search=sensors", "sensors/kiln"),
         ("#/jobs", "Jobs"),
         ("#/test-message", "Payload"),
         ("#/somewhere", "This page does not exist"),

@@ -38,6 +38,30 @@ impl Desk {
         self.click("button", "Log in").await;
     }
 
+    /// Waits until the page shows a condition of this type that contains `text`.
+    pub(crate) async fn sees_condition(&self, kind: &str, text: &str) {
+        let entries = format!("[...document.querySelectorAll('.conditions [data-type={kind}]')]");
+        let shown = format!(
+            "{entries}.some((entry) => entry.innerText.includes({}))",
+            json!(text)
+        );
+        self.browser.until(&shown).await;
+    }
+
+    /// Waits until the page shows no condition of this type.
+    pub(crate) async fn sees_no_condition(&self, kind: &str) {
+        let gone = format!("!document.querySelector('.conditions [data-type={kind}]')");
+        self.browser.until(&gone).await;
+    }
+
+    /// The number of elements that match the CSS selector and are visible.
+    pub(crate) async fn count(&self, selector: &str) -> u64 {
+        let script = "return [...document.querySelectorAll(arguments[0])] \
+                      .filter((element) => element.checkVisibility()).length";
+        let count = self.browser.run(script, json!([selector])).await;
+        count.as_u64().unwrap()
+    }
+
     /// Opens a view by its address.
     pub(crate) async fn go(&self, view: &str) {
         let script = "location.hash = arguments[0]";

@@ -84,7 +84,7 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
         (
             "line-1/paused",
             "historian",
-            "session historian is not connected since",
+            "destination historian is not connected",
         ),
         ("deferred", "cloud", "deferred until"),
         (
@@ -95,7 +95,7 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
         ("refused", "cloud", "dead letter telemetry~cloud~"),
         ("line-1/expired", "cloud", "the message had expired"),
         ("line-1/dropped", "cloud", "the queue was full"),
-        ("line-1/paused", "cloud", "paused by an operator since"),
+        ("line-1/paused", "cloud", "an operator has paused"),
         ("line-9/never", "cloud", "no such message was found"),
     ] {
         let topic = format!("sensors/{topic}");
@@ -134,28 +134,4 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
         .await;
     cloud_has(&stage, 0, 0).await;
     desk.browser.sees("delivered").await;
-}
-
-#[tokio::test]
-async fn who_has_the_read_only_token_sees_everything_and_changes_nothing() {
-    let stage = Stage::start().await;
-    stage.publish([line("refused")]).await;
-    stage.dead_letters(1).await;
-    let desk = Desk::at(&stage).await;
-    desk.log_in(crate::stage::READ_ONLY).await;
-    desk.browser
-        .sees("telemetry/cloud has 1 dead letter.")
-        .await;
-    desk.go("#/dead-letters").await;
-    desk.browser.sees("1 dead letter").await;
-    let hidden = "getComputedStyle(document.querySelector('.tools')).display === 'none'";
-    assert!(desk.browser.is(hidden).await);
-    let ask = async |method, path| {
-        let answer = stage
-            .ask_with(crate::stage::READ_ONLY, method, path, "{}")
-            .await;
-        answer.unwrap().status
-    };
-    assert_eq!(ask("GET", "/api/v1/dead-letters").await, 200);
-    assert_eq!(ask("POST", "/api/v1/dead-letters/delete").await, 403);
 }

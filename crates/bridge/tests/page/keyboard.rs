@@ -46,8 +46,8 @@ async fn the_night_call_needs_no_mouse() {
     // The field of the token has the focus.
     browser.press(TOKEN).await;
     browser.press(ENTER).await;
-    browser.sees("telemetry/cloud has 2 dead letters.").await;
-    reach(&desk, TAB, "Look at them").await;
+    desk.sees_condition("dead_letters", "telemetry/cloud").await;
+    reach(&desk, TAB, "Show dead letters").await;
     browser.press(ENTER).await;
     // The overview has a similar text, so check that the new view has the focus.
     browser
@@ -107,13 +107,10 @@ async fn what_is_over_and_goes_from_the_list_does_not_take_the_focus_along() {
     stage.dead_letters(1).await;
     stage.historian.stop().await;
     let desk = Desk::logged_in(&stage).await;
-    let browser = &desk.browser;
-    browser.sees("Session historian is not connected").await;
-    browser.sees("telemetry/cloud has 1 dead letter.").await;
-    reach(&desk, TAB, "Look at it").await;
+    desk.sees_condition("destination_down", "historian").await;
+    desk.sees_condition("dead_letters", "telemetry/cloud").await;
+    reach(&desk, TAB, "Show dead letters").await;
     stage.historian.restart().await;
-    browser
-        .until("!document.body.innerText.includes('Session historian')")
-        .await;
-    assert_eq!(desk.focused().await, "Look at it");
+    desk.sees_no_condition("destination_down").await;
+    assert_eq!(desk.focused().await, "Show dead letters");
 }

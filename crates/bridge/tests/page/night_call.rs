@@ -26,8 +26,8 @@ async fn the_night_call_finds_reads_mends_and_redrives_what_an_acl_denied() {
 
     let desk = Desk::logged_in(&stage).await;
     let browser = &desk.browser;
-    browser.sees("telemetry/cloud has 4 dead letters.").await;
-    desk.click("a", "Look at them").await;
+    desk.sees_condition("dead_letters", "telemetry/cloud").await;
+    desk.click("a", "Show dead letters").await;
     browser.sees("4 dead letters").await;
     desk.fill("search", "sensors/+/temperature").await;
     desk.click("button", "Search").await;

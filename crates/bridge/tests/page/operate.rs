@@ -14,15 +14,12 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
     let browser = &desk.browser;
     let pause = "//button[@aria-label='Pause telemetry/historian']";
     browser.find(pause).await.click().await;
-    browser
-        .sees("telemetry/historian is paused by hand; 0 messages in the queue.")
+    desk.sees_condition("binding_paused", "telemetry/historian")
         .await;
     stage
         .publish([RawPublish::new("sensors/line-1/speed", "1")])
         .await;
-    browser
-        .sees("telemetry/historian is paused by hand; 1 message in the queue.")
-        .await;
+    browser.sees("1 queued").await;
 
     desk.go("#/test-message").await;
     browser
@@ -46,9 +43,7 @@ async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of
     desk.go("#/").await;
     let resume = "//button[@aria-label='Resume telemetry/historian']";
     browser.find(resume).await.click().await;
-    browser
-        .until("!document.body.innerText.includes('paused by hand')")
-        .await;
+    desk.sees_no_condition("binding_paused").await;
     stage
         .publish([RawPublish::new("sensors/line-1/last", "")])
         .await;
@@ -116,8 +111,7 @@ async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
     let browser = &desk.browser;
     let pause = "//button[@aria-label='Pause telemetry/cloud']";
     browser.find(pause).await.click().await;
-    browser
-        .sees("telemetry/cloud is paused by hand; 0 messages in the queue.")
+    desk.sees_condition("binding_paused", "telemetry/cloud")
         .await;
     let path = "/api/v1/dead-letters/redrive";
     let body = json!({ "filter": { "topic": "sensors/boiler" }, "job": true }).to_string();

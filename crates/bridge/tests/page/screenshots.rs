@@ -1,5 +1,6 @@
 //! Takes pictures of the views for the book: `cargo xtask screenshots`.
 
+use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use bridge_testkit::{RawClient, RawProperty, RawPublish};
 use tokio::time::sleep;
 
 use crate::desk::Desk;
-use crate::stage::Stage;
+use crate::stage::{Stage, StageOptions};
 
 /// The topics that the cloud accepts at the end. It still refuses those of the kiln.
 const MENDED: &str = "topic read #\n\
@@ -55,13 +56,36 @@ fn reading(sensor: &str, value: u32) -> RawPublish {
         ))
 }
 
-/// Publishes the messages of line 1 until it is aborted.
+const MACHINES: [&str; 4] = ["press", "oven", "robot", "packer"];
+
+/// 38 routes, which make 40 with those of the stage. The ovens send to the historian.
+fn more_routes() -> String {
+    let mut routes = String::new();
+    for n in 0..38 {
+        let name = format!("{}-{}", MACHINES[n % 4], n / 4 + 1);
+        let to = if n % 4 == 1 { "historian" } else { "cloud" };
+        let from = format!("from: {{ session: plant, topics: [\"{name}/#\"] }}");
+        let binding = format!("session: {to}, topic: \"plants/7/sensors/line-1/{{topic}}\"");
+        writeln!(
+            routes,
+            "  {name}: {{ {from}, bindings: {{ {to}: {{ {binding} }} }} }}"
+        )
+        .unwrap();
+    }
+    routes
+}
+
+/// Publishes the messages of line 1 and of the machines until it is aborted.
 async fn traffic(port: u16) {
     let mut client = RawClient::connect(port, "line-1").await.unwrap();
     for n in 0_u32.. {
         let message = RawPublish::new(format!("sensors/line-1/axis-{}", n % 3), n.to_string());
         client.publish(message.qos(1)).await.unwrap();
-        let wave = 12 + 6 * (n / 50 % 3) + n % 5;
+        let machine = n as usize * 7 % 38;
+        let topic = format!("{}-{}/power", MACHINES[machine % 4], machine / 4 + 1);
+        let message = RawPublish::new(topic, format!(r#"{{"kw":{}.5}}"#, 20 + n % 17));
+        client.publish(message.qos(1)).await.unwrap();
+        let wave = 20 + 6 * (n / 900 % 3) + n % 5;
         sleep(Duration::from_millis(wave.into())).await;
     }
 }
@@ -69,7 +93,12 @@ async fn traffic(port: u16) {
 #[tokio::test]
 #[ignore = "writes the pictures of the book: cargo xtask screenshots"]
 async fn screenshots() {
-    let mut stage = Stage::start().await;
+    let mut stage = Stage::with(StageOptions {
+        routes: &more_routes(),
+        reconnect: "{ min: 1s, max: 60s }",
+        ..StageOptions::default()
+    })
+    .await;
     let fed = tokio::spawn(traffic(stage.plant.port()));
     let denied = [
         reading("boiler-3/pressure", 7),
@@ -90,18 +119,26 @@ async fn screenshots() {
     desk.click("button", "Redrive").await;
     browser.sees("1 deferred").await;
     desk.click("button", "Close").await;
-    stage.historian.stop().await;
-    desk.go("#/").await;
-    browser.sees("link down").await;
     // The curves begin with the bridge, and have a point every 30 seconds.
-    sleep(Duration::from_secs(180)).await;
-    picture(&desk, "overview", &[LIGHT, DARK]).await;
-    picture_of(&desk, "phone", &[LIGHT], PHONE).await;
+    sleep(Duration::from_secs(90)).await;
+    stage.historian.stop().await;
+    sleep(Duration::from_secs(95)).await;
+    desk.go("#/").await;
+    browser.sees("Curves:").await;
+    picture_of(&desk, "overview", &[LIGHT, DARK], (1280, 1100)).await;
+    picture_of(&desk, "phone", &[LIGHT, DARK], PHONE).await;
+
+    desk.go("#/tail?route=telemetry").await;
+    browser.sees("Listening").await;
+    desk.click("label", "Show payloads").await;
+    browser
+        .until("document.querySelectorAll('.topic code').length > 12")
+        .await;
+    picture_of(&desk, "tail", &[LIGHT], (1280, 600)).await;
 
     desk.go("#/messages?search=kiln").await;
     browser.sees("5 messages").await;
     picture(&desk, "messages", &[LIGHT]).await;
-    picture_of(&desk, "phone", &[DARK], PHONE).await;
 
     desk.go("#/dead-letters").await;
     browser.sees("5 dead letters").await;

@@ -11,8 +11,12 @@ use serde_json::Value;
 
 /// The admin token.
 pub(crate) const TOKEN: &str = "swordfish-0123456789abcdef";
-/// The read-only token.
+/// The read-only token, which has the role `reader`.
 pub(crate) const READ_ONLY: &str = "sunfish-0123456789abcdef";
+/// The token of olga, who has the role `operator`.
+pub(crate) const OPERATOR: &str = "catfish-0123456789abcdef";
+/// The token of victor, who has the role `viewer`.
+pub(crate) const VIEWER: &str = "starfish-0123456789abcdef";
 /// How long a test waits for something that has to happen.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
 /// The size of a packet that the cloud never accepts.
@@ -31,13 +35,46 @@ pub(crate) struct Stage {
     _installation: Installation,
 }
 
+/// The parts of the configuration that a test can change.
+pub(crate) struct StageOptions<'a> {
+    /// More fields of the binding to the cloud. Each field begins with a comma.
+    pub(crate) cloud: &'a str,
+    /// The back-off of all sessions.
+    pub(crate) reconnect: &'a str,
+    /// More routes, one on each line.
+    pub(crate) routes: &'a str,
+}
+
+impl Default for StageOptions<'_> {
+    fn default() -> Self {
+        Self {
+            cloud: "",
+            reconnect: "{ min: 20ms, max: 200ms }",
+            routes: "",
+        }
+    }
+}
+
 impl Stage {
     pub(crate) async fn start() -> Self {
         Self::with_cloud("").await
     }
 
     /// Adds more fields to the binding to the cloud. Each field begins with a comma.
-    pub(crate) async fn with_cloud(more: &str) -> Self {
+    pub(crate) async fn with_cloud(cloud: &str) -> Self {
+        Self::with(StageOptions {
+            cloud,
+            ..StageOptions::default()
+        })
+        .await
+    }
+
+    pub(crate) async fn with(options: StageOptions<'_>) -> Self {
+        let StageOptions {
+            cloud: more,
+            reconnect,
+            routes,
+        } = options;
         let plant = Mosquitto::start().await;
         let cloud = Mosquitto::builder()
             .acl(DENYING)
@@ -51,11 +88,17 @@ impl Stage {
                 "bridge: {{ id: plant-7 }}
 data_dir: data
 monitor: {{ listen: \"127.0.0.1:{monitor}\" }}
-admin: {{ listen: \"127.0.0.1:{}\", token: \"${{ADMIN_TOKEN}}\", read_only_token_file: read-only }}
+admin:
+  listen: \"127.0.0.1:{}\"
+  token: \"${{ADMIN_TOKEN}}\"
+  read_only_token_file: read-only
+  tokens:
+    olga: {{ role: operator, token_file: olga }}
+    victor: {{ role: viewer, token_file: victor }}
 sessions:
-  plant: {{ url: \"{}\", client_id: plant-7, reconnect: {{ min: 20ms, max: 200ms }} }}
-  cloud: {{ url: \"{}\", client_id: plant-7-up, reconnect: {{ min: 20ms, max: 200ms }} }}
-  historian: {{ url: \"{}\", client_id: plant-7-history, reconnect: {{ min: 20ms, max: 200ms }} }}
+  plant: {{ url: \"{}\", client_id: plant-7, reconnect: {reconnect} }}
+  cloud: {{ url: \"{}\", client_id: plant-7-up, reconnect: {reconnect} }}
+  historian: {{ url: \"{}\", client_id: plant-7-history, reconnect: {reconnect} }}
 routes:
   telemetry:
     from: {{ session: plant, topics: [\"sensors/#\"], qos: 1 }}
@@ -67,7 +110,7 @@ routes:
     delivery: outbox
     bindings:
       historian: {{ session: historian, topic: \"alarms/7/{{topic}}\" }}
-",
+{routes}",
                 admin.port(),
                 plant.url(),
                 cloud.url(),
@@ -75,7 +118,13 @@ routes:
             )
         });
         let config = installation.config_path();
-        std::fs::write(config.with_file_name("read-only"), READ_ONLY).unwrap();
+        for (file, token) in [
+            ("read-only", READ_ONLY),
+            ("olga", OPERATOR),
+            ("victor", VIEWER),
+        ] {
+            std::fs::write(config.with_file_name(file), token).unwrap();
+        }
         let bridge = installation
             .bridge(env!("CARGO_BIN_EXE_mqtt-bridge"))
             .env("ADMIN_TOKEN", TOKEN)

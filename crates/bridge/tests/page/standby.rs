@@ -92,6 +92,6 @@ routes:
     let pause = "//button[@aria-label='Pause all/out']";
     desk.browser.find(pause).await.click().await;
     let pill = "document.querySelector('[aria-label=\"Bindings of the other replicas\"] .pill')";
-    let follows = format!("{pill}?.textContent === 'paused'");
+    let follows = format!("{pill}?.textContent === '1 paused'");
     desk.browser.until(&follows).await;
 }

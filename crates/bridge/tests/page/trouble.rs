@@ -7,7 +7,7 @@ use serde_json::json;
 use tokio::time::sleep;
 
 use crate::desk::Desk;
-use crate::stage::{Stage, TOKEN};
+use crate::stage::{Stage, StageOptions, TOKEN};
 
 /// Sends wrong tokens from the address of the browser, faster than the bridge checks them.
 async fn guess(stage: &Stage) {
@@ -60,6 +60,7 @@ async fn a_bridge_that_does_not_answer_is_told_and_so_is_its_return() {
     let desk = Desk::logged_in(&stage).await;
     stage.bridge.kill().await;
     desk.browser.sees("The bridge does not answer.").await;
+    assert!(!desk.browser.text().await.contains("All is well"));
     // The last content stays visible, and is marked as out of date.
     desk.browser.sees("Routes and their bindings").await;
     assert!(
@@ -85,12 +86,49 @@ async fn a_session_without_its_broker_is_what_needs_attention() {
     let mut stage = Stage::start().await;
     stage.historian.stop().await;
     let desk = Desk::logged_in(&stage).await;
-    desk.browser
-        .sees("Session historian is not connected since")
-        .await;
-    desk.browser.sees("link down").await;
+    desk.sees_condition("destination_down", "historian").await;
+    desk.browser.sees("destination down").await;
     stage.historian.restart().await;
     desk.browser.sees("All is well.").await;
+}
+
+#[tokio::test]
+async fn i32_the_page_of_a_bridge_that_hangs_does_not_say_that_all_is_well() {
+    let stage = Stage::start().await;
+    let desk = Desk::logged_in(&stage).await;
+    desk.browser.sees("All is well.").await;
+    stage.bridge.pause();
+    desk.browser.sees("The state is unknown.").await;
+    // The page has not waited for the timeout of its request.
+    assert_eq!(desk.count("#banner").await, 0);
+    stage.bridge.resume();
+    desk.browser.sees("All is well.").await;
+}
+
+#[tokio::test]
+async fn reconnect_now_ends_a_long_back_off_of_a_source_and_of_a_destination() {
+    let mut stage = Stage::with(StageOptions {
+        reconnect: "{ min: 1h, max: 1h }",
+        ..StageOptions::default()
+    })
+    .await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    stage.plant.stop().await;
+    stage.historian.stop().await;
+    let waits = r"document.body.innerText.match(/next attempt in \d+ (min|h)/g)?.length === 2";
+    browser.until(waits).await;
+    stage.plant.restart().await;
+    stage.historian.restart().await;
+
+    let at_condition = "//li[@data-type='destination_down']//button[.='Reconnect now']";
+    browser.find(at_condition).await.click().await;
+    desk.sees_no_condition("destination_down").await;
+    desk.sees_condition("source_down", "plant").await;
+    let at_session = "//td/button[@aria-label='Reconnect now: plant']";
+    browser.find(at_session).await.click().await;
+    browser.sees("All is well.").await;
+    assert_eq!(desk.violations().await, Vec::<String>::new());
 }
 
 /// Holds the answers for bindings and for lists of dead letters until the test releases them.
