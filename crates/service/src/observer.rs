@@ -10,7 +10,7 @@ use bridge_dlq_admin::{
     BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
     SessionSummary,
 };
-use bridge_runtime::{RuntimeStatus, ServiceFacts, StatusReader};
+use bridge_runtime::{ConditionType, RuntimeStatus, ServiceFacts, StatusReader};
 use bridge_transport_kit::{SessionReader, SessionWriter};
 use prometheus::proto::MetricFamily;
 
@@ -152,7 +152,16 @@ impl Observer {
         }
         samples.process(&applied.config.bridge_id, self.start_time);
         self.storage.metrics(&mut samples);
-        samples.conditions(&self.overview.status().conditions);
+        let conditions = self.overview.status().conditions;
+        samples.conditions(&conditions);
+        let of_store = [ConditionType::DiskFull, ConditionType::StoreFailing];
+        let fails = conditions.iter().any(|one| of_store.contains(&one.kind));
+        samples.gauge(
+            "bridge_database_failed",
+            "1 while the database with the queue does not answer, or cannot be used.",
+            &[],
+            (fails && self.storage.replicas().is_some()).into(),
+        );
         if let Some(lease) = &self.lease {
             lease.metrics(&mut samples);
         }

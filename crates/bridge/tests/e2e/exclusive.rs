@@ -134,8 +134,11 @@ async fn a_queue_that_waits_for_the_lease_is_not_blocked() {
     assert_eq!(gauges, [Some(1), Some(0)]);
     let answer = pair.bridge(standby).get("/readyz?level=full").await;
     let answer = answer.unwrap();
-    let said = (answer.status, answer.body.as_str());
-    assert_eq!(said, (200, "ready\nrole: standby\n"));
+    let waits = "ready\nrole: standby\nwarning: messages of all/out wait at this replica";
+    assert!(
+        answer.status == 200 && answer.body.starts_with(waits),
+        "{answer:?}"
+    );
 }
 
 async fn halted_past_its_lease(store: Store) {
@@ -214,9 +217,14 @@ async fn without_its_store(store: Store, how: Away) {
     pair.until_logged(active, "session_stepped_down", 2).await;
     pair.until_logged(active, "lease_lost", 1).await;
     for who in Who::BOTH {
-        let answer = pair.bridge(who).get("/readyz?level=full").await.unwrap();
-        let said = (answer.status, answer.body.as_str());
-        assert_eq!(said, (200, "ready\nrole: standby\n"), "{who:?}");
+        // The pods stay ready, and say that nobody is active.
+        wait_for("no replica is active", TIMEOUT, async || {
+            let answer = pair.bridge(who).get("/readyz").await.unwrap();
+            assert_eq!(answer.status, 200, "{who:?}");
+            let nobody = "ready\nrole: standby\ncritical: no replica is known to be active: ";
+            answer.body.starts_with(nobody).then_some(())
+        })
+        .await;
         let metrics = pair.bridge(who).metrics().await;
         assert_eq!(metrics.whole("bridge_lease_held", &[]), Some(0), "{who:?}");
     }

@@ -62,13 +62,13 @@ async fn a_health_check_says_whether_the_bridge_is_ready_and_why_not() {
     ] {
         let ready = health(args).await;
         assert_eq!(ready.status.code(), Some(0), "{args:?}: {}", said(&ready));
-        assert_eq!(said(&ready), "ready\n");
+        assert!(said(&ready).starts_with("ready\n"), "{}", said(&ready));
     }
 
     source.stop().await;
     wait_for("the check fails without the source", TIMEOUT, async || {
         let unready = health(&["--config", file]).await;
-        let expected = "not ready (HTTP 503): session plant: source not connected since ";
+        let expected = "not ready\ncritical: source plant is not connected: ";
         (said(&unready).starts_with(expected) && unready.status.code() == Some(1)).then_some(())
     })
     .await;

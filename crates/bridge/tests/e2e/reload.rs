@@ -141,7 +141,7 @@ async fn i25_a_file_that_cannot_be_used_changes_nothing_and_everyone_is_told_unt
     let good = site.yaml();
     // The bridge notices the change by itself.
     site.write(&good.replace("topics", "topcs"));
-    let told = "configuration not applied: ";
+    let told = "warning: the changed configuration file is not in use: ";
     let answer = wait_for("it is told", TIMEOUT, async || {
         let answer = site.bridge.get("/readyz").await.unwrap();
         assert_eq!(answer.status, 200, "the bridge goes on");

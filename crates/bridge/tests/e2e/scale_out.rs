@@ -293,7 +293,9 @@ async fn one_of_three_is_stopped_amid(delivery: &str, queues: bool) {
         let log = one.stderr();
         // A stop sends its queue only for a second, which may be too short on a busy machine.
         let was_slow = delivery == "store_and_forward"
-            && (asked.elapsed() > Duration::from_secs(1) || log.contains("binding_slow"));
+            && (asked.elapsed() > Duration::from_secs(1)
+                || log.contains("queue_growing")
+                || log.contains("catching_up"));
         if queues || was_slow {
             one.relaunch();
         }

@@ -16,12 +16,17 @@ struct Seen {
     depth: u64,
     deferred: u64,
     blocked: u64,
-    ready: Vec<String>,
+    /// The summaries of the conditions in `/readyz`.
+    conditions: Vec<String>,
 }
 
 async fn seen(judged: &Judged) -> Seen {
     let answer = judged.bridge.get("/readyz?level=full").await.unwrap();
-    assert_eq!(answer.status == 200, answer.body == "ready\n", "{answer:?}");
+    assert_eq!(
+        answer.status == 200,
+        answer.body.starts_with("ready\n"),
+        "{answer:?}"
+    );
     let metrics = judged.bridge.metrics().await;
     let whole = |name: &str| metrics.whole(name, &[]).unwrap();
     let cloud = [("session", "cloud")];
@@ -30,12 +35,9 @@ async fn seen(judged: &Judged) -> Seen {
         depth: whole("bridge_queue_depth"),
         deferred: whole("bridge_queue_deferred"),
         blocked: whole("bridge_queue_blocked"),
-        // Leave out the reason and the time at the end of each line.
-        ready: answer
-            .body
-            .lines()
-            .map(|line| line.split(';').next().unwrap_or_default())
-            .map(|line| line.split(" since ").next().unwrap_or_default().to_owned())
+        conditions: (answer.body.lines().skip(1))
+            .filter_map(|line| line.split([':', ';', ',']).nth(1))
+            .map(|summary| summary.trim().to_owned())
             .collect(),
     }
 }
@@ -55,17 +57,18 @@ async fn until_seen(judged: &Judged, what: &str, expected: Seen) {
     assert!(found.is_ok(), "{what}: {latest:?} is not {expected:?}");
 }
 
-fn state(connected: u64, depth: u64, deferred: u64, blocked: u64, ready: &[&str]) -> Seen {
+fn state(connected: u64, depth: u64, deferred: u64, blocked: u64, conditions: &[&str]) -> Seen {
     Seen {
         connected,
         depth,
         deferred,
         blocked,
-        ready: ready.iter().map(|line| (*line).to_owned()).collect(),
+        conditions: conditions.iter().map(|line| (*line).to_owned()).collect(),
     }
 }
 
-const AWAY: &str = "session cloud: destination not connected";
+const AWAY: &str = "destination cloud is not connected";
+const BLOCKED: &str = "destination cloud has not taken the first message of all/out";
 
 #[tokio::test]
 async fn i12_idle_held_and_blocked_differ_in_every_view() {
@@ -77,28 +80,28 @@ async fn i12_idle_held_and_blocked_differ_in_every_view() {
         config.top(format!("admin: {{ listen: \"{listen}\", token: {TOKEN} }}"))
     })
     .await;
-    until_seen(&judged, "idle", state(1, 0, 0, 0, &["ready"])).await;
+    until_seen(&judged, "idle", state(1, 0, 0, 0, &[])).await;
     judged.lose_the_line().await;
     until_seen(&judged, "away", state(0, 0, 0, 0, &[AWAY])).await;
     judged.publish(&["a", "b"]).await;
-    let held = ["binding all/out: blocked, 2 queued"];
-    let away = [AWAY, held[0]];
-    until_seen(&judged, "held", state(0, 2, 0, 1, &away)).await;
+    let held = [BLOCKED];
+    until_seen(&judged, "held", state(0, 2, 0, 1, &[AWAY])).await;
     judged.line.accept().await;
     until_seen(&judged, "blocked", state(1, 2, 0, 1, &held)).await;
     let admin = Admin(admin.port());
     wait_for("why is told", TIMEOUT, async || {
-        let binding = &admin.get("/bindings").await["items"][0];
-        let why = binding["why"].as_str()?;
-        let named = why.contains(": quota_exceeded (0x97)");
-        (named && binding["head"]["reason"] == "quota_exceeded").then_some(())
+        let condition = &admin.get("/conditions").await["items"][0];
+        condition["cause"]
+            .as_str()?
+            .starts_with("quota_exceeded (0x97)")
+            .then_some(())
     })
     .await;
     let status = asked(&judged.installation, "queue status DATA").await;
     assert_eq!(status["bindings"][0]["queue"]["entries"], 2, "{status}");
     quota.give();
     until_drained(&judged.bridge, 2).await;
-    until_seen(&judged, "idle again", state(1, 0, 0, 0, &["ready"])).await;
+    until_seen(&judged, "idle again", state(1, 0, 0, 0, &[])).await;
     // The journal may record deliveries a little later.
     wait_for("nothing waits in the folder", TIMEOUT, async || {
         let status = asked(&judged.installation, "queue status DATA").await;
@@ -132,7 +135,7 @@ async fn i12_blocked_is_one_exactly_while_the_latest_attempt_on_the_head_has_fai
     let mut judged = Judged::start(behaviour, |config| config.cloud("max_in_flight: 1")).await;
     judged.publish_to_the_queue(&["head", "next"]).await;
     judged.line.accept().await;
-    let held = ["binding all/out: blocked, 2 queued"];
+    let held = [BLOCKED];
     wait_for(
         "it is refused twice and offered again",
         TIMEOUT,
@@ -148,7 +151,7 @@ async fn i12_blocked_is_one_exactly_while_the_latest_attempt_on_the_head_has_fai
     .await;
     judged.line.cut(bridge_testkit::CutMode::Reset);
     until_drained(&judged.bridge, 2).await;
-    until_seen(&judged, "idle", state(1, 0, 0, 0, &["ready"])).await;
+    until_seen(&judged, "idle", state(1, 0, 0, 0, &[])).await;
     assert_eq!(asked_for.load(Ordering::SeqCst), 5);
 }
 
@@ -159,11 +162,17 @@ async fn i12_what_is_deferred_or_given_up_does_not_block() {
     let mut judged = Judged::start(behaviour, |config| config).await;
     judged.publish_to_the_queue(&["denied", "a"]).await;
     judged.line.accept().await;
-    until_seen(&judged, "deferred", state(1, 0, 1, 0, &["ready"])).await;
+    let deferred = "all/out retries messages that destination cloud has refused";
+    until_seen(&judged, "deferred", state(1, 0, 1, 0, &[deferred])).await;
     judged.publish(&["denied", "b"]).await;
     until(&judged.bridge, "one is given up", |ledger| {
         (ledger.received, ledger.dead_letters) == (4, 1)
     })
     .await;
-    until_seen(&judged, "given up", state(1, 0, 1, 0, &["ready"])).await;
+    until_seen(
+        &judged,
+        "given up",
+        state(1, 0, 1, 0, &[deferred, "all/out has dead letters"]),
+    )
+    .await;
 }

@@ -166,7 +166,11 @@ async fn after_a_long_outage_of_the_database_each_replica_goes_on_with_its_own_q
     for replica in &group.replicas {
         wait_until("it notices both", TIMEOUT, || {
             let log = replica.bridge.output();
-            log.contains("database_failed") && log.contains("database_recovered")
+            let has = |event| {
+                log.lines()
+                    .any(|line| line.contains(event) && line.contains("store_failing"))
+            };
+            has("condition_began") && has("condition_ended")
         })
         .await;
     }
@@ -263,9 +267,8 @@ async fn i14_without_its_database_a_bridge_sends_what_it_can_and_acknowledges_no
     group.destination.stop().await;
     group.publish_numbers(500..1_000).await;
     wait_for("people can see why", TIMEOUT, async || {
-        let bridge = group.ask(0, "GET", "bridge", "").await;
-        let why = bridge["store_problem"].as_str()?;
-        why.contains("cannot be used since").then_some(())
+        let conditions = group.ask(0, "GET", "conditions", "").await;
+        (conditions["items"][0]["type"] == "store_failing").then_some(())
     })
     .await;
     sleep(Duration::from_secs(7)).await;

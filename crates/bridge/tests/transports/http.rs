@@ -93,13 +93,11 @@ async fn i19_retry_after_is_honoured_and_no_overload_or_outage_spends_an_attempt
         answers.next().unwrap_or("200 OK").to_owned()
     });
     site.publish([RawPublish::new("t", "1")]).await;
-    let binding = site.is_in(&["overloaded"]).await;
+    site.is_in(&["overloaded"]).await;
+    let conditions = site.api("GET", "conditions").await.to_string();
     assert!(
-        binding["why"]
-            .as_str()
-            .unwrap()
-            .contains("HTTP 429 Too Many Requests: slow down"),
-        "{binding}"
+        conditions.contains("HTTP 429 Too Many Requests: slow down"),
+        "{conditions}"
     );
     site.until(|ledger| ledger.delivered == 1).await;
     let times = times.lock().unwrap();

@@ -22,10 +22,11 @@ async fn a_paused_binding_queues_and_goes_on_when_it_is_resumed() {
         binding["queue"]["entries"] == 3
     });
     let one = one.await;
-    let why = one["why"].as_str().unwrap();
-    assert!(
-        one["paused"] == true && why.starts_with("paused by an operator since "),
-        "{why}"
+    assert_eq!(one["paused"], true);
+    let conditions = fixture.get("/api/v1/conditions").await;
+    assert_eq!(
+        conditions["items"][0]["type"], "binding_paused",
+        "{conditions}"
     );
     assert_eq!(fixture.sinks["one"].accepted(), Vec::<String>::new());
     let resumed = json(&fixture.post(&format!("{ONE}/resume"), "").await);

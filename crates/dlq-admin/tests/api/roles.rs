@@ -12,6 +12,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("GET", "/session", Viewer),
     ("DELETE", "/session", Viewer),
     ("GET", "/bridge", Viewer),
+    ("GET", "/conditions", Viewer),
     ("GET", "/sessions", Viewer),
     ("GET", "/routes", Viewer),
     ("GET", "/bindings", Viewer),

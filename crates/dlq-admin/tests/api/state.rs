@@ -55,32 +55,34 @@ async fn i12_a_blocked_binding_says_with_what_its_head_is_refused_and_since_when
     let fixture = Fixture::start().await;
     fixture.sinks["two"].answer_with(0x97);
     fixture.publish("sensors/1", "0").await;
-    let refused = fixture.binding_until("two", "it was refused twice", |binding| {
-        binding["blocked"] == true && binding["head"]["times"].as_u64() >= Some(2)
-    });
-    let refused = refused.await;
-    let head = &refused["head"];
-    assert_eq!(
-        (&head["reason"], &head["code"]),
-        (&"quota_exceeded".into(), &0x97.into())
+    let conditions = async || fixture.get("/api/v1/conditions").await["items"].take();
+    let timeout = std::time::Duration::from_secs(20);
+    let blocked = bridge_testkit::wait_for("it was refused twice", timeout, async || {
+        let blocked = conditions().await.get(0)?.clone();
+        (blocked["cause"].as_str()?.ends_with(" times") && blocked["next_attempt"].is_string())
+            .then_some(blocked)
+    })
+    .await;
+    assert_eq!(blocked["type"], "queue_blocked");
+    assert_eq!(blocked["sessions"], json!(["two"]));
+    assert!(
+        blocked["cause"]
+            .as_str()
+            .unwrap()
+            .starts_with("quota_exceeded (0x97), "),
+        "{blocked}"
     );
-    let why = refused["why"].as_str().unwrap();
-    let since = head["since"].as_str().unwrap();
     // Both times are RFC 3339 in UTC, so the texts have the same order.
-    assert!(head["latest"].as_str() >= Some(since), "{head}");
-    let reason = format!("refused the first message since {since}: quota_exceeded (0x97), ");
-    let times = format!("{} times; next attempt at ", head["times"]);
-    assert!(why.contains(&reason) && why.contains(&times), "{why}");
-    assert_eq!(refused["since"], head["since"]);
-    if refused["state"] == "blocked" {
-        assert!(head["next_attempt"].as_str() > Some(since), "{head}");
-    }
+    assert!(
+        blocked["next_attempt"].as_str() > blocked["since"].as_str(),
+        "{blocked}"
+    );
     fixture.sinks["two"].answer_with(0);
     let taken = fixture.binding_until("two", "it was taken", |binding| {
         binding["queue"]["entries"] == 0 && binding["blocked"] == false
     });
-    let taken = taken.await;
-    assert_eq!((taken.get("why"), taken.get("head")), (None, None));
+    taken.await;
+    assert_eq!(conditions().await, json!([]));
     fixture.stop().await;
 }
 

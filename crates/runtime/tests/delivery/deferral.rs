@@ -380,7 +380,11 @@ async fn i03_every_code_in_the_middle_of_a_full_window_is_its_messages_own() {
                 _ => expected.push(number),
             }
         }
-        wait_until("queued", || fixture.depth(0) == 100).await;
+        // The store counts a message before the binding knows that it is stored.
+        wait_until("queued", || {
+            fixture.depth(0) == 100 && fixture.binding(0).open == 0
+        })
+        .await;
         fixture.sink().connect();
         fixture.is_in(0, "live").await;
         match byte {

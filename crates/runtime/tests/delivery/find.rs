@@ -86,8 +86,10 @@ async fn i30_each_message_is_found_where_it_is() {
     fixture.acknowledges(5).await;
     fixture.waits(0, (3, 0, 1)).await;
     let queued = places(&fixture, "denied").await;
-    assert!(queued[0].starts_with("queued, the next one to be sent; session b0 is not connected"));
-    assert!(queued[1].starts_with("queued behind 1 other; session b0"));
+    assert!(
+        queued[0].starts_with("queued, the next one to be sent; destination b0 is not connected")
+    );
+    assert!(queued[1].starts_with("queued behind 1 other; destination b0"));
     fixture.sink().connect();
     fixture.waits(0, (0, 2, 1)).await;
     // The next message of the topic is not offered.
@@ -103,7 +105,7 @@ async fn i30_each_message_is_found_where_it_is() {
     let good = places(&fixture, "good").await;
     assert_eq!(
         good[0],
-        "queued, the next one to be sent; paused by an operator since"
+        "queued, the next one to be sent; an operator has paused"
     );
     assert!(good[1].starts_with("delivered after "), "{good:?}");
     let denied = places(&fixture, "denied").await;

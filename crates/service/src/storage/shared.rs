@@ -262,15 +262,6 @@ impl OpenStore for Replica {
         if let Some(disk) = &self.disk {
             disk.metrics(samples);
         }
-        samples.gauge(
-            "bridge_database_failed",
-            "1 while the database with the queue does not answer, or cannot be used.",
-            &[],
-            self.queues
-                .stores()
-                .any(|store| store.outage().is_some())
-                .into(),
-        );
     }
 
     fn add_facts(&self, facts: &mut ServiceFacts) {

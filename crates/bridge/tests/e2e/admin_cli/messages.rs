@@ -38,7 +38,7 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     assert!(
         status
             .out
-            .contains("session cloud has had no connection for writing since "),
+            .contains("critical: destination cloud is not connected: "),
         "{}",
         status.out
     );
@@ -49,7 +49,7 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     assert!(
         tried
             .out
-            .starts_with("queued; session cloud is not connected"),
+            .starts_with("queued; destination cloud is not connected"),
         "{}",
         tried.all()
     );
@@ -96,9 +96,7 @@ async fn case_59_a_redriven_message_says_behind_what_it_waits() {
         .ask(&format!("dead-letters redrive {} --yes --wait 1s", ids[0]))
         .await;
     assert!(
-        redriven
-            .out
-            .contains("queued; paused by an operator since "),
+        redriven.out.contains("queued; an operator has paused "),
         "{}",
         redriven.all()
     );
