@@ -12,6 +12,7 @@ use std::path::PathBuf;
 
 use tokio_rustls::rustls;
 
+pub use expiry::certificate_expiry;
 pub use files::FileContents;
 pub use reload::{Reload, Reloading};
 pub use ring::KeyRing;

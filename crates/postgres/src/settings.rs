@@ -155,6 +155,11 @@ impl PostgresSettings {
         self
     }
 
+    /// The certificate that the bridge shows to the database, if there is one.
+    pub const fn client_certificate(&self) -> Option<&ClientCertificate> {
+        self.tls.client.as_ref()
+    }
+
     /// One configuration for each host, so that each host gets its share of the time.
     pub(crate) fn each_host(&self) -> Vec<Config> {
         let (hosts, ports) = (self.config.get_hosts(), self.config.get_ports());

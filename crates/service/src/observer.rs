@@ -20,6 +20,7 @@ use crate::difference::ConfigDiff;
 use crate::environment::{Environment, Log};
 use crate::lease::Lease;
 use crate::metrics::{Samples, process};
+use crate::polled::Polled;
 use crate::sessions::{Sessions, roles};
 use crate::storage::OpenStore;
 use crate::symptoms;
@@ -47,6 +48,7 @@ pub struct Observer {
 struct Applied {
     config: Arc<Config>,
     described: Arc<BridgeInfo>,
+    certificates: Option<symptoms::CertificateFiles>,
     readers: BTreeMap<Name, Arc<dyn SessionReader>>,
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
 }
@@ -56,6 +58,7 @@ impl Applied {
         Arc::new(Self {
             config: Arc::new(config.clone()),
             described: Arc::new(describe(config)),
+            certificates: symptoms::certificate_files(config),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
         })
@@ -118,6 +121,9 @@ impl Observer {
                 symptoms::certificate(&format!("session {session}"), expiry, self.clock.wall())
             });
             found.extend(certificate.map(|symptom| symptom.of_session(session)));
+        }
+        for (owner, expiry) in applied.certificates.iter().flat_map(Polled::get) {
+            found.extend(symptoms::certificate(&owner, expiry, self.clock.wall()));
         }
         facts
     }

@@ -22,10 +22,16 @@ pub struct BatchSession<T: Transport> {
 impl<T: Transport> Session for BatchSession<T> {
     fn info(&self, _: Roles) -> SessionInfo {
         let description = self.transport.description();
+        let own = self
+            .settings
+            .tls
+            .as_ref()
+            .and_then(|tls| tls.client.as_ref());
         SessionInfo {
             transport: description.name,
             urls: self.settings.urls().map(ToString::to_string).collect(),
             group: self.transport.group(&self.settings),
+            certificate_file: own.map(|files| files.certificate.clone()),
             ..SessionInfo::default()
         }
     }

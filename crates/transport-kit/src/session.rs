@@ -2,6 +2,7 @@
 
 use std::any::Any;
 use std::fmt;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Sink, Source};
@@ -109,6 +110,9 @@ pub struct SessionInfo {
     pub group: Option<String>,
     /// Whether messages have a QoS and a retain flag.
     pub has_qos: bool,
+    /// The PEM file with the certificate of the session, if [`SessionStats`] does not say when it
+    /// expires.
+    pub certificate_file: Option<PathBuf>,
 }
 
 impl dyn Session {

@@ -35,6 +35,7 @@ impl Session for SessionConfig {
             WriterIdentity::PublisherClientId => &self.publisher_client_id,
         };
         SessionInfo {
+            certificate_file: None,
             transport: "MQTT",
             urls: self.brokers.iter().map(ToString::to_string).collect(),
             protocol: Some(self.protocol.to_string()),

@@ -510,7 +510,7 @@ async fn certificate_ends(views: &Views) {
     );
     let url = format!("mqtts://localhost:{}", destination.mutual_tls_port());
     let installation =
-        Installation::new(&with_admin(TestConfig::between(source.url(), url)).cloud(tls));
+        Installation::new(&with_admin(TestConfig::between(source.url(), url)).cloud(&tls));
     let bridge = installation.bridge(BRIDGE).start().await;
     let port = bridge.monitor_port();
     prometheus.watch(port);
@@ -526,6 +526,23 @@ async fn certificate_ends(views: &Views) {
     })
     .await;
     views.end(&bridge, Type::CertificateExpiring).await;
+
+    // No MQTT connection reports the certificate of an HTTP session.
+    put(&ends);
+    let http = with_admin(TestConfig::between(source.url(), "https://localhost:1/")).cloud(tls);
+    let yaml = http.to_yaml(port).replace("client_id: bridge-cloud", "");
+    std::fs::write(installation.config_path(), yaml).unwrap();
+    bridge.sighup();
+    views
+        .show(&bridge, Type::DestinationDown, "https://localhost:1")
+        .await;
+    views
+        .show(
+            &bridge,
+            Type::CertificateExpiring,
+            "the certificate of session cloud expires soon",
+        )
+        .await;
 }
 
 async fn by_hand(views: &Views) {

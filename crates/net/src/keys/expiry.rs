@@ -1,8 +1,21 @@
 //! Reads when a certificate expires (RFC 5280 §4.1.2.5).
 
+use std::path::PathBuf;
+
 use bridge_core::Timestamp;
+use tokio_rustls::rustls::pki_types::CertificateDer;
+use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use x509_cert::Certificate;
 use x509_cert::der::Decode as _;
+
+use super::FileContents;
+
+/// When the first certificate of a PEM file expires; `None` if the file cannot be read or has none.
+/// This blocks.
+pub fn certificate_expiry(path: &PathBuf) -> Option<Timestamp> {
+    let contents = FileContents::read(std::iter::once(path));
+    of(&CertificateDer::from_pem_slice(contents.of(path).ok()?).ok()?)
+}
 
 /// The instant at which the certificate (DER) expires; `None` if the bytes are not a certificate.
 pub(super) fn of(certificate: &[u8]) -> Option<Timestamp> {
