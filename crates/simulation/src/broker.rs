@@ -34,11 +34,11 @@ pub const QUOTA_EXCEEDED: u8 = 0x97;
 pub struct SimBroker {
     name: &'static str,
     trace: Arc<Trace>,
-    state: Mutex<BrokerState>,
+    state: Mutex<SimBrokerState>,
 }
 
 #[derive(Debug)]
-struct BrokerState {
+struct SimBrokerState {
     policy: Policy,
     sessions: BTreeMap<String, BrokerSession>,
     /// The retained messages by topic, with the time at which they were published.
@@ -54,7 +54,7 @@ impl SimBroker {
         Arc::new(Self {
             name,
             trace,
-            state: Mutex::new(BrokerState {
+            state: Mutex::new(SimBrokerState {
                 policy,
                 sessions: BTreeMap::new(),
                 retained: BTreeMap::new(),
@@ -64,7 +64,7 @@ impl SimBroker {
         })
     }
 
-    fn state(&self) -> MutexGuard<'_, BrokerState> {
+    fn state(&self) -> MutexGuard<'_, SimBrokerState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -103,7 +103,7 @@ impl SimBroker {
     /// The caller cuts the connections in the network.
     pub fn restart(&self, keeping: bool) {
         let mut state = self.state();
-        let BrokerState {
+        let SimBrokerState {
             sessions, record, ..
         } = &mut *state;
         for session in sessions.values_mut() {
@@ -124,7 +124,7 @@ impl SimHost for SimBroker {
     }
 }
 
-impl BrokerState {
+impl SimBrokerState {
     /// Retains a message if necessary, and adds it to every session with a matching subscription.
     fn distribute(&mut self, publish: &RawPublish) {
         self.retain(publish);

@@ -31,7 +31,7 @@ pub enum Reload<E> {
 
 /// When a check makes a new value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Urgency {
+pub(super) enum ReloadPolicy {
     /// When it sees new contents for the second time.
     WhenConfirmed,
     /// When it sees new contents.
@@ -79,7 +79,7 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
 
     /// Checks the files again. This blocks, because a disk may be slow.
     pub fn reload(&self) -> Reload<E> {
-        self.check(Urgency::WhenConfirmed)
+        self.check(ReloadPolicy::WhenConfirmed)
     }
 
     /// Whether new contents were seen once, and wait for the next check.
@@ -87,14 +87,14 @@ impl<T, E: Clone + PartialEq> Reloading<T, E> {
         self.state().unconfirmed.is_some()
     }
 
-    pub(super) fn check(&self, urgency: Urgency) -> Reload<E> {
+    pub(super) fn check(&self, policy: ReloadPolicy) -> Reload<E> {
         let contents = FileContents::read(self.paths.iter());
-        let changed = urgency == Urgency::AlsoIfUnchanged || self.state().contents != contents;
+        let changed = policy == ReloadPolicy::AlsoIfUnchanged || self.state().contents != contents;
         let built = changed.then(|| (self.build)(&contents));
         let mut state = self.state();
         let unconfirmed = state.unconfirmed.take();
         let confirmed =
-            urgency != Urgency::WhenConfirmed || unconfirmed.as_ref() == Some(&contents);
+            policy != ReloadPolicy::WhenConfirmed || unconfirmed.as_ref() == Some(&contents);
         match built {
             None => state.reported = None,
             Some(Ok(value)) if confirmed => {

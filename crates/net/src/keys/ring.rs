@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use super::reload::{Build, Urgency};
+use super::reload::{Build, ReloadPolicy};
 use super::{FileContents, KeyError, Reload, Reloading};
 
 /// The keys for the connections to one server. Clones share the keys.
@@ -56,12 +56,12 @@ impl<T: Send + Sync + 'static> KeyRing<T> {
     /// # Errors
     /// If the files have never had valid keys.
     pub async fn take(&self, log: impl FnOnce(&KeyError)) -> Result<Arc<T>, KeyError> {
-        let urgency = if self.0.outdated.swap(false, Ordering::Relaxed) {
-            Urgency::AlsoIfUnchanged
+        let policy = if self.0.outdated.swap(false, Ordering::Relaxed) {
+            ReloadPolicy::AlsoIfUnchanged
         } else {
-            Urgency::AtOnce
+            ReloadPolicy::AtOnce
         };
-        let keys = self.check(urgency, log).await;
+        let keys = self.check(policy, log).await;
         self.0.renewed.store(false, Ordering::Relaxed);
         keys
     }
@@ -70,7 +70,7 @@ impl<T: Send + Sync + 'static> KeyRing<T> {
     /// [`Self::take`]. A change counts when two checks have seen it, because a file may still be
     /// being written.
     pub async fn renewed(&self, log: impl FnOnce(&KeyError)) -> bool {
-        let checked = self.check(Urgency::WhenConfirmed, log).await;
+        let checked = self.check(ReloadPolicy::WhenConfirmed, log).await;
         checked.is_ok() && self.0.renewed.load(Ordering::Relaxed)
     }
 
@@ -87,15 +87,15 @@ impl<T: Send + Sync + 'static> KeyRing<T> {
 
     async fn check(
         &self,
-        urgency: Urgency,
+        policy: ReloadPolicy,
         log: impl FnOnce(&KeyError),
     ) -> Result<Arc<T>, KeyError> {
         let state = self.0.clone();
         let (keys, unusable) = if state.blocks {
-            let checked = tokio::task::spawn_blocking(move || state.check(urgency)).await;
+            let checked = tokio::task::spawn_blocking(move || state.check(policy)).await;
             checked.map_err(|defect| KeyError::Defect(defect.to_string()))??
         } else {
-            state.check(urgency)?
+            state.check(policy)?
         };
         if let Some(error) = &unusable {
             log(error);
@@ -106,13 +106,13 @@ impl<T: Send + Sync + 'static> KeyRing<T> {
 
 impl<T: 'static> RingState<T> {
     /// The keys in use, and a new reason why the files cannot be used.
-    fn check(&self, urgency: Urgency) -> Result<(Arc<T>, Option<KeyError>), KeyError> {
+    fn check(&self, policy: ReloadPolicy) -> Result<(Arc<T>, Option<KeyError>), KeyError> {
         let Some(keys) = self.keys.get() else {
             let build = self.build.clone();
             let opened = Reloading::open(self.paths.clone(), move |contents| build(contents))?;
             return Ok((self.keys.get_or_init(|| opened).current(), None));
         };
-        let unusable = match keys.check(urgency) {
+        let unusable = match keys.check(policy) {
             Reload::Unchanged => None,
             Reload::Renewed => {
                 self.renewed.store(true, Ordering::Relaxed);

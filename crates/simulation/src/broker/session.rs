@@ -35,11 +35,11 @@ pub(super) struct BrokerSession {
 #[derive(Debug)]
 struct OpenExchange {
     publish: RawPublish,
-    stage: ExchangeStage,
+    stage: InFlightStage,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ExchangeStage {
+enum InFlightStage {
     /// Has to be sent on this connection.
     Unsent,
     /// Was sent, and waits for an answer.
@@ -83,7 +83,7 @@ impl BrokerSession {
     /// Ends the session. Its unacknowledged messages are lost.
     pub(super) fn end(self, record: &mut Record) {
         let unanswered =
-            |open: &OpenExchange| matches!(open.stage, ExchangeStage::Unsent | ExchangeStage::Sent);
+            |open: &OpenExchange| matches!(open.stage, InFlightStage::Unsent | InFlightStage::Sent);
         let open = self.open.into_iter().filter(unanswered);
         let waiting = self.waiting.into_iter().map(|(_, publish)| publish);
         for publish in open.map(|open| open.publish).chain(waiting) {
@@ -156,8 +156,8 @@ impl BrokerSession {
     pub(super) fn resume(&mut self) {
         for open in &mut self.open {
             open.stage = match open.stage {
-                ExchangeStage::Unsent | ExchangeStage::Sent => ExchangeStage::Unsent,
-                ExchangeStage::Received | ExchangeStage::Released => ExchangeStage::Received,
+                InFlightStage::Unsent | InFlightStage::Sent => InFlightStage::Unsent,
+                InFlightStage::Received | InFlightStage::Released => InFlightStage::Received,
             };
             open.publish.dup = true;
         }
@@ -167,19 +167,19 @@ impl BrokerSession {
     pub(super) fn next(&mut self, record: &mut Record) -> Option<RawPacket> {
         for open in &mut self.open {
             match open.stage {
-                ExchangeStage::Unsent => {
-                    open.stage = ExchangeStage::Sent;
+                InFlightStage::Unsent => {
+                    open.stage = InFlightStage::Sent;
                     return Some(RawPacket::Publish(open.publish.clone()));
                 }
-                ExchangeStage::Received => {
-                    open.stage = ExchangeStage::Released;
+                InFlightStage::Received => {
+                    open.stage = InFlightStage::Released;
                     return Some(RawPacket::Ack(RawAck::new(
                         RawAckKind::PubRel,
                         open.publish.id,
                         0,
                     )));
                 }
-                ExchangeStage::Sent | ExchangeStage::Released => {}
+                InFlightStage::Sent | InFlightStage::Released => {}
             }
         }
         while self.open.len() < usize::from(self.receive_maximum) {
@@ -194,7 +194,7 @@ impl BrokerSession {
                 publish.id = self.free_id();
                 self.open.push_back(OpenExchange {
                     publish: publish.clone(),
-                    stage: ExchangeStage::Sent,
+                    stage: InFlightStage::Sent,
                 });
             }
             return Some(RawPacket::Publish(publish));
@@ -221,12 +221,12 @@ impl BrokerSession {
         let open = self.open.get_mut(at)?;
         let number = number_of(&open.publish.payload);
         match (ack.kind, open.publish.qos, open.stage) {
-            (RawAckKind::PubAck, 1, ExchangeStage::Sent) => {
+            (RawAckKind::PubAck, 1, InFlightStage::Sent) => {
                 self.open.remove(at);
                 number
             }
-            (RawAckKind::PubRec, 2, ExchangeStage::Sent) => {
-                open.stage = ExchangeStage::Received;
+            (RawAckKind::PubRec, 2, InFlightStage::Sent) => {
+                open.stage = InFlightStage::Received;
                 number
             }
             (RawAckKind::PubComp, 2, _) => {
