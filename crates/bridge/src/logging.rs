@@ -2,17 +2,16 @@
 //! the operator's page.
 
 mod buffer;
+mod fields;
 
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::VecDeque;
-use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _};
 use std::sync::{Mutex, PoisonError};
 
 use bridge_core::{Clock as _, SystemClock};
 use bridge_dlq_admin::LogEvent;
 use clap::ValueEnum;
-use tracing::field::{Field, Visit};
 use tracing::{Event, Level, Subscriber};
 use tracing_appender::non_blocking::WorkerGuard;
 use tracing_subscriber::filter::ParseError;
@@ -22,6 +21,7 @@ use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer};
 
 use self::buffer::{Buffer, LogCounters};
+use self::fields::{EscapedJson, Fields, TextFields};
 
 /// The format of the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -116,42 +116,18 @@ impl<S: Subscriber> Layer<S> for Latest {
         };
         let mut fields = Fields::default();
         event.record(&mut fields);
+        let (event, text) = fields.into_event_and_text();
         let event = LogEvent {
             at: SystemClock::new().wall(),
             level,
-            event: fields.event,
-            text: fields.message + &fields.others,
+            event,
+            text,
         };
         let mut latest = LATEST.lock().unwrap_or_else(PoisonError::into_inner);
         if latest.len() >= MAX_EVENTS {
             latest.pop_front();
         }
         latest.push_back(event);
-    }
-}
-
-/// The name, the message and the other fields of an event, as text.
-#[derive(Default)]
-struct Fields {
-    event: String,
-    message: String,
-    others: String,
-}
-
-impl Visit for Fields {
-    fn record_str(&mut self, field: &Field, value: &str) {
-        match field.name() {
-            "event" => value.clone_into(&mut self.event),
-            _ => self.record_debug(field, &format_args!("{value}")),
-        }
-    }
-
-    fn record_debug(&mut self, field: &Field, value: &dyn std::fmt::Debug) {
-        // Writing into a String cannot fail.
-        let _ = match field.name() {
-            "message" => write!(self.message, "{value:?}"),
-            name => write!(self.others, "  {name}={value:?}"),
-        };
     }
 }
 
@@ -208,6 +184,7 @@ fn install(
             let builder = builder
                 .with_ansi(io::stderr().is_terminal() && std::env::var_os("NO_COLOR").is_none())
                 .with_target(false)
+                .fmt_fields(TextFields)
                 .with_filter_reloading();
             let handle = builder.reload_handle();
             let set = move |filter: LogFilter| Ok(handle.reload(filter.with_audit()?)?);
@@ -219,6 +196,7 @@ fn install(
                 .flatten_event(true)
                 .with_current_span(false)
                 .with_span_list(false)
+                .map_event_format(EscapedJson)
                 .with_filter_reloading();
             let handle = builder.reload_handle();
             let set = move |filter: LogFilter| Ok(handle.reload(filter.with_audit()?)?);

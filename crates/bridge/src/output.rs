@@ -1,6 +1,5 @@
 //! Everything that the commands print. Texts of other people are escaped on their way out.
 
-mod escape;
 mod export;
 mod folder;
 pub(crate) mod format;
@@ -9,12 +8,13 @@ mod stream;
 mod table;
 mod text;
 
-pub(crate) use escape::{escape, escape_json, escape_lines};
-pub(crate) use export::ExportWriter;
+pub(crate) use bridge_core::escape::{escape, escape_json, escape_lines};
+pub(crate) use export::{ExportWriter, csv_cell};
 pub(crate) use folder::FolderStatus;
 pub(crate) use progress::Progress;
 pub(crate) use stream::{
-    eprint, fail, ignore_closed_pipe, paint_stderr, paint_stdout, print, print_json, write_stdout,
+    eprint, fail, ignore_closed_pipe, paint_stderr, paint_stdout, print, print_json, print_raw,
+    write_stdout,
 };
 pub(crate) use table::{Column, Table};
 pub(crate) use text::Text;

@@ -19,6 +19,7 @@ mod backoff;
 mod clock;
 pub mod codec;
 mod dead_letter_selector;
+pub mod escape;
 mod id;
 mod message;
 mod outage;

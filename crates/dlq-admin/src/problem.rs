@@ -4,6 +4,7 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use bridge_core::escape::escape_json;
 use bridge_runtime::ControlError;
 use serde::Serialize;
 use tracing::error;
@@ -262,7 +263,7 @@ impl IntoResponse for Problem {
             column: self.place.map(|(_, column)| column),
         };
         // Serializing texts and numbers cannot fail.
-        let body = serde_json::to_vec(&details).unwrap_or_default();
+        let body = escape_json(&serde_json::to_string(&details).unwrap_or_default());
         let mut response = Response::new(Body::from(body));
         *response.status_mut() =
             StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);

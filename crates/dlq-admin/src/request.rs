@@ -7,6 +7,7 @@ use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use bridge_core::escape::escape_json;
 use bridge_core::quantity::{TimeSpec, parse_duration};
 use bridge_core::{Name, Timestamp};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};
@@ -281,10 +282,10 @@ pub(crate) struct Json<T>(pub(crate) T);
 
 impl<T: Serialize> IntoResponse for Json<T> {
     fn into_response(self) -> Response {
-        match serde_json::to_vec(&self.0) {
+        match serde_json::to_string(&self.0) {
             Ok(body) => {
                 let media = [(header::CONTENT_TYPE, "application/json")];
-                (media, Body::from(body)).into_response()
+                (media, Body::from(escape_json(&body))).into_response()
             }
             Err(failure) => {
                 tracing::error!(event = "answer_failed", error = %failure);

@@ -38,7 +38,7 @@ impl AdminClient {
 
     /// Sends a call, and prints its response: unchanged with `json`, else as the text of `render`.
     /// The exit status is 1 if the bridge has not done everything.
-    pub(crate) async fn print<T: DeserializeOwned, R: AsRef<[u8]>>(
+    pub(crate) async fn print<T: DeserializeOwned, R: AsRef<str>>(
         &self,
         call: Call<T>,
         json: bool,

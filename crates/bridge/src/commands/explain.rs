@@ -120,10 +120,10 @@ impl<'a> Explanation<'a> {
 
     /// The text for people.
     fn render(&self, paint: ColorMode) -> String {
-        let mut out = String::new();
+        let (mut out, topic) = (String::new(), output::escape(self.topic.as_str()));
         // Writing into a String cannot fail.
         if self.is_empty() {
-            let _ = writeln!(out, "no route takes {}", self.topic);
+            let _ = writeln!(out, "no route takes {topic}");
             let routes = self.config.routes.iter();
             let asked = |route: &&RouteSpec| self.session.is_none_or(|s| route.source == *s);
             for route in routes.filter(asked) {
@@ -153,7 +153,7 @@ impl<'a> Explanation<'a> {
                 out,
                 "{} {} from {} ({}), subscribed with {}; acknowledged {}",
                 paint.bold(&format!("{}:", route.name)),
-                self.topic,
+                topic,
                 route.source,
                 self.broker(&route.source),
                 taken.filters.join(" and "),
@@ -168,7 +168,7 @@ impl<'a> Explanation<'a> {
             {
                 let sink = self.info(&binding.sink);
                 let published = match topic {
-                    Ok(topic) => paint.green(topic.as_str()),
+                    Ok(topic) => paint.green(&output::escape(topic.as_str())),
                     Err(why) => paint.red(&format!("cannot be published: {why}")),
                 };
                 let _ = writeln!(
@@ -195,10 +195,10 @@ impl<'a> Explanation<'a> {
                     },
                 );
                 for (name, value) in parameters {
-                    let _ = writeln!(out, "      {name}: {value}");
+                    let _ = writeln!(out, "      {name}: {}", output::escape(value));
                 }
                 for (name, value) in headers {
-                    let _ = writeln!(out, "      header {name}: {value}");
+                    let _ = writeln!(out, "      header {name}: {}", output::escape(value));
                 }
                 if !matches!(route.mode, DeliveryMode::DirectHold { .. }) {
                     let _ = writeln!(
@@ -357,8 +357,8 @@ impl<'a> RouteMatch<'a> {
             route: &route.name,
         };
         let render = |(name, template): &(String, TextTemplate), may_be_secret: bool| {
-            let value = match template.render(&context, &[]) {
-                _ if may_be_secret && template.constant().is_some() => "•••".to_owned(),
+            let masked = may_be_secret.then(|| template.masked("•••"));
+            let value = match masked.as_ref().unwrap_or(template).render(&context, &[]) {
                 Ok(value) => value,
                 Err(why) => format!("cannot be filled in: {why}"),
             };

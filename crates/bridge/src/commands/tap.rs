@@ -52,7 +52,7 @@ pub(super) fn run(args: &TapArgs) -> anyhow::Result<ExitCode> {
                 TapLine::Event(event) => render_skipped(event.left_out) + &render(&event),
                 TapLine::LeftOut { left_out } => render_skipped(left_out),
             };
-            let is_read = output::write_stdout(text.as_bytes())?;
+            let is_read = output::write_stdout(&text)?;
             Ok(is_read && args.count.is_none_or(|count| shown < count))
         };
         // The bridge ends each response after some minutes, so that it can check the token again.

@@ -172,13 +172,10 @@ struct ExportRow<'a> {
 }
 
 impl ExportRow<'_> {
-    /// Puts an apostrophe before a topic that a spreadsheet would run as a formula. A topic that
-    /// begins with an apostrophe gets one too, so that a program can always remove the first one.
+    /// Escapes the texts of other people for CSV.
     fn without_formulas(mut self) -> Self {
         for topic in [&mut self.topic, &mut self.destination_topic, &mut self.key] {
-            if topic.starts_with(['=', '+', '-', '@', '\t', '\r', '\'']) {
-                topic.to_mut().insert(0, '\'');
-            }
+            *topic = output::csv_cell(topic).into();
         }
         self
     }
@@ -218,7 +215,9 @@ fn export(trail: &dyn TrailStorage, format: ExportFormat) -> anyhow::Result<Exit
     let damaged = visit(trail, |record| {
         let row = ExportRow::from(&record);
         written = match format {
-            ExportFormat::Ndjson => writeln!(json, "{}", json!(row)),
+            ExportFormat::Ndjson => {
+                writeln!(json, "{}", output::escape_json(&json!(row).to_string()))
+            }
             ExportFormat::Csv => csv
                 .serialize(row.without_formulas())
                 .map_err(|error| match error.kind() {

@@ -1,8 +1,7 @@
 //! Tables without borders, indented by two spaces.
 
+use bridge_core::escape::escape;
 use comfy_table::{CellAlignment, ColumnConstraint, Width, presets};
-
-use super::escape::escape;
 
 /// A longer cell does not widen the other rows.
 const MAX_KEPT_WIDTH: u16 = 72;

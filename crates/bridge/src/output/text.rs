@@ -1,8 +1,8 @@
 //! An answer for people, line by line.
 
+use bridge_core::escape::escape;
 use bridge_dlq_admin::types::ConditionView;
 
-use super::escape::escape;
 use super::table::{Column, Table};
 
 /// Collects the lines of an answer, and escapes them.
@@ -70,8 +70,8 @@ impl Text {
     }
 }
 
-impl AsRef<[u8]> for Text {
-    fn as_ref(&self) -> &[u8] {
-        self.0.as_bytes()
+impl AsRef<str> for Text {
+    fn as_ref(&self) -> &str {
+        &self.0
     }
 }

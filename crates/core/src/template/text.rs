@@ -64,6 +64,17 @@ impl TextTemplate {
         });
         parts.collect()
     }
+
+    /// The same template with `mask` in the place of each literal text, which may be a secret.
+    pub fn masked(&self, mask: &str) -> Self {
+        let parts = self.0.iter().map(|part| match part {
+            TextPart::Common(TemplatePart::Literal(_)) => {
+                TemplatePart::Literal(mask.to_owned()).into()
+            }
+            placeholder => placeholder.clone(),
+        });
+        Self(parts.collect())
+    }
 }
 
 fn placeholder(inner: &str) -> Result<TextPart, TemplateProblem> {

@@ -9,6 +9,7 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use bridge_core::escape::escape_json;
 use bridge_runtime::{TapFilter, TapReceiver, TapRecord};
 use bytes::Bytes;
 use futures_util::stream;
@@ -142,9 +143,8 @@ impl Tap {
         let passed = passed?;
         self.shown += 1;
         // Serializing texts and numbers cannot fail.
-        let mut line = serde_json::to_vec(&TapEvent::of(&passed, self.payload)).unwrap_or_default();
-        line.push(b'\n');
-        Some(line.into())
+        let line = serde_json::to_string(&TapEvent::of(&passed, self.payload)).unwrap_or_default();
+        Some((escape_json(&line) + "\n").into())
     }
 }
 

@@ -176,7 +176,7 @@ impl SessionReport {
             line("publish", &format!("{topic}  {answer}"));
         }
         for advice in &self.probe.advice {
-            line("advice", advice);
+            line("advice", &output::escape(advice));
         }
     }
 

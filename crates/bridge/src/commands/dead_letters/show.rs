@@ -50,7 +50,7 @@ pub(super) fn run(args: &ShowArgs) -> anyhow::Result<ExitCode> {
         };
         let (payload, folder) = (STANDARD.decode(&first.payload)?, client.folder.as_ref());
         if args.raw {
-            return output::print(payload);
+            return output::print_raw(&payload);
         }
         if args.json {
             let mut answer = BTreeMap::from([("dead_letters", json!(letters))]);

@@ -7,6 +7,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use bridge_core::escape::escape_json;
 use bridge_runtime::{ControlError, DeadLetterExport};
 use bytes::Bytes;
 use futures_util::stream;
@@ -134,7 +135,5 @@ impl Drop for ExportStream {
 
 /// Serializing texts, numbers and lists cannot fail.
 fn line_of(entry: &impl Serialize) -> Bytes {
-    let mut line = serde_json::to_vec(entry).unwrap_or_default();
-    line.push(b'\n');
-    line.into()
+    (escape_json(&serde_json::to_string(entry).unwrap_or_default()) + "\n").into()
 }

@@ -1,0 +1,86 @@
+//! Escapes for texts of other people, which must not control a terminal or forge a line.
+
+use std::fmt::Write as _;
+
+/// Makes a text of other people safe for a terminal, on one line. Backslashes and the characters of
+/// [`is_unsafe`] become escapes.
+pub fn escape(text: &str) -> String {
+    escape_where(text, |c| c == '\\' || is_unsafe(c))
+}
+
+/// Like [`escape`], but keeps line ends and tabs. The caller indents each line.
+pub fn escape_lines(text: &str) -> String {
+    escape_where(text, |c| {
+        c == '\\' || (is_unsafe(c) && !matches!(c, '\n' | '\t'))
+    })
+}
+
+/// Writes the characters that `needs_escape` chooses as in Rust: `\n`, `\"`, `\u{1b}`.
+pub fn escape_where(text: &str, needs_escape: impl Fn(char) -> bool) -> String {
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            c if !needs_escape(c) => out.push(c),
+            '\\' | '"' | '\n' | '\r' | '\t' => out.extend(c.escape_default()),
+            c => out.extend(c.escape_unicode()),
+        }
+    }
+    out
+}
+
+/// Whether a character controls a terminal, ends a line, is invisible, or changes the direction of
+/// a text.
+pub fn is_unsafe(c: char) -> bool {
+    c.is_control()
+        || matches!(
+            c,
+            '\u{ad}'
+                | '\u{61c}'
+                | '\u{180e}'
+                | '\u{200b}'..='\u{200f}'
+                | '\u{2028}'..='\u{202e}'
+                | '\u{2060}'..='\u{206f}'
+                | '\u{feff}'
+                | '\u{fff9}'..='\u{fffb}'
+                | '\u{e0000}'..='\u{e01ef}'
+        )
+}
+
+/// Escapes the unsafe characters that JSON allows in a string. The JSON keeps its value.
+pub fn escape_json(json: &str) -> String {
+    let mut out = String::with_capacity(json.len());
+    let mut rest = json;
+    // A line end is between values: inside a string it is already escaped.
+    while let Some((at, c)) = rest
+        .char_indices()
+        .find(|(_, c)| is_unsafe(*c) && *c != '\n')
+    {
+        out.push_str(rest.get(..at).unwrap_or_default());
+        for unit in c.encode_utf16(&mut [0; 2]) {
+            // Writing into a String cannot fail.
+            let _ = write!(out, "\\u{unit:04x}");
+        }
+        rest = rest.get(at + c.len_utf8()..).unwrap_or_default();
+    }
+    out + rest
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shown_text_cannot_control_a_terminal() {
+        let hostile = "a\x1b[2J\u{9b}31m\r\u{202e}gpj\u{200b}\\\n\t\u{7f}é";
+        assert_eq!(
+            escape(hostile),
+            r"a\u{1b}[2J\u{9b}31m\r\u{202e}gpj\u{200b}\\\n\t\u{7f}é"
+        );
+        assert!(escape_lines(hostile).contains("\n\t"));
+        assert!(!escape_lines(hostile).contains(['\x1b', '\r', '\u{9b}']));
+        assert_eq!(
+            escape_json("[\n\"é\u{9b}\u{2028}\\n\u{e0041}.\"]"),
+            "[\n\"é\\u009b\\u2028\\n\\udb40\\udc41.\"]"
+        );
+    }
+}
