@@ -33,6 +33,8 @@ const CHANGES_TIMEOUT: Duration = Duration::from_secs(1);
 /// its results.
 const LIMITS: ServerLimits = ServerLimits {
     connections: 128,
+    // A TLS handshake and a request take two round trips.
+    evict_after: Duration::from_millis(250),
     head: Duration::from_secs(10),
     stall: Duration::from_secs(30),
     lifetime: Duration::from_secs(10 * 60),

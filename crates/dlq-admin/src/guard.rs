@@ -10,6 +10,7 @@ use axum::extract::{Request, State};
 use axum::http::{HeaderName, HeaderValue, Method, header};
 use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
+use bridge_net::http::ConnectionSlot;
 use futures_util::FutureExt as _;
 use tokio::time::timeout;
 use tracing::{error, warn};
@@ -110,6 +111,12 @@ async fn authenticate(
             Ok(who) => drop(request.extensions_mut().insert(who)),
             Err(refusal) => return Problem::from(refusal).into_response(),
         }
+    }
+    // Strangers must not end a tap or an export by filling the listener.
+    if request.extensions().get::<Principal>().is_some()
+        && let Some(slot) = request.extensions().get::<ConnectionSlot>()
+    {
+        slot.protect();
     }
     if app.bridge.status().is_none() {
         return Problem::stopping().into_response();

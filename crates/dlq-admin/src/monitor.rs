@@ -28,6 +28,7 @@ const GRACE: Duration = Duration::from_secs(1);
 /// the clients here have not logged in.
 const LIMITS: ServerLimits = ServerLimits {
     connections: 64,
+    evict_after: Duration::from_millis(100),
     head: Duration::from_secs(5),
     stall: Duration::from_secs(5),
     lifetime: Duration::from_secs(5),

@@ -4,4 +4,4 @@ mod client;
 mod server;
 
 pub use client::{HttpConnection, HttpError, read_body};
-pub use server::{RequestBody, ServerLimits, serve};
+pub use server::{ConnectionSlot, RequestBody, ServerLimits, serve};

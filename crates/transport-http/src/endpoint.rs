@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bridge_core::{Message, Topic, TopicFilter};
-use bridge_net::http::RequestBody;
+use bridge_net::http::{ConnectionSlot, RequestBody};
 use bridge_transport_kit::{SettleState, SourceInbox, headers};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
@@ -101,7 +101,10 @@ impl HttpEndpoint {
 
     async fn accept(&self, request: Request<RequestBody>) -> Result<(), Declined> {
         let (head, body) = request.into_parts();
-        self.check_login(&head).await?;
+        let slot = head.extensions.get::<ConnectionSlot>();
+        if self.check_login(&head).await? {
+            slot.inspect(|slot| slot.protect());
+        }
         if head.method != Method::POST && head.method != Method::PUT {
             return Err((
                 StatusCode::METHOD_NOT_ALLOWED,
@@ -109,7 +112,9 @@ impl HttpEndpoint {
             ));
         }
         let topic = self.topic(head.uri.path())?;
-        let (payload, memory) = self.read(body).await?;
+        let (payload, memory) = self.read(body, slot).await?;
+        // From here on the client waits for the bridge.
+        slot.inspect(|slot| slot.protect());
         let time_limit = self.settings.options.settle_timeout;
         let message = message(&head, topic, payload);
         let key = head
@@ -126,7 +131,8 @@ impl HttpEndpoint {
         settled.await.unwrap_or(Err(NOT_SETTLED))
     }
 
-    async fn check_login(&self, head: &Parts) -> Result<(), Declined> {
+    /// Returns whether the client has logged in: false if the session needs no login.
+    async fn check_login(&self, head: &Parts) -> Result<bool, Declined> {
         let expected = self.authorization.get(&self.settings, None).await;
         let Some(expected) = expected.map_err(|_| {
             (
@@ -135,7 +141,7 @@ impl HttpEndpoint {
             )
         })?
         else {
-            return Ok(());
+            return Ok(false);
         };
         // The name of the scheme may be in upper or lower case (RFC 9110 §11.1).
         let [expected, given] = [Some(&expected), head.headers.get(AUTHORIZATION)]
@@ -144,7 +150,7 @@ impl HttpEndpoint {
             expected.0.eq_ignore_ascii_case(given.0)
                 && expected.1.as_bytes().ct_eq(given.1.as_bytes()).into()
         });
-        agree.then_some(()).ok_or((
+        agree.then_some(true).ok_or((
             StatusCode::UNAUTHORIZED,
             "the header Authorization is missing or wrong",
         ))
@@ -171,7 +177,11 @@ impl HttpEndpoint {
     }
 
     /// Reads a body. Also returns its part of the memory for all bodies.
-    async fn read(&self, mut body: RequestBody) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
+    async fn read(
+        &self,
+        mut body: RequestBody,
+        slot: Option<&ConnectionSlot>,
+    ) -> Result<(Bytes, SemaphorePermit<'_>), Declined> {
         let limit = self.settings.options.max_body_size;
         let reserve = |bytes: usize| {
             u32::try_from(bytes)
@@ -198,6 +208,7 @@ impl HttpEndpoint {
             if payload.len() >= renewed_at + MIN_PROGRESS {
                 deadline = Instant::now() + self.settings.answer_timeout;
                 renewed_at = payload.len();
+                slot.inspect(|slot| slot.note_progress());
             }
         }
         Err(TOO_LARGE)

@@ -20,6 +20,7 @@ use crate::settings::HttpSettings;
 const LIMITS: ServerLimits = ServerLimits {
     // Further connections wait, so that the journal and the other sessions can still open files.
     connections: 512,
+    evict_after: Duration::from_secs(1),
     head: Duration::from_secs(15),
     stall: Duration::from_secs(30),
     lifetime: Duration::from_secs(300),

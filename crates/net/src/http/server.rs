@@ -3,9 +3,11 @@
 //!
 //! A listener must not use up the file descriptors and the memory that the journal and the sessions
 //! need. So a connection is closed if it sends its request too slowly, does not read its answer, or
-//! lasts too long. If there are too many connections, a new one has to wait.
+//! lasts too long. If there are too many connections, one that waits for its client is closed to
+//! make room for the next: see `slots.rs`.
 
 mod linger;
+mod slots;
 mod stall;
 
 use std::error::Error;
@@ -18,18 +20,24 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use socket2::SockRef;
 use tokio::net::{TcpListener, TcpStream};
-use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tokio_util::either::Either;
 use tokio_util::sync::CancellationToken;
-use tracing::{debug, error, warn};
+use tracing::{debug, warn};
 
 use self::linger::{BodyOutstanding, Lingering};
+use self::slots::{ResponseBody, Slots};
 use self::stall::Stalling;
 use crate::keys::ServerCertificate;
 
 pub use self::linger::RequestBody;
+pub use self::slots::ConnectionSlot;
+
+/// How many connections may wait to be accepted. The operating system ignores further ones, and
+/// their clients try again only after a second or more.
+const BACKLOG: i32 = 4096;
 
 /// How long the listener pauses after the operating system could not accept a connection.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -42,6 +50,9 @@ const LINGER: Duration = Duration::from_secs(5);
 pub struct ServerLimits {
     /// The largest number of connections. Further ones have to wait.
     pub connections: usize,
+    /// How long a connection may wait for its client before it is closed in favour of a new one. So
+    /// idle clients lose at most `connections` connections in this time.
+    pub evict_after: Duration,
     /// How long a TLS handshake may take, and then the head of a request. Also how long a
     /// connection may be idle between two requests.
     pub head: Duration,
@@ -60,7 +71,8 @@ pub struct ServerLimits {
 }
 
 /// Calls `handler` for each request, with the address of its client, until `stop` is cancelled. If
-/// the handler fails, the connection is closed.
+/// the handler fails, the connection is closed. Each request has its [`ConnectionSlot`] as an
+/// extension.
 pub async fn serve<H, F, B, E>(
     listener: TcpListener,
     certificate: Option<Arc<ServerCertificate>>,
@@ -70,31 +82,32 @@ pub async fn serve<H, F, B, E>(
 ) where
     H: Fn(Request<RequestBody>, SocketAddr) -> F + Clone + Send + 'static,
     F: Future<Output = Result<Response<B>, E>> + Send + 'static,
-    B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + 'static,
+    B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + Unpin + 'static,
     E: Into<Box<dyn Error + Send + Sync>> + 'static,
 {
-    let address = listener.local_addr().ok().map(tracing::field::display);
-    let mut connections = JoinSet::new();
+    let local = listener.local_addr().ok();
+    let address = local.map(tracing::field::display);
+    // A second `listen` only changes the backlog.
+    if let Err(error) = SockRef::from(&listener).listen(BACKLOG) {
+        debug!(event = "backlog_not_set", address, %error);
+    }
+    let mut slots = Slots::new(local, limits.connections, limits.evict_after);
     loop {
         let accepted = tokio::select! {
             () = stop.cancelled() => break,
-            Some(ended) = connections.join_next() => {
-                report(ended);
-                continue;
-            }
-            accepted = listener.accept(), if connections.len() < limits.connections => accepted,
+            true = slots.join_next() => continue,
+            accepted = listener.accept() => accepted,
         };
         match accepted {
             Ok((stream, peer)) => {
+                if stop.run_until_cancelled(slots.make_room()).await.is_none() {
+                    break;
+                }
                 let (certificate, stop) = (certificate.clone(), stop.clone());
-                connections.spawn(exchange(
-                    stream,
-                    peer,
-                    certificate,
-                    limits,
-                    stop,
-                    handler.clone(),
-                ));
+                slots.spawn(peer.ip(), |slot| {
+                    let client = (stream, peer, slot);
+                    exchange(client, certificate, limits, stop, handler.clone())
+                });
             }
             Err(error) => {
                 warn!(event = "accept_failed", address, %error, "a connection could not be accepted");
@@ -103,33 +116,21 @@ pub async fn serve<H, F, B, E>(
         }
     }
     drop(listener);
-    let ended = timeout(limits.grace, async {
-        while let Some(ended) = connections.join_next().await {
-            report(ended);
-        }
-    });
+    let ended = timeout(limits.grace, async { while slots.join_next().await {} });
     if ended.await.is_err() {
         warn!(
             event = "requests_cut_off",
             address,
-            connections = connections.len(),
+            connections = slots.len(),
             "some requests did not end in time and were cut off"
         );
-        connections.shutdown().await;
-    }
-}
-
-/// The task of a connection can only fail because of a defect.
-fn report(ended: Result<(), tokio::task::JoinError>) {
-    if let Err(error) = ended {
-        error!(event = "connection_failed", %error, "a defect; please report it");
+        slots.shutdown().await;
     }
 }
 
 /// Exchanges requests and answers until one side closes the connection.
 async fn exchange<H, F, B, E>(
-    stream: TcpStream,
-    peer: SocketAddr,
+    (stream, peer, slot): (TcpStream, SocketAddr, ConnectionSlot),
     certificate: Option<Arc<ServerCertificate>>,
     limits: ServerLimits,
     stop: CancellationToken,
@@ -137,7 +138,7 @@ async fn exchange<H, F, B, E>(
 ) where
     H: Fn(Request<RequestBody>, SocketAddr) -> F,
     F: Future<Output = Result<Response<B>, E>>,
-    B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + 'static,
+    B: Body<Error: Into<Box<dyn Error + Send + Sync>>> + Unpin + 'static,
     E: Into<Box<dyn Error + Send + Sync>>,
 {
     // An answer is written at once, so nothing is gained by waiting for more data.
@@ -152,12 +153,19 @@ async fn exchange<H, F, B, E>(
     };
     let outstanding = BodyOutstanding::default();
     let stream = Lingering::new(
-        Stalling::new(stream, limits.stall),
+        Stalling::new(stream, limits.stall, slot.clone()),
         outstanding.clone(),
         LINGER,
     );
-    let service = service_fn(move |request: Request<Incoming>| {
-        handler(request.map(|body| outstanding.of(body)), peer)
+    let service = service_fn(move |mut request: Request<Incoming>| {
+        let slot = slot.clone();
+        slot.begin_request(request.body().is_end_stream());
+        request.extensions_mut().insert(slot.clone());
+        let response = handler(request.map(|body| outstanding.of(body)), peer);
+        async move {
+            let response = response.await?;
+            Ok::<_, E>(response.map(|body| ResponseBody::new(body, slot)))
+        }
     });
     let mut builder = http1::Builder::new();
     builder

@@ -8,20 +8,25 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
+use super::slots::ConnectionSlot;
+
 /// The stream, which limits how long a write may wait.
 #[derive(Debug)]
 pub(super) struct Stalling<S> {
     stream: S,
     timeout: Duration,
+    /// Learns when the client has taken all data.
+    slot: ConnectionSlot,
     /// The end of the wait. Set while a write waits.
     over: Option<Pin<Box<Sleep>>>,
 }
 
 impl<S> Stalling<S> {
-    pub(super) const fn new(stream: S, timeout: Duration) -> Self {
+    pub(super) const fn new(stream: S, timeout: Duration, slot: ConnectionSlot) -> Self {
         Self {
             stream,
             timeout,
+            slot,
             over: None,
         }
     }
@@ -77,6 +82,9 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Stalling<S> {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let flushed = Pin::new(&mut self.stream).poll_flush(cx);
+        if flushed.is_ready() {
+            self.slot.note_flush();
+        }
         self.judge(cx, flushed)
     }
 

@@ -7,6 +7,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::*;
 
 const SHORT: Duration = Duration::from_millis(100);
+const NEVER: Duration = Duration::from_secs(3_600);
 
 struct Serving {
     address: SocketAddr,
@@ -14,14 +15,29 @@ struct Serving {
     task: tokio::task::JoinHandle<()>,
 }
 
+/// A listener that closes connections only by its timeouts.
 async fn serving(connections: usize, routes: Router) -> Serving {
+    serving_with(connections, (SHORT, NEVER), routes).await
+}
+
+/// A listener that closes connections only to make room.
+async fn evicting(connections: usize, routes: Router) -> Serving {
+    serving_with(connections, (NEVER, SHORT), routes).await
+}
+
+async fn serving_with(
+    connections: usize,
+    (timeouts, evict_after): (Duration, Duration),
+    routes: Router,
+) -> Serving {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let limits = ServerLimits {
         connections,
-        head: SHORT,
-        stall: SHORT,
-        lifetime: Duration::from_secs(60),
+        evict_after,
+        head: timeouts,
+        stall: timeouts,
+        lifetime: NEVER,
         last_request: SHORT,
         grace: Duration::from_secs(20),
         head_size: 32 << 10,
@@ -44,6 +60,14 @@ fn routes() -> Router {
         .route("/", get(|| async { "ok" }))
         .route("/much", get(|| async { vec![b'x'; 64 << 20] }))
         .route("/refused", post(|| async { "not now" }))
+        .route("/body", post(|_: bytes::Bytes| async { "read" }))
+        .route("/protected", get(protected))
+}
+
+async fn protected(request: axum::extract::Request) -> Vec<u8> {
+    let slot = request.extensions().get::<ConnectionSlot>();
+    slot.unwrap().protect();
+    vec![b'x'; 32 << 20]
 }
 
 async fn answer(mut stream: TcpStream, request: &str) -> String {
@@ -173,4 +197,94 @@ async fn a_stop_lets_the_request_under_way_end() {
     assert!(asking.await.unwrap().ends_with("ended well"));
     serving.task.await.unwrap();
     assert!(TcpStream::connect(serving.address).await.is_err());
+}
+
+async fn sending(address: SocketAddr, request: &str) -> TcpStream {
+    let mut stream = TcpStream::connect(address).await.unwrap();
+    stream.write_all(request.as_bytes()).await.unwrap();
+    stream
+}
+
+/// Asserts that a new client is served, sooner than a connection ends its lingering.
+async fn is_served(address: SocketAddr, beside: &str) {
+    let asking = answer(TcpStream::connect(address).await.unwrap(), ASK);
+    let answer = timeout(LINGER * 4 / 5, asking).await.expect(beside);
+    assert!(answer.starts_with("HTTP/1.1 200"), "{beside}: {answer}");
+}
+
+#[tokio::test]
+async fn case_89_a_stranger_loses_its_slot_wherever_it_stops() {
+    for request in [
+        "",
+        "GET / HTT",
+        "GET / HTTP/1.1\r\nhost: x\r\n\r\n",
+        "GET /much HTTP/1.1\r\nhost: x\r\n\r\n",
+        "POST /body HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nx",
+        "POST /refused HTTP/1.1\r\nhost: x\r\ncontent-length: 9\r\n\r\nx",
+    ] {
+        let serving = evicting(1, routes()).await;
+        let _stranger = sending(serving.address, request).await;
+        is_served(serving.address, request).await;
+        serving.task.abort();
+    }
+}
+
+#[tokio::test]
+async fn case_89_only_the_first_request_of_a_stranger_keeps_its_slot() {
+    let slow = get(|| async {
+        sleep(SHORT * 3).await;
+        "slow"
+    });
+    let serving = evicting(1, routes().route("/slow", slow)).await;
+    let requests = "GET /slow HTTP/1.1\r\nhost: x\r\n\r\n".repeat(100);
+    let mut stranger = sending(serving.address, &requests).await;
+    is_served(serving.address, "one request after the other").await;
+    let mut status = [0; 12];
+    stranger.read_exact(&mut status).await.unwrap();
+    assert_eq!(&status, b"HTTP/1.1 200");
+    serving.task.abort();
+}
+
+#[tokio::test]
+async fn case_89_a_protected_response_keeps_its_slot_until_its_last_byte_is_sent() {
+    let serving = evicting(2, routes()).await;
+    let ask = "GET /protected HTTP/1.1\r\nhost: x\r\n\r\n";
+    let mut operator = sending(serving.address, ask).await;
+    operator.readable().await.unwrap();
+    let _stranger = sending(serving.address, "").await;
+    is_served(serving.address, "a stranger").await;
+    operator.read_exact(&mut vec![0; 32 << 20]).await.unwrap();
+
+    // Now the connection is idle like any other.
+    let second = sending(serving.address, ask).await;
+    second.readable().await.unwrap();
+    is_served(serving.address, "an idle operator").await;
+    serving.task.abort();
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn case_89_a_crowd_from_one_address_does_not_cost_a_slow_client_elsewhere_its_slot() {
+    let serving = evicting(8, routes()).await;
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind("127.0.0.2:0".parse().unwrap()).unwrap();
+    let slow = socket.connect(serving.address).await.unwrap();
+    let mut crowd = Vec::new();
+    for _ in 0..20 {
+        crowd.push(sending(serving.address, "").await);
+    }
+    is_served(serving.address, "a crowd").await;
+    assert!(answer(slow, ASK).await.starts_with("HTTP/1.1 200"));
+    serving.task.abort();
+}
+
+#[tokio::test]
+async fn case_89_strangers_cannot_fill_the_listener_with_requests_that_the_handler_delays() {
+    let delayed = routes().route("/delayed", get(std::future::pending::<()>));
+    let serving = evicting(2, delayed).await;
+    let ask = "GET /delayed HTTP/1.1\r\nhost: x\r\n\r\n";
+    let _one = sending(serving.address, ask).await;
+    let _two = sending(serving.address, ask).await;
+    is_served(serving.address, "delayed requests").await;
+    serving.task.abort();
 }
