@@ -11,11 +11,13 @@ use std::rc::Rc;
 use bridge_core::Name;
 
 use crate::env::{Host, substitute};
+use crate::file::ReadFileError;
+use crate::parse_error::ParseError;
+use crate::references::References;
 use crate::report::{Diagnostic, Report, Severity};
 use crate::schema::Schema;
 use crate::secrets;
 use crate::source::SourceFile;
-use crate::types::ReadFileError;
 use crate::yaml::{self, MapEntry, Node, Value};
 
 /// Further errors or warnings are not noted, so that a file of garbage is refused quickly.
@@ -43,6 +45,7 @@ pub(crate) struct ReadState {
     /// The possible fields of each section that was checked, by its path.
     pub(crate) fields: HashMap<String, Vec<String>>,
     pub(crate) schemas: HashMap<TypeId, Rc<Schema>>,
+    references: References,
 }
 
 /// A field, a section or an item of a list. The file may not have it: then errors are shown at the
@@ -69,11 +72,19 @@ impl<'a> Document<'a> {
         folder: Option<&'a Path>,
         host: &'a dyn Host,
     ) -> Result<Self, Report> {
-        let root = match yaml::parse(&source) {
+        let mut root = match yaml::parse(&source) {
             Ok(root) => root,
-            Err((span, error)) => return Err(Report::single(source.masking_words(), span, &error)),
+            Err((span, mut error)) => {
+                let source = source.masking_words();
+                if let ParseError::NeedsQuotes(value) = &mut error
+                    && source.hides_part_of(&span)
+                {
+                    *value = value.chars().take(1).chain(secrets::MASK.chars()).collect();
+                }
+                return Err(Report::single(source, span, &error));
+            }
         };
-        for range in secrets::ranges(&root) {
+        for range in secrets::ranges(&mut root, source.text()) {
             source.hide(range);
         }
         Ok(Self {
@@ -109,7 +120,7 @@ impl<'a> Document<'a> {
         }
         let mut diagnostics = [state.errors, state.warnings].concat();
         diagnostics.sort_by_key(|diagnostic| (diagnostic.span.start, diagnostic.span.end));
-        Report::new(self.source, diagnostics)
+        Report::new(self.source, diagnostics, state.references)
     }
 }
 
@@ -198,13 +209,13 @@ impl<'a> Cursor<'a> {
 
     /// The text with its variables replaced, without any check. Empty if there is none.
     pub fn peek(&self) -> String {
-        let replaced = substitute(self.written(), self.host()).ok().flatten();
+        let replaced = self.substituted().ok().flatten();
         replaced.unwrap_or_else(|| self.written().to_owned())
     }
 
     /// Whether this text contains a variable.
     pub fn has_variable(&self) -> bool {
-        matches!(substitute(self.written(), self.host()), Ok(Some(_)))
+        matches!(self.substituted(), Ok(Some(_)))
     }
 
     /// What an error may quote: the beginning of this text as it is in the file, without the values
@@ -212,7 +223,7 @@ impl<'a> Cursor<'a> {
     pub fn shown(&self) -> String {
         // An alias may refer to a value that is a secret elsewhere.
         match self.node {
-            Some(node) if self.document.source.hides(&node.span) => "•••".to_owned(),
+            Some(node) if self.document.source.hides(&node.span) => secrets::MASK.to_owned(),
             _ => excerpt(self.written()),
         }
     }
@@ -257,6 +268,7 @@ impl<'a> Cursor<'a> {
     pub fn accept_file<T>(&self, content: Result<T, ReadFileError>) -> Option<T> {
         match content {
             Ok(content) => Some(content),
+            Err(ReadFileError::Withheld) => None,
             Err(error @ ReadFileError::Io(_)) => self.reject(
                 format_args!("the file `{}` {error}", self.shown()),
                 "name a file that this user may read; a relative path begins at the folder of this file",
@@ -288,6 +300,19 @@ impl<'a> Cursor<'a> {
             Err(error) if shown.is_empty() => self.reject(error, ""),
             Err(error) => self.reject(format_args!("`{shown}` is not a name: {error}"), ""),
         }
+    }
+
+    /// The text with its variables replaced, as far as the host permits; `None` if it has none.
+    pub(crate) fn substituted(&self) -> Result<Option<String>, (Range<usize>, ParseError)> {
+        let may_read = self.written().contains("${") && self.note_reference();
+        substitute(self.written(), may_read.then(|| self.host()))
+    }
+
+    /// Notes that this value comes from outside of the file. Returns whether the host permits it.
+    pub(crate) fn note_reference(&self) -> bool {
+        let mut state = self.document.state.borrow_mut();
+        state.references.insert(&self.path, self.written());
+        self.host().permits(&self.path, self.written())
     }
 
     pub(crate) fn mark_invalid(&self) {

@@ -15,14 +15,20 @@ pub trait Host {
     fn hostname(&self) -> Result<String, String>;
     /// Digits that no other replica has. They stay the same while the process runs.
     fn nonce(&self) -> Nonce;
+    /// Whether `field`, which is written as `text`, may read its variables and open its file. If
+    /// not, it gets stand-ins that are the same on every machine.
+    fn permits(&self, _field: &str, _text: &str) -> bool {
+        true
+    }
 }
 
-/// Returns the text with its variables replaced; `None` if it has no variables.
+/// Returns the text with its variables replaced; `None` if it has no variables. Without a `host`,
+/// a variable becomes its default or a stand-in.
 ///
 /// An error comes with the range of bytes in `text` that it is about.
 pub(crate) fn substitute(
     text: &str,
-    host: &dyn Host,
+    host: Option<&dyn Host>,
 ) -> Result<Option<String>, (std::ops::Range<usize>, ParseError)> {
     if !text.contains('$') {
         return Ok(None);
@@ -60,7 +66,13 @@ pub(crate) fn substitute(
         if !valid {
             return Err((range, ParseError::VariableName));
         }
-        match (host.variable(name), default) {
+        let value = match host {
+            Some(host) => host.variable(name),
+            None if default.is_some() => None,
+            // This is valid as a name, a host, a topic and a token.
+            None => Some(Ok(format!("unread-variable-{name}"))),
+        };
+        match (value, default) {
             (Some(Err(())), _) => {
                 return Err((range, ParseError::VariableNotUtf8(name.to_owned())));
             }

@@ -29,6 +29,7 @@
 //! # Ok::<(), bridge_config::ConfigErrors>(())
 //! ```
 
+pub mod file;
 pub mod types;
 
 mod cursor;
@@ -37,6 +38,7 @@ mod indentation;
 mod machine;
 mod nonce;
 mod parse_error;
+mod references;
 mod report;
 mod scalar;
 mod schema;
@@ -51,8 +53,9 @@ use std::path::Path;
 pub use cursor::Cursor;
 use cursor::Document;
 pub use env::Host;
-pub use machine::{RecordingHost, SystemHost};
+pub use machine::{RestrictedHost, SystemHost};
 pub use nonce::{Nonce, NonceSeed};
+pub use references::References;
 pub use report::{ColorMode, ConfigErrors, Diagnostic, Report, Severity, Warning};
 pub use schema::{Schema, Settings};
 pub use secrets::is_credential_header;

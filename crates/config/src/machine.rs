@@ -11,6 +11,7 @@ use rand::rngs::SysRng;
 
 use super::env::Host;
 use super::nonce::{Nonce, NonceSeed};
+use super::references::References;
 
 /// The real environment, hostname and source of randomness.
 ///
@@ -52,34 +53,47 @@ impl Host for SystemHost {
     }
 }
 
-/// The real machine, which also notes whether an environment variable was read.
+/// The real machine, for a text whose author may not look around on it. The text can use a variable
+/// or a file only where a trusted configuration has the same field with the same text.
 #[derive(Debug)]
-pub struct RecordingHost<'a>(Cell<bool>, &'a SystemHost);
+pub struct RestrictedHost<'a> {
+    machine: &'a SystemHost,
+    permitted: &'a References,
+    has_read_variables: Cell<bool>,
+}
 
-impl<'a> RecordingHost<'a> {
-    /// Watches `machine`.
-    pub const fn new(machine: &'a SystemHost) -> Self {
-        Self(Cell::new(false), machine)
+impl<'a> RestrictedHost<'a> {
+    /// Restricts `machine` to the references of a trusted configuration.
+    pub const fn new(machine: &'a SystemHost, permitted: &'a References) -> Self {
+        Self {
+            machine,
+            permitted,
+            has_read_variables: Cell::new(false),
+        }
     }
 
     /// Whether a variable was read.
     pub fn has_read_variables(&self) -> bool {
-        self.0.get()
+        self.has_read_variables.get()
     }
 }
 
-impl Host for RecordingHost<'_> {
+impl Host for RestrictedHost<'_> {
     fn variable(&self, name: &str) -> Option<Result<String, ()>> {
-        self.0.set(true);
-        self.1.variable(name)
+        self.has_read_variables.set(true);
+        self.machine.variable(name)
     }
 
     fn hostname(&self) -> Result<String, String> {
-        self.1.hostname()
+        self.machine.hostname()
     }
 
     fn nonce(&self) -> Nonce {
-        self.1.nonce()
+        self.machine.nonce()
+    }
+
+    fn permits(&self, field: &str, text: &str) -> bool {
+        self.permitted.contains(field, text)
     }
 }
 

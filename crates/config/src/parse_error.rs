@@ -1,9 +1,5 @@
 //! Errors of the file itself, of its YAML and of its variables.
 
-use bridge_core::quantity::show_size;
-
-use super::source::MAX_BYTES;
-
 /// Why a text cannot be read, whatever settings it has.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ParseError {
@@ -11,8 +7,8 @@ pub(crate) enum ParseError {
     CannotRead(String),
     #[error("this is a directory, not a file")]
     Directory,
-    #[error("the file is larger than {}", show_size(MAX_BYTES))]
-    TooLarge,
+    #[error("the file {0}")]
+    Unusable(String),
     #[error("the file is not valid UTF-8")]
     NotUtf8,
     #[error("the file is empty")]

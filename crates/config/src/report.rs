@@ -4,9 +4,11 @@ use std::fmt::{self, Write as _};
 use std::ops::Range;
 
 use annotate_snippets::{AnnotationKind, Group, Level, Origin, Renderer, Snippet};
+use bridge_core::escape::is_unsafe;
 use serde_json::{Map, Value, json};
 
 use super::parse_error::ParseError;
+use super::references::References;
 use super::source::{LineColumn, SourceFile};
 
 /// A longer line is cut around the mark.
@@ -104,6 +106,7 @@ impl Diagnostic {
 pub struct Report {
     source: SourceFile,
     diagnostics: Vec<Diagnostic>,
+    references: References,
 }
 
 /// A warning about a configuration that can still be used.
@@ -190,10 +193,15 @@ impl ColorMode {
 }
 
 impl Report {
-    pub(crate) fn new(source: SourceFile, diagnostics: Vec<Diagnostic>) -> Self {
+    pub(crate) fn new(
+        source: SourceFile,
+        diagnostics: Vec<Diagnostic>,
+        references: References,
+    ) -> Self {
         Self {
             source,
             diagnostics,
+            references,
         }
     }
 
@@ -201,12 +209,17 @@ impl Report {
     pub(crate) fn single(source: SourceFile, span: Range<usize>, error: &ParseError) -> Self {
         let diagnostic =
             Diagnostic::new(Severity::Error, error, &error.remedy()).at(&source, span, "");
-        Self::new(source, vec![diagnostic])
+        Self::new(source, vec![diagnostic], References::default())
     }
 
     /// The name of the file.
     pub fn file(&self) -> &str {
         self.source.name()
+    }
+
+    /// The fields that contain a variable or name a file.
+    pub const fn references(&self) -> &References {
+        &self.references
     }
 
     /// The errors, in the order of the file.
@@ -335,6 +348,6 @@ impl Report {
 
 /// Replaces control characters, because a terminal obeys them and a key may contain any character.
 fn printable(text: &str) -> String {
-    let shown = |c: char| if c.is_control() { '·' } else { c };
+    let shown = |c: char| if is_unsafe(c) { '·' } else { c };
     text.chars().map(shown).collect()
 }

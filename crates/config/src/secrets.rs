@@ -2,46 +2,98 @@
 
 use std::ops::Range;
 
-use super::yaml::{Node, Value};
+use super::yaml::{MapEntry, Node, Value};
+
+/// What a message shows in the place of a secret.
+pub(crate) const MASK: &str = "•••";
+
+/// What a person may write between a name and its value where YAML needs `: `.
+const SEPARATORS: [char; 3] = [':', '=', ' '];
 
 /// Finds the values whose key looks like the name of a secret, even if it is misspelt, and URLs
 /// that contain a user name, a password or a query, which may be a token.
-pub(crate) fn ranges(root: &Node) -> Vec<Range<usize>> {
+///
+/// YAML takes `{token:abc}` for a key without a value. Errors quote keys, so the secret is also
+/// removed from such a key.
+pub(crate) fn ranges(root: &mut Node, file: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
-    collect(root, false, &mut found);
+    collect(root, file, false, &mut found);
     found
 }
 
-fn collect(node: &Node, secret: bool, found: &mut Vec<Range<usize>>) {
-    match &node.value {
+fn collect(node: &mut Node, file: &str, secret: bool, found: &mut Vec<Range<usize>>) {
+    match &mut node.value {
         // A reference to a variable is not a secret, and its name helps to find the error.
         Value::Scalar { text, .. } if secret && !is_reference(text) => {
             found.push(node.span.clone());
         }
-        Value::Scalar { text, .. } => {
-            let lower = text.to_ascii_lowercase();
-            // The path of a webhook is often its password.
-            let has_long_path = lower.starts_with("http")
-                && text
-                    .splitn(4, '/')
-                    .nth(3)
-                    .is_some_and(|path| path.len() >= 8);
-            let has_login = text.contains(':') && text.contains('@') || lower.contains("password=");
-            if has_login || text.contains("://") && (text.contains('?') || has_long_path) {
-                found.push(node.span.clone());
-            }
-        }
+        Value::Scalar { text, .. } if contains_a_secret(text) => found.push(node.span.clone()),
+        Value::Scalar { .. } => {}
         Value::List(items) => {
             for item in items {
-                collect(item, secret, found);
+                collect(item, file, secret, found);
             }
         }
         Value::Map(entries) => {
+            let mut follows_secret = false;
             for entry in entries {
-                collect(&entry.node, secret || names_a_secret(&entry.key), found);
+                let is_secret = secret || names_a_secret(&entry.key);
+                let after_key = file.get(entry.key_span.end..).unwrap_or_default();
+                let is_bare = entry.node.is_null() && !after_key.trim_start().starts_with(':');
+                let is_masked = is_bare && mask_key(entry, secret, follows_secret, found);
+                follows_secret = is_secret || is_masked;
+                collect(&mut entry.node, file, is_secret, found);
             }
         }
     }
+}
+
+/// Masks the part of a key without a value that was meant as a secret. Returns whether it has one.
+fn mask_key(
+    entry: &mut MapEntry,
+    secret: bool,
+    follows_secret: bool,
+    found: &mut Vec<Range<usize>>,
+) -> bool {
+    let (key, span) = (&entry.key, &entry.key_span);
+    let name = key.split_inclusive(SEPARATORS).next().unwrap_or_default();
+    let has_value = name.len() < key.len();
+    let is_secret = has_value
+        && (secret || names_a_secret(name.trim_end_matches(SEPARATORS)) || contains_a_secret(key));
+    let kept = if is_secret {
+        name
+    } else if follows_secret && !has_value {
+        // In `{password: a,b}`, the comma ends the password.
+        ""
+    } else {
+        return false;
+    };
+    // A key in quotes is longer in the file.
+    let visible = if span.len() == key.len() {
+        kept.len()
+    } else {
+        0
+    };
+    found.push(span.start + visible..span.end);
+    entry.key = format!("{kept}{MASK}");
+    true
+}
+
+/// Whether a text is a URL with credentials, or has a word such as `token:abc`.
+fn contains_a_secret(text: &str) -> bool {
+    let lower = text.to_ascii_lowercase();
+    // The path of a webhook is often its password.
+    let has_long_path = (lower.starts_with("http") || lower.contains(":http"))
+        && text
+            .splitn(4, '/')
+            .nth(3)
+            .is_some_and(|path| path.len() >= 8);
+    let has_login = text.contains(':') && text.contains('@') || lower.contains("password=");
+    let has_pair = text.split_whitespace().any(|word| {
+        let name = word.split_once([':', '=']).map(|(name, _)| name);
+        name.is_some_and(|name| !name.contains("${") && names_a_secret(name))
+    });
+    has_login || has_pair || text.contains("://") && (text.contains('?') || has_long_path)
 }
 
 /// Whether an HTTP header contains credentials, according to its name.

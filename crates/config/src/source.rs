@@ -1,16 +1,17 @@
 //! The text of a configuration file, with the positions of its bytes and the parts that are secret.
 
 use std::fmt;
-use std::fs::File;
-use std::io::Read as _;
 use std::ops::Range;
 use std::path::Path;
 
+use bridge_core::escape::is_unsafe;
+
+use super::file::{self, ReadFileError};
 use super::parse_error::ParseError;
 use super::report::{ConfigErrors, Report};
 
 /// The largest file that is read. A configuration with a thousand routes is much smaller.
-pub(crate) const MAX_BYTES: u64 = 1024 * 1024;
+const MAX_BYTES: u64 = 1024 * 1024;
 
 /// A file's name and text.
 #[derive(Clone, PartialEq, Eq)]
@@ -44,29 +45,35 @@ impl SourceFile {
         }
     }
 
-    /// Reads `path`.
+    /// Reads `path`, which may be a pipe.
     ///
     /// # Errors
     /// The file cannot be read, is larger than 1 MiB, or is not UTF-8.
     pub fn read(path: &Path) -> Result<Self, ConfigErrors> {
+        Self::from_content(path, file::read_argument(path, MAX_BYTES))
+    }
+
+    /// Like [`Self::read`], for a file that is read again and again, and so cannot be a pipe.
+    ///
+    /// # Errors
+    /// As for [`Self::read`].
+    pub fn read_regular(path: &Path) -> Result<Self, ConfigErrors> {
+        Self::from_content(path, file::read(path, MAX_BYTES))
+    }
+
+    fn from_content(
+        path: &Path,
+        content: Result<Vec<u8>, ReadFileError>,
+    ) -> Result<Self, ConfigErrors> {
         let name = path.display().to_string();
-        let fail = |error| {
-            let source = Self::new(name.clone(), String::new());
-            ConfigErrors(Report::single(source, 0..0, &error))
+        let error = match content {
+            Ok(bytes) => return Self::decode(name, bytes),
+            Err(ReadFileError::Directory) => ParseError::Directory,
+            Err(ReadFileError::Io(error)) => ParseError::CannotRead(error.to_string()),
+            Err(other) => ParseError::Unusable(other.to_string()),
         };
-        let file =
-            File::open(path).map_err(|error| fail(ParseError::CannotRead(error.to_string())))?;
-        if file.metadata().is_ok_and(|metadata| metadata.is_dir()) {
-            return Err(fail(ParseError::Directory));
-        }
-        let mut bytes = Vec::new();
-        file.take(MAX_BYTES + 1)
-            .read_to_end(&mut bytes)
-            .map_err(|error| fail(ParseError::CannotRead(error.to_string())))?;
-        if u64::try_from(bytes.len()).is_ok_and(|length| length > MAX_BYTES) {
-            return Err(fail(ParseError::TooLarge));
-        }
-        Self::decode(name, bytes)
+        let source = Self::new(name, String::new());
+        Err(ConfigErrors(Report::single(source, 0..0, &error)))
     }
 
     /// Takes `bytes` as UTF-8, with or without a byte order mark.
@@ -99,7 +106,8 @@ impl SourceFile {
         &self.name
     }
 
-    pub(crate) fn text(&self) -> &str {
+    /// The whole text, with its secrets.
+    pub fn text(&self) -> &str {
         &self.text
     }
 
@@ -133,6 +141,12 @@ impl SourceFile {
     pub(crate) fn hides(&self, range: &Range<usize>) -> bool {
         let mut hidden = self.secret.iter();
         hidden.any(|hidden| hidden.start <= range.start && range.end <= hidden.end)
+    }
+
+    /// Whether a byte of `range` is secret.
+    pub(crate) fn hides_part_of(&self, range: &Range<usize>) -> bool {
+        let mut hidden = self.secret.iter();
+        hidden.any(|hidden| hidden.start < range.end && range.start < hidden.end)
     }
 
     /// Hides everything that may be a secret in a text that cannot be parsed. These are the rest of
@@ -177,7 +191,7 @@ impl SourceFile {
             .map(|(offset, c)| {
                 if self.secret.iter().any(|s| s.contains(&(start + offset))) {
                     '•'
-                } else if c.is_control() {
+                } else if is_unsafe(c) {
                     if c == '\t' { '→' } else { '·' }
                 } else {
                     c

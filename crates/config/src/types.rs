@@ -13,18 +13,21 @@
 
 use std::borrow::Cow;
 use std::ffi::OsString;
-use std::fs::File;
-use std::io::{self, Read as _};
 use std::ops::Deref;
 use std::path::{Path, PathBuf};
 
-use bridge_core::quantity::show_size;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::file::{self, ReadFileError};
+
 /// The largest secret file that is read.
 const MAX_SECRET_BYTES: u64 = 64 * 1024;
+
+/// The beginning of a path that the host does not permit. No system call takes a path with NUL, so
+/// even code that does not know of this cannot reach the file.
+const WITHHELD: &str = "\0unread-file-of-plan-";
 
 /// A path. A relative one begins at the folder of the configuration file.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -47,32 +50,41 @@ pub struct Pairs<T>(pub Vec<(String, T)>);
 #[derive(Debug, Clone, Copy, Deserialize)]
 pub struct Sections;
 
-/// Why a file that the configuration names cannot be used.
-#[derive(Debug, thiserror::Error)]
-#[expect(missing_docs, reason = "the messages describe the variants")]
-pub enum ReadFileError {
-    #[error("cannot be read: {0}")]
-    Io(#[from] io::Error),
-    #[error("is larger than {}", show_size(*.0))]
-    TooLarge(u64),
-    #[error("is not valid UTF-8")]
-    NotUtf8,
-    #[error("is empty")]
-    Empty,
-}
-
 impl FilePath {
-    /// Reads the file.
+    pub(crate) fn withheld(text: &str) -> Self {
+        Self(format!("{WITHHELD}{text}").into())
+    }
+
+    /// Whether this is a stand-in for a path that the [`Host`](crate::Host) does not permit. A rule
+    /// then assumes that the file is right.
+    pub fn is_withheld(&self) -> bool {
+        self.0
+            .to_str()
+            .is_some_and(|path| path.starts_with(WITHHELD))
+    }
+
+    /// Reads the file: see [`file::read`].
     ///
     /// # Errors
-    /// The file cannot be read, or has more than `limit` bytes.
+    /// The file is withheld, cannot be read, or has more than `limit` bytes.
     pub fn read(&self, limit: u64) -> Result<Vec<u8>, ReadFileError> {
-        let mut bytes = Vec::new();
-        File::open(&self.0)?
-            .take(limit + 1)
-            .read_to_end(&mut bytes)?;
-        let fits = u64::try_from(bytes.len()).is_ok_and(|length| length <= limit);
-        fits.then_some(bytes).ok_or(ReadFileError::TooLarge(limit))
+        file::read(self.permitted()?, limit)
+    }
+
+    /// Lets `ask` look at the path, for at most five seconds.
+    ///
+    /// # Errors
+    /// The path is withheld, or its file system does not answer.
+    pub fn inspect<T: Send + 'static>(
+        &self,
+        ask: impl FnOnce(&Path) -> T + Send + 'static,
+    ) -> Result<T, ReadFileError> {
+        file::inspect(self.permitted()?, ask)
+    }
+
+    fn permitted(&self) -> Result<&Path, ReadFileError> {
+        let path = (!self.is_withheld()).then_some(self.0.as_path());
+        path.ok_or(ReadFileError::Withheld)
     }
 }
 
@@ -88,18 +100,17 @@ impl SecretFile {
         &self.0.0
     }
 
-    /// Reads the secret, without the newline that an editor adds at the end.
+    /// Reads the secret, without the newline that an editor adds at the end. A withheld file gives
+    /// a stand-in.
     ///
     /// # Errors
     /// The file cannot be read, is empty, is larger than 64 KiB, or is not UTF-8.
     pub fn read(&self) -> Result<String, ReadFileError> {
-        let text = String::from_utf8(self.0.read(MAX_SECRET_BYTES)?);
-        let text = text.map_err(|_| ReadFileError::NotUtf8)?;
-        let text = text.strip_suffix('\n').unwrap_or(&text);
-        match text.strip_suffix('\r').unwrap_or(text) {
-            "" => Err(ReadFileError::Empty),
-            text => Ok(text.to_owned()),
+        if self.0.is_withheld() {
+            let path = self.path().to_string_lossy();
+            return Ok(path.chars().filter(char::is_ascii_graphic).collect());
         }
+        file::secret_in(&self.0.read(MAX_SECRET_BYTES)?).map(str::to_owned)
     }
 }
 

@@ -165,6 +165,14 @@ impl Cursor<'_> {
                 field.key_error("`<<` takes a map, or a list of maps", remedy);
                 continue;
             }
+            if let Some((meant, _)) = name.split_once(':')
+                && known.iter().any(|name| name == meant)
+            {
+                misspelt.push(meant.to_owned());
+                let remedy = format!("put a space after the colon: `{meant}: …`");
+                field.key_error(&format!("unknown field `{name}`"), &remedy);
+                continue;
+            }
             misspelt.extend(nearest(name, &known).cloned());
             let remedy = self
                 .home_of(name, schema)

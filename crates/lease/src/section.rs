@@ -1,5 +1,6 @@
 //! The section `lease` of the configuration file.
 
+use std::path::Path;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -99,7 +100,7 @@ impl LeaseSection {
                 }
                 let field = section.at("path");
                 match self.path {
-                    Some(FilePath(path)) if path.is_dir() => field.reject(
+                    Some(path) if matches!(path.inspect(Path::is_dir), Ok(true)) => field.reject(
                         format_args!("`{}` is a folder, not a file", field.shown()),
                         "name a file in it, for example `bridge.lease`",
                     ),

@@ -83,13 +83,8 @@ impl Password {
             Self::Text(secret) => return Ok(secret.clone()),
             Self::File(path) => path,
         };
-        let text = std::str::from_utf8(contents.of(path)?);
-        let text = text.map_err(|_| KeyError::NotText { path: path.clone() })?;
-        let text = text.strip_suffix('\n').unwrap_or(text);
-        let text = text.strip_suffix('\r').unwrap_or(text);
-        if text.is_empty() {
-            return Err(KeyError::Empty { path: path.clone() });
-        }
+        let text = bridge_config::file::secret_in(contents.of(path)?);
+        let text = text.map_err(|error| KeyError::of_file(path, error))?;
         Ok(Secret::new(text.to_owned()))
     }
 

@@ -297,7 +297,22 @@ impl BindingSection {
 fn filters<'a>(list: &Cursor<'a>, texts: &[String]) -> Vec<(TopicFilter, Cursor<'a>)> {
     let filter = |(index, text): (usize, &String)| {
         let item = list.item(index);
-        let filter = item.accept(TopicFilter::parse(text), "")?;
+        let list = as_several(text).map(|filters| match item.shown() {
+            shown if shown == *text => format!("write each filter on its own: {filters:?}"),
+            _ => "write each filter on its own, as in [\"a/#\", \"b/#\"]".to_owned(),
+        });
+        let filter = item.accept(
+            TopicFilter::parse(text),
+            list.as_deref().unwrap_or_default(),
+        )?;
+        if let Some(remedy) = &list {
+            item.warn("this is one filter, but it looks like several", remedy);
+        } else if text.ends_with('/') {
+            item.warn(
+                "a filter is not a prefix: this one matches only topics that end with `/`",
+                "add `#` for all topics below it",
+            );
+        }
         if text.trim() != text {
             item.warn(
                 "the filter begins or ends with a space",
@@ -313,4 +328,16 @@ fn filters<'a>(list: &Cursor<'a>, texts: &[String]) -> Vec<(TopicFilter, Cursor<
         Some((filter, item))
     };
     texts.iter().enumerate().filter_map(filter).collect()
+}
+
+/// The filters in a text that looks like a list of them. Names in topics often have spaces, so a
+/// space only separates parts that have levels or wildcards.
+fn as_several(text: &str) -> Option<Vec<&str>> {
+    const SEPARATORS: [char; 3] = [',', ';', '|'];
+    let parts = text.split(|c: char| c.is_whitespace() || SEPARATORS.contains(&c));
+    let parts: Vec<_> = parts.filter(|part| !part.is_empty()).collect();
+    let is_list =
+        text.contains([',', ';']) || parts.iter().all(|part| part.contains(['/', '+', '#']));
+    let are_filters = parts.iter().all(|part| TopicFilter::parse(part).is_ok());
+    (parts.len() > 1 && is_list && are_filters).then_some(parts)
 }

@@ -1,6 +1,7 @@
 //! The configuration file as a whole: its top level, and the rules between its parts. The other
 //! settings are declared in the crates that use them (decision 27).
 
+mod data_dir;
 mod loops;
 mod routes;
 mod sessions;
@@ -13,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{FilePath, Sections, duration, or_off};
-use bridge_config::{Cursor, Schema};
+use bridge_config::{Cursor, References, Schema};
 use bridge_core::Name;
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
@@ -57,6 +58,8 @@ pub struct Config {
     pub threads: usize,
     /// What is logged, unless the command line sets another level.
     pub log_level: LogLevel,
+    /// The fields of the file that contain a variable or name a file.
+    pub references: References,
 }
 
 /// How much is logged.
@@ -223,24 +226,33 @@ pub(crate) fn read(
     let bridge_id = fields
         .bridge
         .and_then(|bridge| bridge.check(&root.at("bridge")));
-    let data_dir = fields.data_dir.map(|folder| folder.0).unwrap_or_default();
-    if data_dir.is_file() {
-        let field = root.at("data_dir");
-        field.error(
-            format_args!("`{}` is a file, not a folder", field.shown()),
-            "",
-        );
-    }
     let admin = fields
         .admin
         .and_then(|admin| admin.check(&root.at("admin")));
     let monitor = fields
         .monitor
         .and_then(|monitor| monitor.check(&root.at("monitor")));
+    if let Some((admin, monitor)) = admin.as_ref().zip(monitor)
+        && admin.listen == monitor
+        && monitor.port() != 0
+    {
+        let field = root.at("monitor").at("listen");
+        field.error(
+            "the admin API already listens at this address",
+            "choose another port",
+        );
+    }
     let store = store::read(root, stores, fields.journal);
     let shared_queue = store
         .as_ref()
         .and_then(|(store, _)| store.settings.get::<SharedQueue>());
+    if let Some(folder) = &fields.data_dir {
+        let has_journal = store
+            .as_ref()
+            .is_none_or(|(store, _)| store.name == store::JOURNAL);
+        data_dir::check(&root.at("data_dir"), folder, has_journal);
+    }
+    let data_dir = fields.data_dir.map(|folder| folder.0).unwrap_or_default();
 
     let schemas: Vec<_> = transports
         .iter()
@@ -302,6 +314,7 @@ pub(crate) fn read(
         drain_timeout: fields.drain_timeout,
         threads: fields.threads,
         log_level: fields.log_level,
+        references: References::default(),
     })
 }
 

@@ -5,13 +5,11 @@
 //! file is applied as a whole or not at all: a file with an error, or with a change that needs a
 //! restart, changes nothing.
 
-use std::fs::File;
-use std::io::{self, Read as _};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_config::{ConfigErrors, Warning};
+use bridge_config::{ConfigErrors, SourceFile, Warning};
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_dlq_admin::ReloadError;
 use bridge_runtime::{ConditionType, Symptom};
@@ -25,15 +23,16 @@ use crate::registry::Registry;
 
 /// How often the bridge checks whether the file has changed.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
-/// How many bytes of the file are read at most: more than a configuration file may have. Without a
-/// limit, a wrong path could fill the memory.
-const MAX_BYTES: u64 = 2 << 20;
 /// How many requests for a reload can wait in the channel. Further callers wait until there is
 /// room.
 const MAX_REQUESTS: usize = 64;
 
 /// The changes that were applied, one line each, or why there are none.
 pub(crate) type Reloaded = Result<Vec<String>, ReloadError>;
+
+/// The text of the file, or why it cannot be read. A link is followed: Kubernetes replaces the link
+/// when a `ConfigMap` changes.
+type FileContent = Result<SourceFile, ConfigErrors>;
 
 /// The callers that wait for a reload, in the order of their calls.
 pub(crate) type Requests = mpsc::Receiver<oneshot::Sender<Reloaded>>;
@@ -82,10 +81,9 @@ impl ConfigFile {
     /// # Errors
     /// The file cannot be read, or has errors.
     pub fn load(&self) -> Result<(Config, Vec<Warning>), ConfigErrors> {
-        // Read the content first, so that `watch` notices a change of the file in between.
-        let content = FileContent::of(&self.path);
-        *self.content() = Some(content);
-        self.registry.load(&self.path)
+        let content = SourceFile::read_regular(&self.path);
+        *self.content() = Some(content.clone());
+        self.registry.load_for(content?, &self.path)
     }
 
     pub(crate) const fn registry(&self) -> &Registry {
@@ -169,10 +167,18 @@ impl ConfigFile {
         })
     }
 
-    /// Checks a text as if it were the content of the configuration file.
-    pub(crate) async fn parse(&self, text: Vec<u8>) -> Result<Config, ReloadError> {
+    /// Checks a text as if it were the content of the configuration file. It can use only the
+    /// variables and the files of `running`, each in the same field.
+    pub(crate) async fn parse(
+        &self,
+        text: Vec<u8>,
+        running: Arc<Config>,
+    ) -> Result<Config, ReloadError> {
         let (path, registry) = (self.path.clone(), self.registry.clone());
-        let parsing = tokio::task::spawn_blocking(move || registry.parse_for(text, &path)).await;
+        let parsing = tokio::task::spawn_blocking(move || {
+            registry.parse_for(text, &path, &running.references)
+        })
+        .await;
         parsing
             .unwrap_or_else(|failure| Err(vec![failure.to_string()]))
             .map_err(ReloadError::Invalid)
@@ -204,26 +210,13 @@ impl ConfigFile {
         loop {
             sleep(POLL_INTERVAL).await;
             let path = self.path.clone();
-            let now = tokio::task::spawn_blocking(move || Some(FileContent::of(&path)));
+            let now = tokio::task::spawn_blocking(move || Some(SourceFile::read_regular(&path)));
             let Ok(now) = now.await else { return };
             if now == before && now != *self.content() {
                 self.request_reload();
             }
             before = now;
         }
-    }
-}
-
-/// The content of a file, up to [`MAX_BYTES`], or why it cannot be read.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct FileContent(Result<Vec<u8>, io::ErrorKind>);
-
-impl FileContent {
-    /// Reads the file. A link is followed: Kubernetes replaces the link when a `ConfigMap` changes.
-    fn of(path: &Path) -> Self {
-        let mut content = Vec::new();
-        let read = File::open(path).and_then(|file| file.take(MAX_BYTES).read_to_end(&mut content));
-        Self(read.map(|_| content).map_err(|error| error.kind()))
     }
 }
 

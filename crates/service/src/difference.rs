@@ -11,6 +11,9 @@ use bridge_transport_kit::Side;
 use crate::config::Config;
 use crate::sessions::{keeps, roles, wanted};
 
+/// The name of the fields that a transport adds to a binding.
+const TRANSPORT_SETTINGS: &str = "settings of its transport";
+
 /// All differences between two configurations.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ConfigDiff {
@@ -114,6 +117,56 @@ impl ConfigDiff {
         }
     }
 
+    /// Like [`Self::between`], but a secret that no longer comes from its variable or its file counts
+    /// as changed. Otherwise "nothing changes" would confirm a guess of the secret.
+    pub(crate) fn without_guesses(old: &Config, new: &Config) -> Self {
+        let mut difference = Self::between(old, new);
+        for field in old.references.missing_in(&new.references) {
+            difference.assume_changed(field, [old, new]);
+        }
+        difference
+    }
+
+    /// The result is the same whether the value of `field` has changed or not.
+    fn assume_changed(&mut self, field: &str, configs: [&Config; 2]) -> Option<()> {
+        let add = |fields: &mut Vec<&'static str>, field| {
+            fields.push(field);
+            fields.sort_unstable();
+            fields.dedup();
+        };
+        match *field.split('.').collect::<Vec<_>>() {
+            ["sessions", name, ..] => {
+                let name = Name::parse(name).ok()?;
+                let is_kept = configs.iter().all(|config| is_used(config, &name));
+                if is_kept && self.sessions.get(&name) != Some(&SessionChange::ChangesGroup) {
+                    self.sessions.insert(name, SessionChange::Reconnects);
+                }
+            }
+            ["routes", route, "bindings", binding, field, ..] => {
+                let key = BindingKey::new(Name::parse(route).ok()?, Name::parse(binding).ok()?);
+                // The other fields of a binding are no secrets.
+                let name = match field {
+                    "headers" => "headers",
+                    "path" => "topic",
+                    "query" => TRANSPORT_SETTINGS,
+                    _ => return None,
+                };
+                let change = self.bindings.entry(key);
+                if let BindingChange::Changed(fields) =
+                    change.or_insert(BindingChange::Changed(Vec::new()))
+                {
+                    add(fields, name);
+                }
+            }
+            [section, ..] => {
+                let mut sections = ["admin", "lease", "store"].into_iter();
+                add(&mut self.restart, sections.find(|known| *known == section)?);
+            }
+            [] => {}
+        }
+        Some(())
+    }
+
     /// Whether nothing changes.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()
@@ -137,6 +190,7 @@ impl ConfigDiff {
         let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
         ReloadPlan {
             restart: texts(&self.restart),
+            unchecked: Vec::new(),
             changes: settings.chain(sessions).chain(bindings).collect(),
             sessions: self
                 .sessions
@@ -198,23 +252,24 @@ fn changed(fields: &[(&'static str, bool)]) -> Vec<&'static str> {
     changed.map(|(field, _)| *field).collect()
 }
 
+fn is_used(config: &Config, session: &Name) -> bool {
+    let roles = roles(config, session);
+    roles.source || roles.destination
+}
+
 fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
     let names: BTreeSet<&Name> = old.sessions.keys().chain(new.sessions.keys()).collect();
     let change = |name: &Name| {
         if keeps(old, new, name, Side::Reader) && keeps(old, new, name, Side::Writer) {
             return subscriptions(old, new, name);
         }
-        let is_used = |config| {
-            let roles = roles(config, name);
-            roles.source || roles.destination
-        };
         let group = |config: &Config| {
             let roles = Some(roles(config, name)).filter(|roles| roles.source)?;
             config.sessions.get(name)?.info(roles).group
         };
         Some(match group(old).zip(group(new)) {
-            _ if !is_used(old) => SessionChange::Connects,
-            _ if !is_used(new) => SessionChange::Closes,
+            _ if !is_used(old, name) => SessionChange::Connects,
+            _ if !is_used(new, name) => SessionChange::Closes,
             Some((old, new)) if old != new => SessionChange::ChangesGroup,
             _ => SessionChange::Reconnects,
         })
@@ -302,7 +357,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("id_header", envelope.id_header != new.envelope.id_header),
         ("headers", envelope.headers != new.envelope.headers),
         (
-            "settings of its transport",
+            TRANSPORT_SETTINGS,
             envelope.parameters != new.envelope.parameters,
         ),
     ])

@@ -27,6 +27,7 @@ mod sessions;
 mod storage;
 mod symptoms;
 
+pub use bridge_config::References;
 pub use bridge_transport::Mqtt;
 #[cfg(feature = "http")]
 pub use bridge_transport_http::Http;

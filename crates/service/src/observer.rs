@@ -253,8 +253,13 @@ impl ManagedBridge for Observer {
     fn plan(&self, text: Vec<u8>) -> BoxFuture<'_, Result<ReloadPlan, ReloadError>> {
         Box::pin(async {
             let file = self.file.as_ref().ok_or(ReloadError::NoFile)?;
-            let new = file.parse(text).await?;
-            Ok(self.planned(&ConfigDiff::between(&self.config(), &new)))
+            let old = self.config();
+            let new = file.parse(text, old.clone()).await?;
+            let unchecked = new.references.missing_in(&old.references);
+            Ok(ReloadPlan {
+                unchecked: unchecked.map(str::to_owned).collect(),
+                ..self.planned(&ConfigDiff::without_guesses(&old, &new))
+            })
         })
     }
 

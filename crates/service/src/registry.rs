@@ -3,7 +3,10 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use bridge_config::{ConfigErrors, Host, RecordingHost, Report, SourceFile, SystemHost, Warning};
+use bridge_config::{
+    ConfigErrors, Host, References, Report, RestrictedHost, SourceFile, SystemHost, Warning,
+};
+use bridge_core::escape::escape;
 use bridge_transport_kit::TransportProvider;
 
 use crate::config::{self, Config};
@@ -62,36 +65,55 @@ impl Registry {
     /// # Errors
     /// The file cannot be read, or has errors.
     pub fn load(&self, path: &Path) -> Result<(Config, Vec<Warning>), ConfigErrors> {
-        match self.validate(path) {
-            (Some(config), report) => Ok((config, report.to_warnings())),
-            (None, report) => Err(ConfigErrors(report)),
-        }
+        self.load_for(SourceFile::read(path)?, path)
     }
 
     /// Like [`Self::load`], for a file that is going to replace the file at `place`: relative paths
     /// begin at the folder of `place`.
     ///
     /// # Errors
-    /// The file cannot be read, or has errors.
-    pub fn load_for(&self, path: &Path, place: &Path) -> Result<Config, ConfigErrors> {
-        let (config, report) = self.validate_source(SourceFile::read(path), place, &*self.machine);
-        config.ok_or(ConfigErrors(report))
+    /// The file has errors.
+    pub fn load_for(
+        &self,
+        source: SourceFile,
+        place: &Path,
+    ) -> Result<(Config, Vec<Warning>), ConfigErrors> {
+        match self.validate_source(Ok(source), place, &*self.machine) {
+            (Some(config), report) => Ok((config, report.to_warnings())),
+            (None, report) => Err(ConfigErrors(report)),
+        }
     }
 
-    /// Like [`Self::load_for`], for a text from a client that may not see the environment of this
-    /// process.
+    /// Like [`Self::load_for`], for a text from a client that may not see the environment and the
+    /// files of this machine. Only the `permitted` references are followed; the others get stand-ins.
     ///
     /// # Errors
-    /// One line for each error. If the text uses environment variables, the lines only say where
+    /// One line for each error. If the text reads environment variables, the lines only say where
     /// the errors are, because a message could contain the value of a variable.
-    pub fn parse_for(&self, text: Vec<u8>, place: &Path) -> Result<Config, Vec<String>> {
-        let host = RecordingHost::new(&self.machine);
+    pub(crate) fn parse_for(
+        &self,
+        text: Vec<u8>,
+        place: &Path,
+        permitted: &References,
+    ) -> Result<Config, Vec<String>> {
+        let host = RestrictedHost::new(&self.machine, permitted);
         let source = SourceFile::decode("configuration".to_owned(), text);
-        match self.validate_source(source, place, &host) {
-            (Some(config), _) => Ok(config),
-            (None, report) if host.has_read_variables() => Err(report.error_places()),
-            (None, report) => Err(report.error_lines()),
-        }
+        let (config, report) = self.validate_source(source, place, &host);
+        config.ok_or_else(|| {
+            let mut lines = if host.has_read_variables() {
+                report.error_places()
+            } else {
+                report.error_lines()
+            };
+            lines.extend(report.references().missing_in(permitted).map(|field| {
+                format!(
+                    "{}: its variable or file is new here, so `plan` has used a stand-in, which may \
+                     cause an error; `mqtt-bridge check` reads the real one",
+                    escape(field)
+                )
+            }));
+            lines
+        })
     }
 
     /// Like [`Self::load`], but always returns the whole report.
@@ -107,12 +129,16 @@ impl Registry {
         host: &dyn Host,
     ) -> (Option<Config>, Report) {
         let folder = path.parent().unwrap_or(Path::new(""));
-        match source {
+        let (mut config, report) = match source {
             Ok(source) => bridge_config::validate(source, folder, host, |root| {
                 config::read(root, &self.transports, &self.stores)
             }),
             Err(ConfigErrors(report)) => (None, report),
+        };
+        if let Some(config) = &mut config {
+            config.references = report.references().clone();
         }
+        (config, report)
     }
 
     /// The store that a configuration names.

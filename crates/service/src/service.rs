@@ -262,6 +262,10 @@ impl Service {
     pub async fn reload(&mut self, config: Config) -> Result<ConfigDiff, ServiceError> {
         let current = self.observer.config();
         let difference = ConfigDiff::between(&current, &config);
+        if difference.is_empty() {
+            // A value may have moved into a variable, which `plan` may read from now on.
+            self.observer.set_config(&config, &self.sessions);
+        }
         if difference.is_empty() || !difference.restart.is_empty() {
             return Ok(difference);
         }

@@ -387,6 +387,7 @@ impl Bridge {
             drain_timeout: DRAIN,
             threads: 1,
             log_level: LogLevel::Info,
+            references: bridge_service::References::default(),
         }
     }
 

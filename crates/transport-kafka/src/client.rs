@@ -41,6 +41,9 @@ const RESERVED: [&str; 22] = [
     "transactional.id",
 ];
 
+/// The property that names libraries to load.
+const PLUGINS: &str = "plugin.library.paths";
+
 pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
     if settings.urls().any(|url| url.path.expose() != "/") {
         section.key("url").error(
@@ -69,6 +72,8 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
                 format!("the bridge needs its own value of `{name}`"),
                 "remove it",
             );
+        } else if name == PLUGINS {
+            // Trying this property would load the library, also for a text that is sent to `plan`.
         } else if ClientConfig::new()
             .set(name, value.expose())
             .create_native_config()

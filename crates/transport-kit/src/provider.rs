@@ -13,6 +13,9 @@ use bridge_core::{
 
 use crate::{Identity, Roles, Session};
 
+const PLACEHOLDERS: &str =
+    "placeholders are {topic}, {topic[1]}, {topic[2..]}, {session} and {route}";
+
 /// An entry of the registry: it reads the sessions and the bindings of one protocol. Every
 /// [`Transport`](crate::Transport) is one.
 ///
@@ -207,15 +210,26 @@ impl RouteContext<'_> {
 /// The template of `field`; an error is reported at its bytes.
 pub fn accept_template<T>(field: &Cursor<'_>, parsed: Result<T, InvalidTemplate>) -> Option<T> {
     let report = |error: InvalidTemplate| {
-        let remedy = match error.problem {
-            TemplateProblem::Unclosed | TemplateProblem::Unopened => {
-                "placeholders are {topic}, {topic[1]}, {topic[2..]}, {session} and {route}"
+        let part = field.part(error.start..error.end);
+        match &error.problem {
+            // The text is a part of a secret, or of the value of a variable.
+            TemplateProblem::Unknown(text)
+            | TemplateProblem::Range(text)
+            | TemplateProblem::EmptyRange(text)
+                if !field.shown().contains(text) =>
+            {
+                let remedy = format!("{PLACEHOLDERS}; for a literal brace write `{{{{`");
+                part.error("this value contains a `{…}` that is no valid placeholder", &remedy);
             }
-            _ => "",
-        };
-        field
-            .part(error.start..error.end)
-            .error(error.problem, remedy);
+            TemplateProblem::Unclosed | TemplateProblem::Unopened => {
+                part.error(error.problem, PLACEHOLDERS);
+            }
+            TemplateProblem::Wildcard(_) => part.error(
+                error.problem,
+                "write `{topic}` for the topic of the received message, or `{topic[1]}` for one of its levels",
+            ),
+            _ => part.error(error.problem, ""),
+        }
     };
     parsed.map_err(report).ok()
 }

@@ -2,11 +2,10 @@
 //! configuration file.
 
 use std::env;
-use std::fs::File;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context as _, anyhow, bail};
+use anyhow::{anyhow, bail};
+use bridge_config::file;
 use bridge_dlq_admin::{AdminAccess, AdminSecret};
 use bridge_net::keys::Secret;
 
@@ -134,21 +133,10 @@ fn token(
 }
 
 fn read_token_file(path: &Path) -> anyhow::Result<Secret> {
-    let unreadable = || format!("cannot read the token file {}", path.display());
-    let mut bytes = Vec::new();
-    File::open(path)
-        .and_then(|file| file.take(MAX_TOKEN_FILE_BYTES + 1).read_to_end(&mut bytes))
-        .with_context(unreadable)?;
-    if bytes.len() as u64 > MAX_TOKEN_FILE_BYTES {
-        bail!("{} is too large for a token", path.display());
-    }
-    let text = String::from_utf8(bytes);
-    // The original error would contain the bytes of the file.
-    let text = text.map_err(|_| anyhow!("{} is not text", path.display()))?;
-    let text = text.strip_suffix('\n').unwrap_or(&text);
-    Ok(Secret::new(
-        text.strip_suffix('\r').unwrap_or(text).to_owned(),
-    ))
+    let secret = |bytes: Vec<u8>| file::secret_in(&bytes).map(str::to_owned);
+    let text = file::read_argument(path, MAX_TOKEN_FILE_BYTES).and_then(secret);
+    let text = text.map_err(|why| anyhow!("the token file {} {why}", path.display()))?;
+    Ok(Secret::new(text))
 }
 
 fn variable(name: &str) -> anyhow::Result<Option<String>> {

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::Context as _;
-use bridge_config::ConfigErrors;
+use bridge_config::{ConfigErrors, SourceFile};
 use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
@@ -33,15 +32,16 @@ pub(crate) struct PlanArgs {
 /// Asks the running bridge. If none answers, compares the new file with the configuration file.
 pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
     let connection = &args.remote.connection;
-    let new = || {
-        args.new
-            .clone()
-            .map_or_else(|| connection.config_file(), Ok)
+    let path = args
+        .new
+        .clone()
+        .map_or_else(|| connection.config_file(), Ok)?;
+    let new = match SourceFile::read(&path) {
+        Ok(new) => new,
+        Err(errors) => return report_invalid(&errors),
     };
     let response = remote::connect(connection, async |client| {
-        let new = new()?;
-        let text = std::fs::read(&new).with_context(|| format!("cannot read {}", new.display()))?;
-        Ok(client.call(api::plan(text.into())).await?)
+        Ok(client.call(api::plan(new.text().to_owned().into())).await?)
     });
     let mut plan = match response {
         Ok(plan) => plan,
@@ -49,8 +49,7 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
             if let Some(problems) = error.downcast_ref().and_then(ClientError::detail) {
                 // Check the file again here, to show the errors with their lines. If it is valid
                 // here, the errors come from the environment of the bridge.
-                let new = new()?;
-                return match registry().load_for(&new, &new) {
+                return match registry().load_for(new, &path) {
                     Ok(_) => reload::refuse("this file cannot be used", problems),
                     Err(errors) => report_invalid(&errors),
                 };
@@ -63,7 +62,7 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
                 output::escape(&format!("{error:#}")),
                 current.display()
             ))?;
-            match compare(&new()?, &current) {
+            match compare(new, &current) {
                 Ok(plan) => plan,
                 Err(errors) => return report_invalid(&errors),
             }
@@ -82,7 +81,14 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
         let restart = format!("this file needs a restart, because it changes {fields}{more}");
         plan.changes.insert(0, restart);
     }
-    output::print(reload::render(&plan.changes, "nothing changes"))
+    let mut text = reload::render(&plan.changes, "nothing changes");
+    if !plan.unchecked.is_empty() {
+        text.line(format!(
+            "the bridge has not read the new variables and files of {}; `mqtt-bridge check` reads them",
+            plan.unchecked.join(", ")
+        ));
+    }
+    output::print(text)
 }
 
 fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCode> {
@@ -92,9 +98,8 @@ fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCod
 
 /// The difference between two files. Relative paths in both files start at the folder of the old
 /// file.
-fn compare(new: &Path, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
-    let load = |path| registry().load_for(path, old);
-    let (old, new) = (load(old)?, load(new)?);
+fn compare(new: SourceFile, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
+    let ((old, _), (new, _)) = (registry().load(old)?, registry().load_for(new, old)?);
     // If there is no data folder yet, no messages wait.
     let waiting = JournalSnapshot::of(&old.data_dir).map(|snapshot| {
         let bindings = snapshot.inspection().bindings.into_iter();

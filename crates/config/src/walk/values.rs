@@ -6,7 +6,6 @@ use bridge_core::quantity::{QuantityError, parse_duration, parse_rate, parse_siz
 use serde_json::{Value as Json, json};
 
 use crate::cursor::Cursor;
-use crate::env::substitute;
 use crate::scalar::{Plain, describe};
 use crate::schema::{keyword, texts};
 use crate::secrets::is_reference;
@@ -117,7 +116,7 @@ impl Cursor<'_> {
             };
             return self.wrong_type("a single value", &describe(node), remedy);
         };
-        let replaced = match substitute(text, self.host()) {
+        let replaced = match self.substituted() {
             Ok(replaced) => replaced,
             Err((range, error)) => return self.written_part(range).reject(&error, &error.remedy()),
         };
@@ -194,7 +193,11 @@ impl Cursor<'_> {
         if !is_path {
             return Some(text.into());
         }
-        let path = self.document.folder.join(text);
+        let path = if self.note_reference() {
+            self.document.folder.join(text)
+        } else {
+            FilePath::withheld(&text).0
+        };
         if format == "secret-file" && self.document.opens_files {
             self.accept_file(SecretFile(FilePath(path.clone())).read())?;
         }

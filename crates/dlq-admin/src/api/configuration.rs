@@ -56,8 +56,8 @@ pub(crate) async fn reload(
 }
 
 /// Show what a reload would change if this were the configuration file. This call changes nothing.
-/// The answer never contains the value of an environment variable of the bridge. So if the file
-/// uses variables, the answer only says where its errors are.
+/// It reads a variable or a file only if the running configuration has the same field with the same
+/// text. If it reads variables, the answer only says where the errors are.
 #[utoipa::path(
     post, path = "/api/v1/config/plan", tag = "state", operation_id = "plan",
     request_body(content = String, content_type = "application/yaml",

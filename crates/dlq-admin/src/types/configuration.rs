@@ -22,6 +22,10 @@ pub struct ReloadPlan {
     pub sessions: Vec<PlannedSession>,
     /// The bindings that change.
     pub bindings: Vec<PlannedBinding>,
+    /// The fields whose variable or file was not read, because the running configuration does not
+    /// have it in this field. The plan assumes that they are right.
+    #[serde(default)]
+    pub unchecked: Vec<String>,
 }
 
 /// What would happen to a session.

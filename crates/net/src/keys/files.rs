@@ -1,9 +1,9 @@
 //! Reads whole files that other programs may renew.
 
 use std::fmt;
-use std::fs::File;
-use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+
+use bridge_config::file::{self, ReadFileError};
 
 use super::KeyError;
 
@@ -45,24 +45,19 @@ impl fmt::Debug for FileContents {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, KeyError> {
-    let bytes = read_bounded(path).map_err(|error| KeyError::Unreadable {
-        path: path.to_owned(),
-        why: error.to_string(),
-    })?;
-    let length = u64::try_from(bytes.len()).unwrap_or(u64::MAX);
-    if length > LARGEST {
-        return Err(KeyError::TooLarge {
-            path: path.to_owned(),
-            limit: LARGEST,
-        });
-    }
-    Ok(bytes)
+    file::read(path, LARGEST).map_err(|error| KeyError::of_file(path, error))
 }
 
-fn read_bounded(path: &Path) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    File::open(path)?
-        .take(LARGEST + 1)
-        .read_to_end(&mut bytes)?;
-    Ok(bytes)
+impl KeyError {
+    pub(super) fn of_file(path: &Path, error: ReadFileError) -> Self {
+        let path = path.to_owned();
+        let why = match error {
+            ReadFileError::TooLarge(limit) => return Self::TooLarge { path, limit },
+            ReadFileError::Empty => return Self::Empty { path },
+            ReadFileError::NotUtf8 => return Self::NotText { path },
+            ReadFileError::Io(error) => error.to_string(),
+            other => format!("it {other}"),
+        };
+        Self::Unreadable { path, why }
+    }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bridge_config::types::{FilePath, at_least_one};
 use bridge_config::{Cursor, Diagnostic, Severity};
+use bridge_core::{Clock as _, SystemClock, Timestamp};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
@@ -11,12 +12,16 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey};
 use tokio_rustls::rustls::{Error, InconsistentKeys, RootCertStore};
+use x509_cert::der::Decode as _;
 
 use crate::keys::{ClientCertificate, Tls, TlsVersion, Trust, certificate_unusable};
 
 /// The largest file of certificates that is read. The list of an operating system has a quarter of
 /// this size.
 const MAX_BYTES: u64 = 1024 * 1024;
+
+/// What to do about a certificate that is not valid now.
+const RENEW: &str = "put a valid certificate into the file; if this one should be valid, correct the clock of this machine";
 
 /// The encryption of a connection.
 #[derive(Debug, Deserialize, JsonSchema)]
@@ -109,7 +114,21 @@ impl CertificateSettings {
             (section.at("certificate_file"), section.at("key_file"));
         let chain = certificates(&certificate_field, &certificate);
         let signing = private_key(&key_field, &key);
-        match CertifiedKey::new(chain?, signing?).keys_match() {
+        if let Some(why) = chain.iter().flatten().find_map(outside_validity) {
+            certificate_field.warn(
+                format_args!(
+                    "a certificate in `{}` {why}: the other side will refuse it",
+                    certificate_field.shown()
+                ),
+                RENEW,
+            );
+        }
+        let keys_match = if certificate.is_withheld() || key.is_withheld() {
+            Ok(())
+        } else {
+            CertifiedKey::new(chain?, signing?).keys_match()
+        };
+        match keys_match {
             // `Unknown` means that the public half of this kind of key cannot be read. The server
             // will refuse a wrong key.
             Ok(()) | Err(Error::InconsistentKeys(InconsistentKeys::Unknown)) => {
@@ -134,8 +153,21 @@ impl CertificateSettings {
 
 /// Checks the file with certificates of authorities that `field` names.
 pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
+    if file.is_withheld() {
+        return Some(());
+    }
+    let authorities = certificates(field, file)?;
+    // A bundle often keeps an old authority beside the new one.
+    let invalid: Option<Vec<_>> = authorities.iter().map(outside_validity).collect();
+    if let Some(why) = invalid.as_ref().and_then(|all| all.first()) {
+        let message = format!(
+            "no authority in `{}` is valid now: the first one {why}",
+            field.shown()
+        );
+        field.warn(message, RENEW);
+    }
     let mut store = RootCertStore::empty();
-    for (number, certificate) in (1..).zip(certificates(field, file)?) {
+    for (number, certificate) in (1..).zip(authorities) {
         if let Err(error) = store.add(certificate) {
             let what =
                 format!("contains a certificate that cannot be used, number {number}: {error}");
@@ -143,6 +175,20 @@ pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
         }
     }
     Some(())
+}
+
+/// Why a certificate is not valid now. This is no error: the rest of the bridge can work, and the
+/// file is read again when it is renewed.
+fn outside_validity(certificate: &CertificateDer<'_>) -> Option<String> {
+    let certificate = x509_cert::Certificate::from_der(certificate).ok()?;
+    let validity = certificate.tbs_certificate.validity;
+    let [from, until] = [validity.not_before, validity.not_after]
+        .map(|time| Timestamp::from_millis(time.to_unix_duration().as_secs() * 1_000));
+    match SystemClock::new().wall() {
+        now if now > until => Some(format!("expired at {until}")),
+        now if now < from => Some(format!("is not valid before {from}")),
+        _ => None,
+    }
 }
 
 fn certificates(field: &Cursor<'_>, file: &FilePath) -> Option<Vec<CertificateDer<'static>>> {

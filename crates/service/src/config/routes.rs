@@ -149,7 +149,7 @@ fn read_binding(
     route: &RouteContext<'_>,
     sessions: &SessionTable<'_>,
 ) -> Option<BindingSpec> {
-    let known = sessions.transport(&section.at("session").peek())?;
+    let known = sessions.transport_of(section)?;
     section.check_keys(&known.binding).then_some(())?;
     let fields: BindingSection = section.parse_part()?;
     let sink = sessions.resolve(&section.at("session"), &fields.session);

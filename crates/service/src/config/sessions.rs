@@ -92,6 +92,24 @@ impl<'a> SessionTable<'a> {
         index.map_or(Some(self.fallback), |index| self.sessions.get(*index)?.0)
     }
 
+    /// The transport of the session of a binding. If there is no such session, it is the transport
+    /// that knows most of the binding's fields, so that these are not reported as unknown.
+    pub(super) fn transport_of(&self, binding: &Cursor<'_>) -> Option<&'a TransportSchemas> {
+        let name = binding.at("session").peek();
+        if self.section.has(&name) {
+            return self.transport(&name);
+        }
+        let known = |schemas: &&TransportSchemas| {
+            schemas
+                .binding
+                .fields()
+                .filter(|field| binding.has(field))
+                .count()
+        };
+        // Of equal ones this takes the last, which is the fallback.
+        self.transports.iter().max_by_key(known)
+    }
+
     pub(super) fn get_mut(&mut self, name: &Name) -> Option<&mut SessionSection<'a>> {
         Some(&mut self.sessions.get_mut(*self.by_name.get(name)?)?.1)
     }

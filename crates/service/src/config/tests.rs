@@ -502,24 +502,23 @@ sessions:
 /// of the bridge.
 #[test]
 fn an_error_in_a_text_that_is_sent_shows_no_value_of_a_variable() {
-    let secret = std::env::var("PATH").expect("cargo needs it");
-    let text = sample("minimal.yaml");
-    let place = Path::new("/etc/bridge/bridge.yaml");
-    let errors = |client_id: &str| {
-        let session =
-            |name: &str| format!("  {name}: {{ url: \"mqtt://h\", client_id: {client_id} }}\n");
-        let twice = session("one") + &session("two");
-        let text = text.replacen("sessions:\n", &format!("sessions:\n{twice}"), 1);
-        Registry::default()
-            .parse_for(text.into_bytes(), place)
-            .unwrap_err()
-            .join("\n")
+    let secret = std::env::var("CARGO_PKG_NAME").expect("cargo sets it");
+    let (registry, place) = (Registry::default(), Path::new("/etc/bridge/bridge.yaml"));
+    let text = |one: &str, two: &str| {
+        let session = |name, id| format!("  {name}: {{ url: \"mqtt://h\", client_id: {id} }}\n");
+        let sessions = session("one", one) + &session("two", two);
+        let text = sample("minimal.yaml");
+        let text = text.replacen("sessions:\n", &format!("sessions:\n{sessions}"), 1);
+        text.into_bytes()
     };
-    let shown = errors("same");
-    assert!(shown.contains("already connects"), "{shown}");
     // YAML reads `\x24` as `$`, so the second text contains a variable as well.
-    for client_id in ["\"${PATH}\"", r#""\x24{HOME}""#] {
-        let shown = errors(client_id);
+    for variable in ["\"${CARGO_PKG_NAME}\"", r#""\x24{CARGO_PKG_NAME}""#] {
+        let running = SourceFile::decode(String::new(), text(variable, "other")).unwrap();
+        let permitted = registry.load_for(running, place).unwrap().0.references;
+        let errors = |text| registry.parse_for(text, place, &permitted).unwrap_err();
+        let shown = errors(text("same", "same")).join("\n");
+        assert!(shown.contains("already connects"), "{shown}");
+        let shown = errors(text(variable, &secret)).join("\n");
         assert!(shown.contains("sessions.two.client_id"), "{shown}");
         assert!(!shown.contains(&secret), "{shown}");
     }

@@ -60,8 +60,13 @@ impl MqttBindingSection {
         route: &RouteContext<'_>,
         envelope: Envelope,
     ) -> Option<BindingTarget> {
+        let topic = self.template(section, route)?;
+        // Without a valid session, this may be the binding of another transport.
+        if section.has("topic") && section.is_valid() {
+            warn_of_slips(&section.at("topic"), &self.topic, route, &envelope);
+        }
         Some(BindingTarget {
-            topic: self.template(section, route)?,
+            topic,
             qos: match self.qos {
                 PublishQos::Keep => None,
                 PublishQos::AtMostOnce => Some(QoS::AtMostOnce),
@@ -109,6 +114,45 @@ impl MqttBindingSection {
         let template = add_field.accept(template, "")?;
         route.check_shape(&section.key(name), &template);
         Some(template)
+    }
+}
+
+/// Warns of a valid `topic` that was probably meant in another way.
+fn warn_of_slips(field: &Cursor<'_>, text: &str, route: &RouteContext<'_>, envelope: &Envelope) {
+    let text = text.replace("{{", "(");
+    let shown = field.shown();
+    let mut filters = route.filters.iter();
+    let wildcard = filters.find(|filter| filter.pattern().contains(['+', '#']));
+    let mut headers = envelope.headers.iter();
+    let has_topic_header = headers.any(|(_, value)| value.constant().is_none());
+    let is_fixed = !text.contains("{topic");
+    let before_topic = text.split_once("{topic}").map(|(before, _)| before);
+    if is_fixed && text.ends_with('/') {
+        field.warn(
+            format_args!(
+                "`topic` is not a prefix: every message is published to exactly `{shown}`"
+            ),
+            &format!("write `topic: \"{shown}{{topic}}\"`"),
+        );
+    } else if let Some(filter) = wildcard.filter(|_| is_fixed && !has_topic_header) {
+        field.warn(
+            format_args!("all topics of `{filter}` are published to the one topic `{shown}`, so receivers cannot tell them apart"),
+            &format!(
+                "write `topic: \"{shown}/{{topic}}\"`; if one topic is meant, add `headers: {{ source-topic: \"{{topic}}\" }}`"
+            ),
+        );
+    } else if before_topic.is_some_and(|before| before.ends_with(char::is_alphanumeric)) {
+        field.warn(
+            "there is no `/` before `{topic}`, so its first level is joined to the text before it",
+            "add the `/`",
+        );
+    } else if text.ends_with('/') || text.contains("//") {
+        field.warn("this topic has an empty level", "remove the extra `/`");
+    } else if text.trim() != text {
+        field.warn(
+            "the topic begins or ends with a space",
+            "remove the space: in MQTT it is a part of the level",
+        );
     }
 }
 
