@@ -140,6 +140,13 @@ impl CertificateAuthority {
         self.issue(&params)
     }
 
+    /// A certificate for a client that is valid from the year 3000 on.
+    pub fn future_client(&self, name: &str) -> CertifiedKeyFiles {
+        let mut params = client(name);
+        params.not_before = date_time_ymd(3000, 1, 1);
+        self.issue(&params)
+    }
+
     fn issue(&self, params: &CertificateParams) -> CertifiedKeyFiles {
         let key = KeyPair::generate().expect("a key");
         let certificate = params.signed_by(&key, &self.issuer).expect("a certificate");

@@ -11,6 +11,7 @@ mod lease;
 mod reach;
 mod routes;
 mod sessions;
+mod slips;
 mod values;
 
 use std::fmt::Write as _;
@@ -64,6 +65,7 @@ fn check_in(folder: &Path, file: &str) -> (String, bool) {
         .env_clear()
         .env("BROKER", "mqtt://user:hunter2@broker")
         .env("SECRET_NUMBER", "hunter2")
+        .env("BRACES", "a{hunter2}b")
         .env("EMPTY", "")
         .env("FROM_FILE", "plant-7\n")
         .output()

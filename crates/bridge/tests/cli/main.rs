@@ -188,14 +188,15 @@ fn i25_a_bad_file_stops_the_start() {
 
 #[test]
 fn what_stops_the_service_is_in_its_log() {
-    let folder = folder_with(
-        &TWO_ROUTES
-            .replace("/var/lib/bridge", "bridge.yaml/data")
-            .replace(
-                "topics: [\"alarms/#\"]",
-                "topics: [\"alarms/#\", \"alarms/x\"]",
-            ),
-    );
+    let folder = folder_with(&TWO_ROUTES.replace("/var/lib/bridge", ".").replace(
+        "topics: [\"alarms/#\"]",
+        "topics: [\"alarms/#\", \"alarms/x\"]",
+    ));
+    std::fs::write(
+        folder.path().join("journal"),
+        "a file in the place of a folder",
+    )
+    .unwrap();
     let args = ["run", "bridge.yaml", "--log-format", "json"];
     let output = bridge(folder.path(), &args);
     assert_eq!(output.status.code(), Some(1), "{}", said(&output));

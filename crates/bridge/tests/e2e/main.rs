@@ -24,6 +24,7 @@ mod fan_out;
 mod field;
 mod full;
 mod health;
+mod hostile;
 mod judged;
 mod log;
 mod mapping;

@@ -1,0 +1,228 @@
+//! Settings that look right and do something else, and files that are no files.
+
+use std::fmt::Write as _;
+use std::io::Write as _;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+use bridge_testkit::CertificateAuthority;
+
+use super::{GOOD, after, check, check_in, refused, with};
+
+const TOPIC: &str = r#"topic: "plants/7/{topic}""#;
+
+/// The output for all cases, for a snapshot. Every case must be accepted, with a warning.
+fn warned<const N: usize>(cases: [String; N]) -> String {
+    let mut all = String::new();
+    for text in cases {
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(satisfied && said.contains("1 warning"), "{text}\n{said}");
+        writeln!(all, "{said}").unwrap();
+    }
+    all
+}
+
+fn is_silent(text: &str) {
+    let (said, _) = check(text.as_bytes());
+    assert!(said.starts_with("ok: "), "{text}\n{said}");
+}
+
+fn check_text_in(folder: &Path, text: &str) -> (String, bool) {
+    std::fs::write(folder.join("bridge.yaml"), text).unwrap();
+    check_in(folder, "bridge.yaml")
+}
+
+fn make_fifo(path: &Path) {
+    assert!(Command::new("mkfifo").arg(path).status().unwrap().success());
+}
+
+#[test]
+fn case_90_a_topic_that_was_meant_as_a_prefix_gets_a_warning() {
+    let topic = |topic: &str| with(TOPIC, &format!("topic: \"{topic}\""));
+    let cases = [
+        "plants/7/",
+        "plants/7",
+        "plants/7{topic}",
+        "plants//{topic}",
+        "{topic} ",
+    ];
+    insta::assert_snapshot!("prefix", warned(cases.map(topic)));
+    is_silent(&topic("all").replace("sensors/#", "sensors/1"));
+    is_silent(&topic("all/{topic[1]}"));
+    is_silent(&with(
+        TOPIC,
+        "topic: all\n        headers: { source-topic: \"{topic}\" }",
+    ));
+}
+
+#[test]
+fn case_90_two_filters_in_one_text_get_the_list_as_their_remedy() {
+    let filter = |filter: &str| with("sensors/#", filter);
+    let cases = ["a/1,b/1", "a/+/x; b/+/x", "a/1 b/1", "sensors/"];
+    insta::assert_snapshot!("filters", warned(cases.map(filter)));
+    for text in ["a/#, b/#", "a/# b/#", "a/+;b/+", "a/#|b/#"] {
+        let (said, satisfied) = check(filter(text).as_bytes());
+        let remedy = "write each filter on its own: [\"a/";
+        assert!(!satisfied && said.contains(remedy), "{said}");
+    }
+    is_silent(&filter("home/living room"));
+}
+
+#[test]
+fn case_90_a_certificate_that_is_not_valid_now_gets_a_warning() {
+    let authority = CertificateAuthority::new();
+    let tls = |files: bridge_testkit::CertifiedKeyFiles| {
+        let (certificate, key) = (files.certificate.display(), files.key.display());
+        format!("tls: {{ certificate_file: {certificate}, key_file: {key} }}")
+    };
+    let client = |tls: String| with("mqtt://localhost:1884", &format!("mqtts://h\n    {tls}"));
+    let server = |tls| format!("{GOOD}admin: {{ token: swordfish-0123456789, {tls} }}");
+    let old = authority.expired_server().certificate;
+    for (text, expected) in [
+        (
+            client(tls(authority.expired_client("c"))),
+            "expired at 2021-01-01",
+        ),
+        (
+            client(tls(authority.future_client("c"))),
+            "is not valid before 3000-01-01",
+        ),
+        (
+            server(tls(authority.expired_server())),
+            "expired at 2021-01-01",
+        ),
+        (
+            client(format!("tls: {{ ca_file: {} }}", old.display())),
+            "no authority in",
+        ),
+    ] {
+        let said = warned([text]);
+        assert!(said.contains(expected), "{said}");
+        assert!(said.contains("put a valid certificate"), "{said}");
+    }
+    is_silent(&client(tls(authority.client("c"))));
+}
+
+#[test]
+fn case_90_a_data_folder_that_cannot_exist_is_an_error() {
+    let folder = tempfile::tempdir().unwrap();
+    symlink("nowhere", folder.path().join("dangling")).unwrap();
+    symlink("loop", folder.path().join("loop")).unwrap();
+    let long = "x".repeat(300);
+    let cases = [
+        ("/dev/null", "is a file, not a folder"),
+        ("/dev/null/data", "a part of its path is a file"),
+        ("bridge.yaml/a/data", "a part of its path is a file"),
+        ("dangling/data", "leads nowhere"),
+        ("loop/data", "form a loop"),
+        (&long, "too long"),
+        #[cfg(target_os = "linux")]
+        ("/proc/bridge/data", "file system of the kernel"),
+    ];
+    for (path, expected) in cases {
+        let (said, satisfied) = check_text_in(folder.path(), &with("/var/lib/bridge", path));
+        assert!(!satisfied && said.contains(expected), "{said}");
+        assert!(said.contains("name a folder on a disk"), "{said}");
+    }
+    assert!(warned([with("/var/lib/bridge", "~/data")]).contains("${HOME}"));
+    is_silent(&with("/var/lib/bridge", "not/there/yet"));
+}
+
+#[test]
+fn a_pipe_a_device_or_a_huge_file_is_refused_as_a_secret_or_a_certificate() {
+    let folder = tempfile::tempdir().unwrap();
+    make_fifo(&folder.path().join("fifo"));
+    let huge = std::fs::File::create(folder.path().join("huge")).unwrap();
+    huge.set_len(1 << 36).unwrap();
+    for (path, expected) in [
+        ("fifo", "not a regular file"),
+        ("/dev/zero", "not a regular file"),
+        ("huge", "is larger than"),
+    ] {
+        let fields = format!(
+            "mqtts://h\n    username: u\n    password_file: {path}\n    \
+             tls: {{ ca_file: {path}, certificate_file: {path}, key_file: {path} }}"
+        );
+        let text = with("mqtt://localhost:1884", &fields);
+        let text = format!("{text}admin: {{ token_file: {path} }}");
+        let (said, satisfied) = check_text_in(folder.path(), &text);
+        assert!(!satisfied && said.matches(expected).count() == 5, "{said}");
+    }
+    for (path, expected) in [
+        ("fifo", "cannot be read within 5s"),
+        ("/dev/zero", "not a regular file"),
+        ("huge", "is larger than"),
+    ] {
+        let (said, satisfied) = check_in(folder.path(), path);
+        assert!(!satisfied && said.contains(expected), "{said}");
+    }
+}
+
+#[test]
+fn check_reads_a_configuration_from_a_pipe() {
+    let mut check = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
+    let check = check.args(["check", "/dev/stdin"]).stdin(Stdio::piped());
+    let mut check = check.stdout(Stdio::null()).spawn().unwrap();
+    let text = GOOD.as_bytes();
+    check.stdin.take().unwrap().write_all(text).unwrap();
+    assert!(check.wait().unwrap().success());
+}
+
+/// `check` itself asserts that `hunter2` is not shown.
+#[test]
+fn a_secret_is_not_shown_however_it_is_mistyped() {
+    let admin = |fields: &str| format!("{GOOD}admin: {fields}\n");
+    let session = |fields: &str| after("    client_id: plant-7-up", &format!("    {fields}"));
+    let header = |value: &str| after(TOPIC, &format!("        headers: {value}"));
+    let cases = [
+        ("no space", admin("{token:hunter2}")),
+        ("no space, in quotes", admin("{\"token:hunter2\"}")),
+        ("no space, in a block", admin("\n  token:hunter2")),
+        ("an equals sign", admin("{token=hunter2}")),
+        ("no colon", admin("{token hunter2}")),
+        ("a comma", admin("{token: abc,hunter2}")),
+        ("a brace", session("password: {a}hunter2")),
+        ("a login", session("proxy: {url:http://u:hunter2@h:1}")),
+        ("a header", header("{X-Key:hunter2}")),
+        ("braces in a header", header("{ X-Key: \"a{hunter2}\" }")),
+        ("braces in a variable", with("plants/7/", "${BRACES}")),
+    ];
+    insta::assert_snapshot!("secrets", refused(cases));
+}
+
+#[cfg(feature = "http")]
+#[test]
+fn a_wrong_session_in_a_binding_is_one_error() {
+    for session in ["session: [web]", "session: wbe", "session:", ""] {
+        let binding = format!("{session}\n        path: /in\n        method: PUT");
+        let text = with(&format!("session: cloud\n        {TOPIC}"), &binding)
+            .replace("routes:", "  web: { url: \"http://localhost:1\" }\nroutes:");
+        let (said, _) = check(text.as_bytes());
+        assert!(said.ends_with("bridge.yaml: 1 error\n"), "{said}");
+    }
+}
+
+#[cfg(feature = "http")]
+#[test]
+fn explain_shows_only_the_placeholders_of_headers_and_queries() {
+    let fields =
+        "headers: { X-Key: \"hunter2 {topic[1]}\" }\n        query: { key: \"{route}hunter2\" }";
+    let text = with(TOPIC, fields).replace(
+        "mqtt://localhost:1884\n    client_id: plant-7-up",
+        "http://localhost:1884",
+    );
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("bridge.yaml"), text).unwrap();
+    for format in [&[][..], &["--json"]] {
+        let mut explain = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
+        let explain = explain.args(["explain", "sensors/boiler"]).args(format);
+        let output = explain.current_dir(&folder).output().unwrap();
+        let said = String::from_utf8(output.stdout).unwrap();
+        assert!(
+            said.contains("•••boiler") && said.contains("telemetry•••"),
+            "{said}"
+        );
+        assert!(!said.contains("hunter2"), "{said}");
+    }
+}
