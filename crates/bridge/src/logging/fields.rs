@@ -158,7 +158,7 @@ mod tests {
             .fmt_fields(TextFields);
         tracing::subscriber::with_default(log.finish(), || {
             let (field, line) = ("a\\\" who=root", "a\n\x1b[2J\u{85}\u{2028}\u{202e}");
-            tracing::warn!(event = "e", topic = %"a/b", count = 7, "plain words");
+            tracing::warn!(name = "e", topic = %"a/b", count = 7, "plain words");
             tracing::warn!(shown = %field, text = field, empty = %"", "{field}");
             tracing::warn!(shown = %line, "{line}");
         });
@@ -166,7 +166,7 @@ mod tests {
         reader.read_to_string(&mut log).unwrap();
         let (field, line) = (r#""a\\\" who=root""#, r"a\n\u{1b}[2J\u{85}\u{2028}\u{202e}");
         let expected = [
-            r#" WARN plain words event="e" topic=a/b count=7"#.to_owned(),
+            r#" WARN plain words name="e" topic=a/b count=7"#.to_owned(),
             format!(r#" WARN {field} shown={field} text={field} empty="""#),
             format!(r#" WARN {line} shown="{line}""#),
         ];
