@@ -158,11 +158,12 @@ impl ConfigDiff {
                     add(fields, name);
                 }
             }
-            [section, ..] => {
-                let mut sections = ["admin", "lease", "store"].into_iter();
-                add(&mut self.restart, sections.find(|known| *known == section)?);
+            ["admin", field, ..] if field.contains("token") => {
+                add(&mut self.settings, "admin.tokens");
             }
-            [] => {}
+            ["lease", ..] => add(&mut self.restart, "lease"),
+            ["store", ..] => add(&mut self.restart, "store"),
+            _ => {}
         }
         Some(())
     }

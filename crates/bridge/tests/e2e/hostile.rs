@@ -42,11 +42,15 @@ impl Neighbourhood {
         let destination = ScriptedBroker::behaving(destination).await;
         let admin = PortLease::take();
         let listen = format!("listen: \"127.0.0.1:{}\"", admin.port());
-        let section = format!("admin: {{ {listen}, token: {TOKEN}, {admin_fields} }}");
+        let section = format!("admin: {{ {listen}, token: \"${{TOKEN}}\", {admin_fields} }}");
         let config = config(TestConfig::between(source.url(), destination.url()).top(section));
         let installation = Installation::new(&config);
         let bridge = installation.bridge(BRIDGE).args(args);
-        let bridge = bridge.env("SECRET", "hunter2").start().await;
+        let bridge = bridge
+            .env("SECRET", "hunter2")
+            .env("TOKEN", TOKEN)
+            .start()
+            .await;
         until_live(&bridge, "out", 1).await;
         Self {
             source,
@@ -226,11 +230,13 @@ async fn case_89_connections_that_stop_in_the_tls_handshake_do_not_starve_an_ope
     let tls = format!("tls: {{ certificate_file: {certificate}, key_file: {key} }}");
     let site = Neighbourhood::start(Behaviour::new(), (&tls, &[]), |config| config).await;
     let _crowd = crowd(site.admin.port(), 300, &[b"", b"\x16\x03\x01\x02\x00\x01"]).await;
-    let (config, ca) = (site.installation.config_path(), authority.certificate());
+    let token = site.installation.config_path().with_file_name("token");
+    std::fs::write(&token, TOKEN).unwrap();
     let command = format!(
-        "jobs list --config {} --ca-file {}",
-        config.display(),
-        ca.display()
+        "jobs list --url https://127.0.0.1:{} --token-file {} --ca-file {}",
+        site.admin.port(),
+        token.display(),
+        authority.certificate().display()
     );
     let answer = timeout(PROMPTLY * 2, said(&site.installation, &command)).await;
     assert!(answer.expect("the operator is served").contains("no jobs"));
@@ -284,11 +290,12 @@ async fn plan_tells_nothing_about_files_and_variables_and_a_reload_does_not_hang
         "fifo",
     ];
     let (password, url) = ("password: ${SECRET}", "url: mqtt://127.0.0.1");
+    let token = "token: \"${TOKEN}\"";
     let tls = "tls: { ca_file: ?, certificate_file: ?, key_file: ? }\n    url: mqtts://127.0.0.1";
     for (from, to, values, status) in [
         (password, "password_file: ?", &files[..], 200),
         (url, tls, &files, 200),
-        (&format!("token: {TOKEN}"), "token_file: ?", &files, 200),
+        (token, "token_file: ?", &files, 200),
         ("data_dir: data", "data_dir: ?", &files, 200),
         (password, "password: ${?}", &["PATH", "UNSET"], 200),
         (
@@ -303,6 +310,7 @@ async fn plan_tells_nothing_about_files_and_variables_and_a_reload_does_not_hang
             &["SECRET", "UNSET"],
             422,
         ),
+        (token, "token: ?", &[TOKEN, "another-guess-0123456789"], 200),
         (password, "password: ?", &["hunter2", "hunter3"], 200),
     ] {
         assert!(running.contains(from), "{from}");
