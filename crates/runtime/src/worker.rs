@@ -186,7 +186,10 @@ impl BindingWorker<'_> {
                 Completion::Store(handle, result) => lane.stored(handle, &result, usage),
                 Completion::Defer(id, result) => lane.deferral_saved(&id, &result),
                 Completion::Read(page) => lane.read(page),
-                Completion::Retained(token) => token.into_iter().for_each(SettlementToken::settled),
+                Completion::Retained(token) => {
+                    lane.flush_ended();
+                    token.into_iter().for_each(SettlementToken::settled);
+                }
             }
         }
         // Another replica may own the stored messages now.
@@ -246,7 +249,9 @@ impl BindingWorker<'_> {
                     }
                 }
                 Some(LaneEffect::Acknowledge(token)) => token.settled(),
-                Some(LaneEffect::Retained(message, token)) => self.retained(&message, token),
+                Some(LaneEffect::Retained(message, token)) => {
+                    self.retained(&mut lane, &message, token)
+                }
                 Some(LaneEffect::Leave(token)) => token.leave(),
             }
         }
@@ -286,12 +291,17 @@ impl BindingWorker<'_> {
 
     /// The destination has retained a message. Its source is acknowledged when neither another
     /// replica nor a restart can replace the value with an older one from the store (I08).
-    fn retained(&mut self, message: &StoredMessage, token: Option<SettlementToken>) {
+    fn retained(
+        &mut self,
+        lane: &mut Lane,
+        message: &StoredMessage,
+        token: Option<SettlementToken>,
+    ) {
         let RunningBinding { store, key, .. } = self.binding;
         let shared = store.retained(key, &message.message.topic, message.received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {
-            (None, ..) => {}
+            (None, ..) => return,
             (Some(token), Some(shared), _) => self.track(shared, |done| {
                 Completion::Retained(done.ok().map(|()| token))
             }),
@@ -299,7 +309,8 @@ impl BindingWorker<'_> {
             (Some(token), None, Some(flush)) => {
                 self.track(flush.clone().boxed(), |_| Completion::Retained(Some(token)));
             }
-            (Some(token), None, None) => token.settled(),
+            (Some(token), None, None) => return token.settled(),
         }
+        lane.flush_began();
     }
 }

@@ -71,6 +71,10 @@ fn worlds_that_have_failed_keep_the_promises() {
         523_013_604,
         // I24: a retained message was counted twice when its lane started again.
         815_242_861,
+        // I32: the acknowledgement of a retained message waited for the database, without a condition.
+        417_821_941,
+        // I32: dead letters were called full while the store failed.
+        417_821_868,
     ];
     keep_the_promises(seeds.into_iter());
 }

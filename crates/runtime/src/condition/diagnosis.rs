@@ -14,7 +14,7 @@ use super::symptom::{BINDINGS, Symptom};
 use super::trend::BindingTrend;
 use crate::ages::ClockReading;
 use crate::lane::LaneStatus;
-use crate::{BindingSpec, OnFull, RouteSpec};
+use crate::{BindingSpec, OnDeadLettersFull, OnFull, RouteSpec};
 
 /// Something that has waited this long is stuck. The conditions are checked once a second, so this
 /// leaves time to say so within five seconds (I32).
@@ -139,7 +139,8 @@ impl BindingFacts<'_> {
         let Some((link, outage)) = self.link else {
             let summary =
                 format!("messages of {BINDINGS} wait at this replica, which is on standby");
-            let waits = self.is_sent_here && self.usage.queue.entries > 0;
+            let waits =
+                self.is_sent_here && self.usage.queue.entries + self.usage.deferred.entries > 0;
             return waits.then(|| Symptom::new(Type::QueueUnattended, summary));
         };
         let stalled = self.trend.sending.lasts(self.now.monotonic);
@@ -252,10 +253,11 @@ impl BindingFacts<'_> {
     }
 
     fn held_dead_letters(&self) -> Option<Symptom> {
+        let holds = self.spec.dead_letters.on_full == OnDeadLettersFull::Hold;
         let since = self
             .lane
             .held_dead_letters_since
-            .filter(|_| self.lane.are_dead_letters_full)?;
+            .filter(|_| self.lane.are_dead_letters_full && holds)?;
         let summary = format!("{BINDINGS} has no room for more dead letters");
         let cause = "refused messages are held, and later ones wait (on_full: hold)";
         Some(
@@ -269,7 +271,7 @@ impl BindingFacts<'_> {
     fn leftovers(&self) -> [Option<Symptom>; 4] {
         let (activity, session) = (&self.lane.activity, &self.spec.sink);
         let with_cause = |symptom, cause: Option<String>| Symptom { cause, ..symptom };
-        let deferred = (self.usage.deferred.entries > 0).then(|| {
+        let deferred = (self.usage.deferred.entries > 0 && self.link.is_some()).then(|| {
             let summary =
                 format!("{BINDINGS} retries messages that destination {session} has refused");
             let symptom = Symptom::new(Type::MessagesDeferred, summary).of_session(session);

@@ -405,6 +405,10 @@ impl Reporter {
         );
     }
 
+    pub(super) const fn flush_answered(&mut self) {
+        self.activity.store_answers += 1;
+    }
+
     pub(super) fn read_answered(&mut self, failure: Option<&StoreError>) {
         self.activity.store_answers += 1;
         self.activity.read_failure = failure.cloned();

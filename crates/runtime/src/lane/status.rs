@@ -114,7 +114,11 @@ impl Lane {
             entry.origin != EntryOrigin::Deferred && (entry.is_unsent() || entry.offer().is_some())
         };
         let unacknowledged = entries.clone().filter(|entry| entry.token.is_some());
-        let unacknowledged = unacknowledged.map(|entry| entry.since).min();
+        let flushing = self.writer.flushing_since();
+        let unacknowledged = unacknowledged
+            .map(|entry| entry.since)
+            .chain(flushing)
+            .min();
         let unwritten = self.entries.first(EntryGroup::Unwritten);
         LaneStatus {
             phase: self.phase(),
@@ -137,7 +141,9 @@ impl Lane {
                 self.is_write_due(entry) && !self.queue_has_room(entry.size(), usage)
             }),
             are_dead_letters_full: self.reporter.are_dead_letters_full(),
-            awaits_store: !self.writer.is_idle() || self.prefetcher.is_reading(),
+            awaits_store: !self.writer.is_idle()
+                || self.prefetcher.is_reading()
+                || flushing.is_some(),
             store_failure: self.store_failure().cloned(),
         }
     }

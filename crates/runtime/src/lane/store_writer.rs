@@ -32,6 +32,8 @@ pub(super) struct StoreWriter {
     write_through: u64,
     /// Room in the queue that is reserved for running redrives.
     reserved: Quantity,
+    /// How many acknowledgements wait for a flush, and since when none of them has been given.
+    flushes: (u64, Duration),
 }
 
 impl StoreWriter {
@@ -93,6 +95,20 @@ impl StoreWriter {
             self.retry_at = now + delay(self.failures).min(MAX_RETRY_DELAY);
         }
         resumes
+    }
+
+    /// An acknowledgement waits until the store has flushed.
+    pub(super) const fn flush_began(&mut self, now: Duration) {
+        let (count, since) = self.flushes;
+        self.flushes = (count + 1, if count == 0 { now } else { since });
+    }
+
+    pub(super) const fn flush_ended(&mut self, now: Duration) {
+        self.flushes = (self.flushes.0.saturating_sub(1), now);
+    }
+
+    pub(super) fn flushing_since(&self) -> Option<Duration> {
+        (self.flushes.0 > 0).then_some(self.flushes.1)
     }
 
     pub(super) const fn reserved(&self) -> Quantity {

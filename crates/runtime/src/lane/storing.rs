@@ -333,6 +333,16 @@ impl Lane {
         }
     }
 
+    /// The acknowledgement of a retained message waits until the store has flushed.
+    pub(crate) fn flush_began(&mut self) {
+        self.writer.flush_began(self.now());
+    }
+
+    pub(crate) fn flush_ended(&mut self) {
+        self.writer.flush_ended(self.now());
+        self.reporter.flush_answered();
+    }
+
     fn store_answered(&mut self, failure: Option<&StoreError>) {
         if self
             .writer

@@ -33,10 +33,15 @@ impl Judge<'_> {
     /// stop messages names the binding.
     pub(super) fn every_standstill_has_a_condition(&mut self, shown: &ShownConditions) {
         let accepted = self.arrivals.iter().filter(|one| one.code() == Some(0));
-        let moves: BTreeSet<Instant> = accepted.map(|arrival| arrival.at).collect();
+        let moves: BTreeSet<Instant> = accepted.flat_map(|one| [one.at, one.answered]).collect();
         // A message waits from its publication until it arrives. One that never arrives has expired,
         // was lost or was given up, and other promises are about those.
-        let waits = self.histories.values().filter_map(|history| {
+        // A retained one may arrive again with a later subscription.
+        let histories = self
+            .histories
+            .values()
+            .filter(|one| !one.publish.retain || one.sent_once.is_some());
+        let waits = histories.filter_map(|history| {
             Some((
                 history.published,
                 history.acknowledged,
