@@ -151,6 +151,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
             || (plan.shared || plan.pair) && trouble.affects_the_store()
     };
     let any_fault = refusal
+        || plan.longest_sync > SECOND
         || within(SOON, &|_| true)
         || plan.bottleneck.is_some_and(|one| one != Bottleneck::None);
     match condition.kind {
@@ -160,6 +161,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
             within(SOON, &|trouble| {
                 trouble.affects_the_store() || restarts(trouble)
             }) || plan.has(|trouble| matches!(trouble, Trouble::SyncsFail(_)))
+                || plan.longest_sync > SECOND
         }
         Type::NoActiveReplica => plan.pair && within(SOON, &restarts),
         Type::BindingPaused => within(SOON / 6, &|trouble| matches!(trouble, Trouble::Paused(_))),
