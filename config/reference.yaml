@@ -57,7 +57,7 @@ journal:
   segment_size: 8 MiB
 
 # The trail: a record of what happened to each message. `mqtt-bridge find` searches it. It contains no payloads.
-# `trail: off` turns it off.
+# It is in `data_dir`, or with `store.postgres` in that database. `trail: off` turns it off.
 trail:
   # How long the bridge keeps the record of a message.
   keep: 7d

@@ -89,7 +89,7 @@ spec:
               - { key: cloud-password, path: cloud-password }
               - { key: database-password, path: database-password }
               - { key: admin-token, path: admin-token }
-        # Larger than `trail.max_bytes` (1 GiB), because Kubernetes ends a pod that uses more than this.
+        # The messages and the trail are in the database, so this folder has only a few small files.
         - name: data
           emptyDir: { sizeLimit: 2Gi }
 ---

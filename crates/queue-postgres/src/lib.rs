@@ -11,6 +11,8 @@
 //! owner, which it locks. New messages are only appended. Their table is dropped when none of its
 //! messages is left.
 //!
+//! The trail of all replicas is in the same database: see [`PostgresTrail`].
+//!
 //! The chapter `docs/src/shared-queue.md` of the book describes the tables.
 
 mod database;
@@ -21,5 +23,5 @@ mod watch;
 mod writer;
 
 pub use database::*;
-pub use sql::PostgresDatabase;
+pub use sql::{PeerSelection, PostgresDatabase, PostgresTrail, TRAIL_WRITER_SUFFIX};
 pub use store::{Ownership, SharedStore};

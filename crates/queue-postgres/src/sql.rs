@@ -2,7 +2,9 @@
 
 mod changes;
 mod message;
+mod peers;
 mod replicas;
+mod trail;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -24,6 +26,8 @@ use tokio_postgres::{Client, Error, Row};
 
 use self::changes::REFUSAL_COLUMNS;
 use self::message::SELECT_COLUMNS;
+pub use self::peers::PeerSelection;
+pub use self::trail::{PostgresTrail, TRAIL_WRITER_SUFFIX};
 use crate::database::{
     BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, OpenedQueues,
     QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch, TransactionError,
@@ -55,6 +59,7 @@ const SESSION_SETUP: &str = "\
 /// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
 const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
 const SCHEMA: &str = include_str!("sql/schema.sql");
+const TRAIL_SCHEMA: &str = include_str!("sql/trail.sql");
 /// The version of the tables.
 const VERSION: i32 = 1;
 
@@ -280,10 +285,11 @@ async fn create_schema(client: &Client) -> Result<(), ConnectError> {
     let made = async {
         client.batch_execute("BEGIN").await?;
         client.batch_execute(LOCK_SCHEMA).await?;
-        let there = client
-            .query_typed("SELECT to_regclass('bridge_schema') IS NOT NULL", &[])
-            .await?;
-        let there: bool = one(&there, 0)?.unwrap_or_default();
+        let tables = "SELECT to_regclass('bridge_schema') IS NOT NULL, \
+                             to_regclass('bridge_trail') IS NOT NULL";
+        let tables = client.query_typed(tables, &[]).await?;
+        let there: bool = one(&tables, 0)?.unwrap_or_default();
+        let has_trail: bool = one(&tables, 1)?.unwrap_or_default();
         if !there {
             client.batch_execute(SCHEMA).await?;
         }
@@ -291,6 +297,14 @@ async fn create_schema(client: &Client) -> Result<(), ConnectError> {
             .query_typed("SELECT version FROM bridge_schema", &[])
             .await?;
         let version: Option<i32> = one(&version, 0)?;
+        if !has_trail && version == Some(VERSION) {
+            client.batch_execute(TRAIL_SCHEMA).await?;
+            if there {
+                // Until now, the replicas of this database had their trails in their data folders.
+                let upgraded = "INSERT INTO bridge_trail (bridge, local_until) VALUES ('', now())";
+                client.batch_execute(upgraded).await?;
+            }
+        }
         client.batch_execute("COMMIT").await?;
         Ok::<_, Error>(version)
     };

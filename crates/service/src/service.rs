@@ -24,7 +24,7 @@ use crate::lease::Lease;
 use crate::listener::ListenerTask;
 use crate::observer::Observer;
 use crate::sessions::Sessions;
-use crate::storage::{OpenStore, StoreChange, StoreContext};
+use crate::storage::{OpenStore, StoreChange, StoreContext, TRAIL};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now
 /// or could not be stored.
@@ -39,9 +39,6 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long received messages may settle when another replica has taken over the queue.
 const QUEUE_LOST_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// The folder of the trail in the data folder.
-pub const TRAIL: &str = "trail";
 
 /// Why a service cannot go on.
 #[derive(Debug)]

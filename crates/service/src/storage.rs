@@ -19,6 +19,9 @@ use crate::config::store::StoreSettings;
 use crate::error::ServiceError;
 use crate::metrics::Samples;
 
+/// The folder of the trail in the data folder.
+pub const TRAIL: &str = "trail";
+
 /// A kind of store in the [`Registry`](crate::Registry).
 pub trait StoreProvider: Send + Sync + fmt::Debug {
     /// The key that chooses this store under `store` in the configuration file.

@@ -28,6 +28,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(600);
 /// The admin API on a data folder, before it starts.
 struct LocalServer<'a> {
     folder: &'a Path,
+    /// The configuration, if searches are to read the database of its shared queue.
+    config: Option<&'a Config>,
     described: BridgeInfo,
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
@@ -57,7 +59,7 @@ pub(crate) fn read<T>(
     config.map_or(Ok(()), require_known_store)?;
     let snapshot = match config.and_then(Config::shared_queue) {
         None => JournalSnapshot::of(folder)?,
-        // There may be only the trail.
+        // The messages and the trail are in the database.
         Some(_) => JournalSnapshot::of_any(folder)?,
     };
     let status = FolderStatus::of(&snapshot);
@@ -73,6 +75,7 @@ pub(crate) fn read<T>(
     };
     let server = LocalServer {
         folder,
+        config,
         described,
         store: Arc::new(ReadOnlyStore::new(snapshot)),
         clock: Arc::new(SystemClock::new()),
@@ -94,6 +97,7 @@ pub(crate) fn write<T>(
     let journal = Arc::new(open_journal(&config)?);
     let server = LocalServer {
         folder: &config.data_dir,
+        config: None,
         described: bridge_service::describe(&config),
         store: journal.clone(),
         clock: Arc::new(TrackedClock::open(&config.data_dir)),
@@ -120,16 +124,18 @@ impl LocalServer<'_> {
     ) -> anyhow::Result<T> {
         let holder = self.snapshot.as_ref().map(|status| &status.holder);
         let is_written = holder.is_some_and(|holder| !matches!(holder, LockHolder::Nobody));
-        let trail = Trail::reading(
-            Arc::new(TrailFolder::new(self.folder.join(TRAIL))),
-            is_written,
-        );
+        let shared = self.config.map(bridge_service::shared_trail).transpose()?;
+        let in_folder = || Arc::new(TrailFolder::new(self.folder.join(TRAIL))) as _;
+        let trail = Trail::reading(shared.flatten().unwrap_or_else(in_folder), is_written);
         let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,
             self.clock.clone(),
             trail,
         )?;
+        if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
+            at_rest.control().search_peers(messages);
+        }
         let user = format!("user {}, offline", rustix::process::getuid().as_raw());
         let api = Arc::new(OfflineApi::new(
             user,

@@ -122,7 +122,8 @@ impl FindArgs {
     }
 }
 
-/// Asks the bridge. If the bridge does not run or has no admin API, reads its data folder instead.
+/// Asks the bridge. If the bridge does not run or has no admin API, reads its data folder or the
+/// database of its shared queue instead.
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.query()?;
     let search = async |client: &AdminClient| find(client, args, &query).await;
@@ -136,12 +137,11 @@ pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
         };
         let file = remote::config_file_in_use(&args.source.connection).ok_or(error)?;
         let (config, _) = registry().load(&file)?;
-        let database = config.shared_queue().map(|queue| &queue.database);
-        let more = database.map_or_else(String::new, |database| {
-            format!("; waiting messages are in {database}: SELECT * FROM bridge_waiting")
-        });
-        let folder = config.data_dir.display();
-        output::eprint(format!("{why}; reading {folder} instead{more}\n"))?;
+        let place = match config.shared_queue() {
+            Some(queue) => queue.database.to_string(),
+            None => config.data_dir.display().to_string(),
+        };
+        output::eprint(format!("{why}; reading {place} instead\n"))?;
         local::read(&config.data_dir, Some(&config), search)
     })
 }

@@ -21,9 +21,9 @@ use crate::exit;
 use crate::output::{self, format};
 
 const VERIFY_HELP: &str = "Exit status: 0 if nothing was changed or removed, 1 if something was, 2 \
-if the command line is wrong, 3 if the folder could not be read.";
+if the command line is wrong, 3 if the trail could not be read.";
 const EXPORT_HELP: &str = "Exit status: 0 if all records were written, 1 if a part of the trail is \
-damaged and was left out, 2 if the command line is wrong, 3 if the folder could not be read.";
+damaged and was left out, 2 if the command line is wrong, 3 if the trail could not be read.";
 
 /// The commands of `mqtt-bridge trail`.
 #[derive(Debug, Subcommand)]
@@ -75,8 +75,14 @@ pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
     }
 }
 
-/// The trail that the options name.
+/// The trail that the options name: that of the configuration, which may be in the database of a
+/// shared queue, or that in `--data-dir`.
 fn storage(args: &DataDirArgs) -> anyhow::Result<Arc<dyn TrailStorage>> {
+    if args.data_dir.is_none()
+        && let Some(shared) = bridge_service::shared_trail(&args.config.load()?)?
+    {
+        return Ok(shared);
+    }
     let folder = args.path()?.join(TRAIL);
     // A wrong folder must not pass as an empty trail.
     let reading = || format!("reading {}", folder.display());

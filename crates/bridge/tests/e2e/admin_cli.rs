@@ -1,5 +1,6 @@
 //! Commands that ask a running bridge.
 
+mod find;
 mod messages;
 mod reconnect;
 mod site;

@@ -41,7 +41,7 @@ pub(crate) enum Reading {
 pub(crate) struct Replica {
     pub(crate) bridge: BridgeProcess,
     admin: PortLease,
-    _installation: Installation,
+    pub(crate) installation: Installation,
 }
 
 /// Replicas, their brokers and their database.
@@ -56,7 +56,9 @@ pub(crate) struct Group {
     pub(crate) replicas: Vec<Replica>,
     pub(crate) reading: Reading,
     /// A line for the route.
-    route: &'static str,
+    pub(crate) route: &'static str,
+    /// A line for the top level of the configuration.
+    pub(crate) top: &'static str,
     /// How many published messages may be unanswered at a time.
     pub(crate) max_in_flight: u16,
 }
@@ -92,7 +94,8 @@ impl Group {
         group
     }
 
-    async fn prepare(reading: Reading) -> Self {
+    /// Starts the brokers and the database, and no replica.
+    pub(crate) async fn prepare(reading: Reading) -> Self {
         let broker = || {
             let broker = Mosquitto::builder().persistence(true).acl(ALLOWED);
             broker.max_queued_messages(1_000_000).terse().start()
@@ -106,6 +109,7 @@ impl Group {
             replicas: Vec::new(),
             reading,
             route: "delivery: store_and_forward",
+            top: "",
             max_in_flight: 1_000,
         }
     }
@@ -143,6 +147,7 @@ impl Group {
                 LEASE.as_secs()
             ))
             .route(self.route)
+            .top(self.top)
             .top(format!(
                 "admin: {{ listen: \"127.0.0.1:{}\", token: {TOKEN} }}",
                 admin.port()
@@ -169,7 +174,7 @@ impl Group {
         self.replicas.push(Replica {
             bridge,
             admin,
-            _installation: installation,
+            installation,
         });
         number
     }

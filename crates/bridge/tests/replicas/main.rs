@@ -9,6 +9,7 @@
 )]
 
 mod faults;
+mod finding;
 mod group;
 mod letters;
 mod moving;

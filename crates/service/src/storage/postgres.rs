@@ -2,13 +2,15 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::{fmt, io};
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::BoxFuture;
+use bridge_core::{BoxFuture, PeerPage, PeerQueues, ReadLimit, Seq, StoreError};
 use bridge_lease::{LeaseTimes, PostgresLease};
 use bridge_postgres::DatabaseSection;
 use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
-use bridge_queue_postgres::PostgresDatabase;
+use bridge_queue_postgres::{PeerSelection, PostgresDatabase, PostgresTrail};
+use bridge_trail::{TrailFolder, TrailStorage};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
@@ -16,9 +18,9 @@ use tracing::warn;
 
 use super::disk::DiskSpace;
 use super::shared::{Replica, SharedDatabase};
-use super::{OpenStore, StoreContext, StoreProvider};
-use crate::config::lease_owner;
+use super::{OpenStore, StoreContext, StoreProvider, TRAIL};
 use crate::config::store::{SharedQueue, StoreSettings};
+use crate::config::{Config, lease_owner};
 use crate::error::ServiceError;
 
 /// The store of a configuration with `store.postgres`.
@@ -62,17 +64,27 @@ impl StoreProvider for PostgresProvider {
         Box::pin(async move {
             let queue = context.config.shared_queue();
             let queue = queue.ok_or(ServiceError::StoreSettings(self.name()))?;
-            // The trail is in this folder also without a journal.
+            // The folder has other files also without a journal.
             let folder = context.config.data_dir.clone();
             let locking = spawn_blocking(move || match lock_folder(&folder) {
                 Ok(lock) => Ok((lock, DiskSpace::of(folder))),
                 Err(source) => Err(ServiceError::DataDir { folder, source }),
             });
             let (lock, disk) = locking.await??;
+            let local = TrailFolder::new(context.config.data_dir.join(TRAIL));
+            // A folder that cannot be read cannot be searched either.
+            let local_until = spawn_blocking(move || local.last_written().ok().flatten()).await?;
             let (settings, clock) = (&queue.database, context.clock);
             let others = PostgresLease::new(settings.clone(), clock.clone());
+            let bridge = context.config.bridge_id.as_str();
+            let trail = context
+                .config
+                .trail
+                .map(|_| PostgresTrail::new(settings.clone(), bridge));
+            let trail = trail.transpose()?;
+            let queues = Arc::new(PostgresDatabase::new(settings.clone()));
             let database = SharedDatabase {
-                queues: Arc::new(PostgresDatabase::new(settings.clone())),
+                queues: queues.clone(),
                 own_lease: &|beside| {
                     Arc::new(PostgresLease::new_lease(
                         settings.clone(),
@@ -83,9 +95,67 @@ impl StoreProvider for PostgresProvider {
                 other_lease: Box::new(move || Arc::new(others.with_same_connection())),
             };
             let replica = Replica::new(context, queue, database)?;
+            let trail = trail.map(|trail| {
+                Arc::new(trail.written_by(replica.name(), &queue.instance_id, local_until)) as _
+            });
+            let peers = PostgresPeers {
+                database: queues,
+                bridge: bridge.to_owned(),
+                own_queues: Some(Box::new(replica.own_queues())),
+            };
+            let replica = replica.with_search(Arc::new(peers), trail);
             warn_of_journal(context.config.data_dir.clone());
             Ok(Arc::new(replica.with_folder(lock, disk)) as _)
         })
+    }
+}
+
+/// The trail in the database of the shared queue, for reading; `None` without a shared queue.
+///
+/// # Errors
+/// Its thread cannot be started.
+pub fn shared_trail(config: &Config) -> io::Result<Option<Arc<dyn TrailStorage>>> {
+    let Some(queue) = config.shared_queue() else {
+        return Ok(None);
+    };
+    let trail = PostgresTrail::new(queue.database.clone(), config.bridge_id.as_str())?;
+    Ok(Some(Arc::new(trail)))
+}
+
+/// All messages in the shared queue, with the dead letters, for a search without a running bridge;
+/// `None` without a shared queue.
+pub fn shared_messages(config: &Config) -> Option<Arc<dyn PeerQueues>> {
+    let database = PostgresDatabase::new(config.shared_queue()?.database.clone());
+    Some(Arc::new(PostgresPeers {
+        database: Arc::new(database),
+        bridge: config.bridge_id.to_string(),
+        own_queues: None,
+    }))
+}
+
+/// The messages in the database that the store of this process does not read.
+struct PostgresPeers {
+    database: Arc<PostgresDatabase>,
+    bridge: String,
+    /// The owners whose queues the store reads; `None` if there is no store, which would also read
+    /// the dead letters.
+    own_queues: Option<Box<dyn Fn() -> Vec<String> + Send + Sync>>,
+}
+
+impl PeerQueues for PostgresPeers {
+    fn read(&self, from: Seq, limit: ReadLimit) -> BoxFuture<'_, Result<PeerPage, StoreError>> {
+        let which = PeerSelection {
+            bridge: self.bridge.clone(),
+            except: self.own_queues.iter().flat_map(|own| own()).collect(),
+            dead_letters: self.own_queues.is_none(),
+        };
+        Box::pin(async move { self.database.read_peers(&which, from, limit).await })
+    }
+}
+
+impl fmt::Debug for PostgresPeers {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "PostgresPeers({})", self.database)
     }
 }
 

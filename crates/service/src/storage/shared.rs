@@ -13,11 +13,16 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
-use bridge_core::{BindingKey, BoxFuture, Clock, Name, Permit, Replicas, Store, process_task};
+use bridge_core::{
+    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, Store, process_task,
+};
 use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore};
 use bridge_queue::LockedFolder;
-use bridge_queue_postgres::{Ownership, QueueDatabase, QueueOwner, SharedStore};
+use bridge_queue_postgres::{
+    Ownership, QueueDatabase, QueueOwner, SharedStore, TRAIL_WRITER_SUFFIX,
+};
 use bridge_runtime::{ServiceFacts, Symptom};
+use bridge_trail::TrailStorage;
 use tokio::sync::watch;
 use tokio::time::timeout;
 use tokio_util::task::AbortOnDropHandle;
@@ -65,6 +70,8 @@ pub struct Replica {
     _renewing_fence: AbortOnDropHandle<()>,
     lock: Mutex<Option<LockedFolder>>,
     disk: Option<DiskSpace>,
+    peers: Option<Arc<dyn PeerQueues>>,
+    trail: Option<Arc<dyn TrailStorage>>,
 }
 
 impl Replica {
@@ -79,7 +86,7 @@ impl Replica {
     ) -> Result<Self, ServiceError> {
         let StoreContext { config, clock, .. } = *context;
         let holder = Holder::new(queue.instance_id.as_str())?;
-        let name = unique_name(&**clock);
+        let name = unique_name(&**clock, config.trail.is_some());
         let exclusive_permit = (context.lease)();
         let lease = (database.own_lease)(config.lease.as_ref().map(|lease| LeaseClaim {
             name: lease.name.clone(),
@@ -154,7 +161,37 @@ impl Replica {
             unattended,
             lock: Mutex::default(),
             disk: None,
+            peers: None,
+            trail: None,
         })
+    }
+
+    /// The name of this process in the database.
+    pub(super) fn name(&self) -> &str {
+        &self.queues.owner.name
+    }
+
+    /// Returns a function that names the owners whose queues this process reads at the moment.
+    pub(super) fn own_queues(&self) -> impl Fn() -> Vec<String> + Send + Sync + use<> {
+        let queues = self.queues.clone();
+        move || {
+            let is_active = queues.pair.as_ref().is_some_and(|pair| pair.is_open());
+            let exclusive = is_active.then(|| queues.owner.bridge.clone());
+            exclusive
+                .into_iter()
+                .chain([queues.owner.name.clone()])
+                .collect()
+        }
+    }
+
+    /// Lets searches find the messages of all replicas.
+    pub(super) fn with_search(
+        mut self,
+        peers: Arc<dyn PeerQueues>,
+        trail: Option<Arc<dyn TrailStorage>>,
+    ) -> Self {
+        (self.peers, self.trail) = (Some(peers), trail);
+        self
     }
 
     /// Keeps the lock of the data folder until the store is closed.
@@ -258,6 +295,14 @@ impl OpenStore for Replica {
         Some(self.queues.clone())
     }
 
+    fn peers(&self) -> Option<Arc<dyn PeerQueues>> {
+        self.peers.clone()
+    }
+
+    fn trail(&self) -> Option<Arc<dyn TrailStorage>> {
+        self.trail.clone()
+    }
+
     fn metrics(&self, samples: &mut Samples) {
         if let Some(disk) = &self.disk {
             disk.metrics(samples);
@@ -308,10 +353,11 @@ impl OpenStore for Replica {
 
 /// A name that no other process has had. Later names sort behind earlier ones.
 #[expect(clippy::expect_used, reason = "hexadecimal digits are valid in a name")]
-fn unique_name(clock: &dyn Clock) -> Name {
+fn unique_name(clock: &dyn Clock, has_trail: bool) -> Name {
     let now = Duration::from_millis(clock.wall().as_millis());
     let now = uuid::Timestamp::from_unix(NoContext, now.as_secs(), now.subsec_nanos());
-    Name::parse(&format!("replica-{}", Uuid::new_v7(now).simple())).expect("a valid name")
+    let suffix = if has_trail { TRAIL_WRITER_SUFFIX } else { "" };
+    Name::parse(&format!("replica-{}{suffix}", Uuid::new_v7(now).simple())).expect("a valid name")
 }
 
 async fn any_is_lost(stores: Vec<Arc<SharedStore>>) -> bool {

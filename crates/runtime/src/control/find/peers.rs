@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use bridge_core::{PeerQueues, Seq, View};
+use bridge_core::{PeerQueues, ReadLimit, Seq, StoreError, StoredEntry, View};
 
 use super::cursor::{SearchProgress, WaitingPosition};
 use super::{MessageFilter, MessageLocation, READ_LIMIT, SearchBatch, TIME_BUDGET, VIEWS};
@@ -20,6 +20,26 @@ impl Control {
 }
 
 impl ControlShared {
+    /// The dead letter with this id, if it still exists. Without a running bridge, the dead letters
+    /// of a shared queue are not in the store of this process.
+    pub(super) async fn dead_letter_entry(
+        &self,
+        id: &EntryId,
+    ) -> Result<Option<StoredEntry>, StoreError> {
+        let Some(peers) = self.peers.get().filter(|_| !self.delivering) else {
+            return self.entry_in(View::DeadLetters, id).await;
+        };
+        let one = ReadLimit {
+            entries: 1,
+            ..READ_LIMIT
+        };
+        let mut entries = peers.read(id.seq, one).await?.entries.into_iter();
+        let found = entries.find(|(binding, entry)| *binding == id.binding && entry.seq == id.seq);
+        Ok(found
+            .map(|(_, entry)| entry)
+            .filter(|entry| entry.dead_letter.is_some()))
+    }
+
     /// Adds to `batch`. Sets its `next` if the batch is full or the time is over before the end.
     pub(super) async fn find_at_peers(
         &self,

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use bridge_core::{Timestamp, View};
+use bridge_core::Timestamp;
 use bridge_trail::{SearchResult, TrailGap, TrailPosition, TrailQuery, TrailRecord};
 use tokio::task::spawn_blocking;
 use tokio::time::{sleep, timeout};
@@ -151,7 +151,8 @@ impl ControlShared {
             return Ok(Some(found));
         };
         let id = EntryId { binding, seq };
-        if let Some(stored_entry) = self.entry_in(View::DeadLetters, &id).await? {
+        let dead_letter = self.dead_letter_entry(&id).await?;
+        if let Some(stored_entry) = dead_letter {
             if let Ok(stored) = &stored_entry.message
                 && self.matches(
                     filter,

@@ -1,0 +1,375 @@
+//! The trail of all replicas in the database: see `trail.sql`.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, SystemTime};
+use std::{fmt, io};
+
+use bridge_core::Timestamp;
+use bridge_postgres::{Connection, PostgresSettings, cause};
+use bridge_trail::{ReplicaProgress, SegmentSummary, TrailCatalog, TrailSegment, TrailStorage};
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout;
+use tokio_postgres::types::Type;
+use tokio_postgres::{Error, Row};
+
+use super::message::{time, timestamp};
+use super::{PostgresDatabase, SqlParameter, signed, unsigned};
+
+/// The name of a process that writes its trail to the database ends with this. So the others know
+/// from its row in `bridge_owner` whether its records are missing.
+pub const TRAIL_WRITER_SUFFIX: &str = "-trail";
+
+/// How long a small request may take. A search and a stop of the bridge wait this long.
+const TIMEOUT: Duration = Duration::from_secs(4);
+/// A request gets one more second for each of this many bytes.
+const BYTES_PER_SECOND: usize = 100_000;
+/// How long deleting a segment may take.
+const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Whether a replica of the bridge `$1` does not write its trail to the database.
+const HAS_OTHER_TRAIL: &str = "EXISTS (SELECT FROM bridge_owner \
+     WHERE bridge = $1 AND name LIKE 'replica-%' AND NOT exclusive \
+       AND name NOT LIKE '%-trail' AND name NOT LIKE '%/%')";
+
+/// The trail of one bridge in the database of its shared queue.
+///
+/// It has its own thread and its own connections. So it never delays a message, and its blocking
+/// methods do not depend on a runtime that may be waiting for them.
+pub struct PostgresTrail {
+    database: PostgresDatabase,
+    bridge: String,
+    chain: String,
+    replica: String,
+    /// When this replica last wrote a trail to its data folder, until the database knows it.
+    local_until: Mutex<Option<SystemTime>>,
+    /// `None` only while this value is dropped.
+    runtime: Option<Runtime>,
+}
+
+impl PostgresTrail {
+    /// The trail of `bridge`, for reading.
+    ///
+    /// # Errors
+    /// The thread cannot be started.
+    pub fn new(settings: PostgresSettings, bridge: &str) -> io::Result<Self> {
+        let mut runtime = Builder::new_multi_thread();
+        let runtime = runtime.worker_threads(1).thread_name("trail-database");
+        Ok(Self {
+            database: PostgresDatabase::new(settings),
+            bridge: bridge.to_owned(),
+            chain: String::new(),
+            replica: String::new(),
+            local_until: Mutex::default(),
+            runtime: Some(runtime.enable_all().build()?),
+        })
+    }
+
+    /// The same trail for the process with the name `chain`, which no other one has had.
+    /// `local_until` is the time at which its replica last wrote a trail to its data folder.
+    pub fn written_by(
+        mut self,
+        chain: &str,
+        replica: &str,
+        local_until: Option<SystemTime>,
+    ) -> Self {
+        (self.chain, self.replica) = (chain.to_owned(), replica.to_owned());
+        self.local_until = Mutex::new(local_until);
+        self
+    }
+
+    /// Runs one statement. Its first parameter is the bridge.
+    fn run(
+        &self,
+        within: Duration,
+        statement: &str,
+        parameters: &[SqlParameter<'_>],
+    ) -> io::Result<Vec<Row>> {
+        let parameters = [&[(&self.bridge as _, Type::TEXT)], parameters].concat();
+        let query = self.database.query(async |connection: Arc<Connection>| {
+            Ok(connection.query_typed(statement, &parameters).await)
+        });
+        let runtime = self.runtime.as_ref().ok_or(io::ErrorKind::NotConnected)?;
+        match runtime.block_on(async { timeout(within, query).await }) {
+            Ok(Ok(rows)) => rows.map_err(|error| self.failure(&error)),
+            Ok(Err(error)) => Err(io::Error::other(error)),
+            Err(_) => Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                format!("{self} did not answer within {} s", within.as_secs()),
+            )),
+        }
+    }
+
+    /// Runs a statement that returns a row if the segment exists.
+    fn change(
+        &self,
+        size: usize,
+        statement: &str,
+        parameters: &[SqlParameter<'_>],
+    ) -> io::Result<()> {
+        let rows = self.run(time_for(size), statement, parameters)?;
+        rows.first().map(drop).ok_or(io::ErrorKind::NotFound.into())
+    }
+
+    fn failure(&self, error: &Error) -> io::Error {
+        io::Error::other(format!("{self}: {}", cause(error)))
+    }
+}
+
+impl TrailStorage for PostgresTrail {
+    fn catalog(&self) -> io::Result<TrailCatalog> {
+        let statement = format!(
+            "SELECT deleted_until, \
+                    CASE WHEN {HAS_OTHER_TRAIL} THEN now() ELSE local_until END AS local_until, \
+                    number, chain, replica, summary, written, state = 'ended' AS has_ended, \
+                    extract(epoch FROM clock_timestamp() - written)::float8 AS age, \
+                    CASE WHEN chain NOT IN (SELECT name FROM bridge_owner) \
+                         THEN greatest(written, alive) + interval '3 s' END AS gone, \
+                    (SELECT position + octet_length(bytes) FROM bridge_trail_block \
+                      WHERE bridge = $1 AND segment = number \
+                      ORDER BY position DESC LIMIT 1) AS length \
+               FROM (SELECT max(deleted_until) AS deleted_until, max(local_until) AS local_until \
+                       FROM bridge_trail WHERE bridge IN ($1, '')) AS trail \
+               LEFT JOIN bridge_trail_segment ON bridge = $1 \
+              ORDER BY number"
+        );
+        let rows = self.run(TIMEOUT, &statement, &[])?;
+        read_catalog(&rows).map_err(|error| self.failure(&error))
+    }
+
+    fn read(&self, number: u64, at: u64, length: usize, into: &mut Vec<u8>) -> io::Result<()> {
+        let end = at.saturating_add(length as u64);
+        let rows = self.run(
+            time_for(length),
+            "SELECT position, bytes FROM bridge_trail_segment AS listed \
+               LEFT JOIN bridge_trail_block AS block \
+                 ON block.bridge = $1 AND segment = $2 AND position < $4 AND position >= \
+                    (SELECT coalesce(max(position), 0) FROM bridge_trail_block \
+                      WHERE bridge = $1 AND segment = $2 AND position <= $3) \
+              WHERE listed.bridge = $1 AND number = $2",
+            &[
+                (&signed(number), Type::INT8),
+                (&signed(at), Type::INT8),
+                (&signed(end), Type::INT8),
+            ],
+        )?;
+        if rows.is_empty() {
+            return Err(io::ErrorKind::NotFound.into());
+        }
+        into.clear();
+        into.resize(length, 0);
+        for row in &rows {
+            let block = || Ok::<_, Error>(Option::zip(row.try_get(0)?, row.try_get(1)?));
+            if let Some((position, bytes)) = block().map_err(|error| self.failure(&error))? {
+                copy_block(unsigned(position), bytes, at, into);
+            }
+        }
+        Ok(())
+    }
+
+    fn create(&self, number: u64, header: &[u8], summary: &SegmentSummary) -> io::Result<()> {
+        // While a commit waits for a standby, later attempts wait for its lock and time out. Without
+        // the lock, each of them would keep a connection of the server.
+        let created = self.change(
+            0,
+            "WITH listed AS ( \
+                 INSERT INTO bridge_trail_segment \
+                        (bridge, number, chain, replica, state, length, summary, written) \
+                 SELECT $1, $2, $3, $4, 'open', octet_length($6), $5, \
+                        (SELECT coalesce(max(written), now()) FROM bridge_trail_segment \
+                          WHERE bridge = $1 AND chain = $3) \
+                   FROM pg_advisory_xact_lock(hashtext($3)) \
+                     ON CONFLICT DO NOTHING RETURNING number) \
+             INSERT INTO bridge_trail_block SELECT $1, number, 0, $6 FROM listed RETURNING true",
+            &[
+                (&signed(number), Type::INT8),
+                (&self.chain, Type::TEXT),
+                (&self.replica, Type::TEXT),
+                (&summary.to_bytes(), Type::BYTEA),
+                (&header, Type::BYTEA),
+            ],
+        );
+        created.map_err(|error| match error.kind() {
+            io::ErrorKind::NotFound => io::ErrorKind::AlreadyExists.into(),
+            _ => error,
+        })
+    }
+
+    fn append(&self, number: u64, bytes: &[u8], summary: &SegmentSummary) -> io::Result<()> {
+        // An attempt that has timed out may arrive after a later block.
+        self.change(
+            bytes.len(),
+            "WITH listed AS ( \
+                 UPDATE bridge_trail_segment \
+                    SET summary = CASE WHEN length < $4 THEN $5 ELSE summary END, \
+                        length = greatest(length, $4) \
+                  WHERE bridge = $1 AND number = $2 AND chain = $3 RETURNING number), \
+             block AS ( \
+                 INSERT INTO bridge_trail_block \
+                 SELECT $1, number, $4 - octet_length($6), $6 FROM listed ON CONFLICT DO NOTHING) \
+             SELECT number FROM listed",
+            &[
+                (&signed(number), Type::INT8),
+                (&self.chain, Type::TEXT),
+                (&signed(summary.length), Type::INT8),
+                (&summary.to_bytes(), Type::BYTEA),
+                (&bytes, Type::BYTEA),
+            ],
+        )
+    }
+
+    fn finish(&self, number: u64, _: &SegmentSummary, ends_run: bool) -> io::Result<()> {
+        let state = if ends_run { "ended" } else { "full" };
+        let finished = self.run(
+            TIMEOUT,
+            "UPDATE bridge_trail_segment SET state = $4 \
+              WHERE bridge = $1 AND number = $2 AND chain = $3",
+            &[
+                (&signed(number), Type::INT8),
+                (&self.chain, Type::TEXT),
+                (&state, Type::TEXT),
+            ],
+        );
+        finished.map(drop)
+    }
+
+    fn delete(&self, number: u64, until: Option<Timestamp>) -> io::Result<()> {
+        // `until` comes from the clock of a replica, which may have been ahead.
+        let deleted = self.run(
+            until.map_or(TIMEOUT, |_| DELETE_TIMEOUT),
+            "WITH listed AS ( \
+                 DELETE FROM bridge_trail_segment WHERE bridge = $1 AND number = $2 \
+                 RETURNING number), \
+             blocks AS ( \
+                 DELETE FROM bridge_trail_block \
+                  WHERE bridge = $1 AND segment = (SELECT number FROM listed)) \
+             INSERT INTO bridge_trail AS trail (bridge, deleted_until) \
+             SELECT $1, least($3, now()) FROM listed WHERE $3 IS NOT NULL \
+                 ON CONFLICT (bridge) DO UPDATE \
+                SET deleted_until = greatest(trail.deleted_until, excluded.deleted_until)",
+            &[
+                (&signed(number), Type::INT8),
+                (&until.map(time), Type::TIMESTAMPTZ),
+            ],
+        );
+        deleted.map(drop)
+    }
+
+    fn describe(&self, number: u64) -> String {
+        format!("segment {number} of the trail in {self}")
+    }
+
+    fn chain(&self) -> &str {
+        &self.chain
+    }
+
+    fn is_shared(&self) -> bool {
+        true
+    }
+
+    fn heartbeat(&self, number: u64, age: Duration) -> io::Result<()> {
+        let local_until = || {
+            self.local_until
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+        };
+        let local = *local_until();
+        // This also notes what a later search could not see any more: for how long a silent replica
+        // still ran, and until when a replica without this trail did.
+        let statement = format!(
+            "WITH silent AS ( \
+                 UPDATE bridge_trail_segment SET alive = now() WHERE bridge = $1 AND number IN ( \
+                     SELECT number FROM bridge_trail_segment \
+                      WHERE bridge = $1 AND chain <> $3 AND state = 'open' \
+                        AND written < now() - interval '3 s' \
+                        AND chain IN (SELECT name FROM bridge_owner) FOR UPDATE SKIP LOCKED)), \
+             local AS ( \
+                 INSERT INTO bridge_trail AS trail (bridge, local_until) \
+                 SELECT $1, until \
+                   FROM (SELECT CASE WHEN {HAS_OTHER_TRAIL} THEN now() ELSE $5 END AS until) AS it \
+                  WHERE until IS NOT NULL \
+                     ON CONFLICT (bridge) DO UPDATE \
+                    SET local_until = greatest(trail.local_until, excluded.local_until)) \
+             UPDATE bridge_trail_segment SET written = now() - make_interval(secs => $4) \
+              WHERE bridge = $1 AND number = $2 AND chain = $3 RETURNING true"
+        );
+        self.change(
+            0,
+            &statement,
+            &[
+                (&signed(number), Type::INT8),
+                (&self.chain, Type::TEXT),
+                (&age.as_secs_f64(), Type::FLOAT8),
+                (&local, Type::TIMESTAMPTZ),
+            ],
+        )?;
+        *local_until() = None;
+        Ok(())
+    }
+}
+
+impl Drop for PostgresTrail {
+    fn drop(&mut self) {
+        // An asynchronous task may drop this value, and must not wait for a thread.
+        if let Some(runtime) = self.runtime.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+impl fmt::Display for PostgresTrail {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.database.fmt(f)
+    }
+}
+
+impl fmt::Debug for PostgresTrail {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "PostgresTrail({self})")
+    }
+}
+
+fn time_for(bytes: usize) -> Duration {
+    TIMEOUT + Duration::from_secs((bytes / BYTES_PER_SECOND) as u64)
+}
+
+/// Copies a block that begins at `position` to its place in `into`, which begins at `at`. `into`
+/// grows to the end of the block, so that the block is not requested again.
+fn copy_block(position: u64, bytes: &[u8], at: u64, into: &mut Vec<u8>) {
+    let distance =
+        |from: u64, to: u64| usize::try_from(to.saturating_sub(from)).unwrap_or_default();
+    let bytes = bytes.get(distance(position, at)..).unwrap_or_default();
+    let place = distance(at, position)..distance(at, position) + bytes.len();
+    into.resize(into.len().max(place.end), 0);
+    if let Some(place) = into.get_mut(place) {
+        place.copy_from_slice(bytes);
+    }
+}
+
+/// Without segments there is one row, which has no number.
+fn read_catalog(rows: &[Row]) -> Result<TrailCatalog, Error> {
+    let mut catalog = TrailCatalog::default();
+    for row in rows {
+        let time = |column| Ok::<_, Error>(row.try_get::<_, Option<_>>(column)?.map(timestamp));
+        (catalog.deleted_until, catalog.local_until) =
+            (time("deleted_until")?, time("local_until")?);
+        let Some(number) = row.try_get("number")? else {
+            continue;
+        };
+        let length: Option<i64> = row.try_get("length")?;
+        catalog.segments.push(TrailSegment {
+            number: unsigned(number),
+            chain: row.try_get("chain")?,
+            length: length.map_or(0, unsigned),
+            is_missing: length.is_none(),
+            summary: SegmentSummary::from_bytes(row.try_get("summary")?).ok(),
+            writer: Some(ReplicaProgress {
+                replica: row.try_get("replica")?,
+                written: timestamp(row.try_get("written")?),
+                age: Duration::try_from_secs_f64(row.try_get("age")?).unwrap_or_default(),
+                has_ended: row.try_get("has_ended")?,
+                gone: time("gone")?,
+            }),
+        });
+    }
+    Ok(catalog)
+}
