@@ -40,7 +40,13 @@ fn collect(node: &mut Node, file: &str, secret: bool, found: &mut Vec<Range<usiz
                 let is_secret = secret || names_a_secret(&entry.key);
                 let after_key = file.get(entry.key_span.end..).unwrap_or_default();
                 let is_bare = entry.node.is_null() && !after_key.trim_start().starts_with(':');
-                let is_masked = is_bare && mask_key(entry, secret, follows_secret, found);
+                let is_masked = (is_bare || has_lost_its_space(entry))
+                    && mask_key(entry, secret, follows_secret, found);
+                // YAML takes the beginning of `password: &abc` for the name of an anchor.
+                let line = after_key.lines().next().unwrap_or_default();
+                if is_secret && line.starts_with(": &") {
+                    found.push(entry.key_span.end + 2..entry.key_span.end + line.len());
+                }
                 follows_secret = is_secret || is_masked;
                 collect(&mut entry.node, file, is_secret, found);
             }
@@ -48,7 +54,14 @@ fn collect(node: &mut Node, file: &str, secret: bool, found: &mut Vec<Range<usiz
     }
 }
 
-/// Masks the part of a key without a value that was meant as a secret. Returns whether it has one.
+/// Whether a key without quotes is like the beginning of `token:abc listen: x`.
+fn has_lost_its_space(entry: &MapEntry) -> bool {
+    let name = entry.key.split_once(':').map(|(name, _)| name);
+    entry.key_span.len() == entry.key.len()
+        && name.is_some_and(|name| names_a_secret(name) && !name.starts_with("x-"))
+}
+
+/// Masks the part of a key that was meant as a secret. Returns whether it has one.
 fn mask_key(
     entry: &mut MapEntry,
     secret: bool,
@@ -62,7 +75,7 @@ fn mask_key(
         && (secret || names_a_secret(name.trim_end_matches(SEPARATORS)) || contains_a_secret(key));
     let kept = if is_secret {
         name
-    } else if follows_secret && !has_value {
+    } else if follows_secret && !key.contains(':') {
         // In `{password: a,b}`, the comma ends the password.
         ""
     } else {

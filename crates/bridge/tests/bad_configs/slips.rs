@@ -162,10 +162,10 @@ fn a_pipe_a_device_or_a_huge_file_is_refused_as_a_secret_or_a_certificate() {
 #[test]
 fn check_reads_a_configuration_from_a_pipe() {
     let mut check = Command::new(env!("CARGO_BIN_EXE_mqtt-bridge"));
-    let check = check.args(["check", "/dev/stdin"]).stdin(Stdio::piped());
+    let check = check.args(["check", "/dev/fd/0"]).stdin(Stdio::piped());
     let mut check = check.stdout(Stdio::null()).spawn().unwrap();
-    let text = GOOD.as_bytes();
-    check.stdin.take().unwrap().write_all(text).unwrap();
+    let text = with("/var/lib/bridge", "data").into_bytes();
+    check.stdin.take().unwrap().write_all(&text).unwrap();
     assert!(check.wait().unwrap().success());
 }
 
@@ -179,6 +179,8 @@ fn a_secret_is_not_shown_however_it_is_mistyped() {
         ("no space", admin("{token:hunter2}")),
         ("no space, in quotes", admin("{\"token:hunter2\"}")),
         ("no space, in a block", admin("\n  token:hunter2")),
+        ("no space and no comma", admin("{token:hunter2 listen: x}")),
+        ("an ampersand", session("password: &hunter2")),
         ("an equals sign", admin("{token=hunter2}")),
         ("no colon", admin("{token hunter2}")),
         ("a comma", admin("{token: abc,hunter2}")),

@@ -29,6 +29,10 @@ pub(super) fn check(field: &Cursor<'_>, folder: &FilePath, has_journal: bool) {
             "write the whole path, or use `${HOME}`",
         );
     }
+    // In `check <(…)`, a relative path has no folder to begin at.
+    if folder.0.starts_with("/dev/fd") || folder.0.starts_with("/proc/self/fd") {
+        return;
+    }
     match folder.inspect(problem) {
         Ok(Some(FolderProblem::Impossible(why))) => {
             let remedy = format!("name a folder on a disk, for example {PACKAGED}");
