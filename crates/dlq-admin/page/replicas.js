@@ -28,7 +28,8 @@ function make(replica) {
 function update(row, replica) {
   const [, states, ...rest] = row.children;
   keyed(states, [...groups(replica.bindings, (binding) => binding.state)], ([state]) => state, () => h('div', {}, h('span', {}), ' ', h('span', { class: 'muted' })), (element, [state, bindings]) => {
-    showPill(element.firstChild, STATES[state] ?? 'calm', `${number(bindings.length)} ${words(state)}`);
+    // Any other state is the type of a critical condition.
+    showPill(element.firstChild, STATES[state] ?? 'bad', `${number(bindings.length)} ${words(state)}`);
     say(element.lastChild, state === 'live' ? '' : `${bindings.slice(0, NAMED).map(nameOf).join(', ')}${bindings.length > NAMED ? ', …' : ''}`);
   });
   const { received, delivered, queued, deferred, dead } = sums(replica.bindings);

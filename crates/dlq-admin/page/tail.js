@@ -32,7 +32,7 @@ export function tail(hash) {
   let [seen, leftOut] = [0, 0];
 
   async function start() {
-    tap?.abort();
+    interrupt();
     const own = new AbortController();
     [tap, isWanted] = [own, true];
     say(toggle, 'Stop');

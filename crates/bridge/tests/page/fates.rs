@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use bridge_testkit::browser::ENTER;
 use bridge_testkit::{RawProperty, RawPublish, wait_for};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::desk::Desk;
-use crate::stage::{Stage, TIMEOUT, TOKEN};
+use crate::stage::{Stage, StageOptions, TIMEOUT, TOKEN};
 
 /// The most time that a search may take.
 const QUICK: Duration = Duration::from_secs(1);
@@ -134,4 +134,63 @@ async fn the_night_call_answers_ten_fates_with_one_search_each() {
         .await;
     cloud_has(&stage, 0, 0).await;
     desk.browser.sees("delivered").await;
+}
+
+/// Changes each result in the browser, as if no route had taken its messages and a part of the trail
+/// were missing. The tests of `find` cause both for real.
+const UNROUTED: &str = "const ask = window.fetch; \
+    window.fetch = async (path, options) => { \
+      const answer = await ask(path, options); \
+      if (!path.startsWith('/api/v1/messages?')) return answer; \
+      const page = await answer.json(); \
+      const items = page.items.map(({ route, binding, destination_topic, ...rest }) => rest); \
+      return Response.json({ ...page, items, gaps: ['a file of the trail is missing'] }); \
+    }";
+
+#[tokio::test]
+async fn a_message_is_found_by_its_key_and_a_gap_is_shown_beside_the_results() {
+    let routes = "  orders:
+    from: { session: plant, topics: [orders] }
+    trail_key: /id
+    bindings: { erp: { session: historian, topic: erp/in } }
+";
+    let stage = Stage::with(StageOptions {
+        routes,
+        ..StageOptions::default()
+    })
+    .await;
+    let order = |id| RawPublish::new("orders", json!({ "id": id }).to_string());
+    stage
+        .publish([order("ORDER-4710"), order("ORDER-4711")])
+        .await;
+    wait_for("the message is delivered", TIMEOUT, async || {
+        let path = "/api/v1/messages?key=ORDER-4711&state=delivered";
+        stage
+            .ask("GET", path, "")
+            .await
+            .ok()?
+            .body
+            .contains("erp/in")
+            .then_some(())
+    })
+    .await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    desk.field("message")
+        .await
+        .type_in(&format!("ORDER-4711{ENTER}"))
+        .await;
+    desk.click("a", "Search for the key ORDER-4711").await;
+    browser.sees("→ erp/in").await;
+    assert_eq!(desk.count("tbody tr").await, 1);
+
+    browser.run(UNROUTED, json!([])).await;
+    desk.click("button", "Search").await;
+    browser.sees("a file of the trail is missing").await;
+    let text = browser.text().await;
+    assert!(
+        text.contains("key ORDER-4711") && !text.contains("undefined"),
+        "{text}"
+    );
+    assert_eq!(desk.violations().await, Vec::<String>::new());
 }

@@ -125,7 +125,7 @@ async fn screenshots() {
     sleep(Duration::from_secs(95)).await;
     desk.go("#/").await;
     browser.sees("Curves:").await;
-    picture_of(&desk, "overview", &[LIGHT, DARK], (1280, 1100)).await;
+    picture_of(&desk, "overview", &[LIGHT, DARK], (1280, 1004)).await;
     picture_of(&desk, "phone", &[LIGHT, DARK], PHONE).await;
 
     desk.go("#/tail?route=telemetry").await;
@@ -134,7 +134,7 @@ async fn screenshots() {
     browser
         .until("document.querySelectorAll('.topic code').length > 12")
         .await;
-    picture_of(&desk, "tail", &[LIGHT], (1280, 600)).await;
+    picture_of(&desk, "tail", &[LIGHT], (1280, 620)).await;
 
     desk.go("#/messages?search=kiln").await;
     browser.sees("5 messages").await;

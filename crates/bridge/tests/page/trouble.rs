@@ -127,7 +127,7 @@ async fn reconnect_now_ends_a_long_back_off_of_a_source_and_of_a_destination() {
     desk.sees_condition("source_down", "plant").await;
     let at_session = "//td/button[@aria-label='Reconnect now: plant']";
     browser.find(at_session).await.click().await;
-    browser.sees("All is well.").await;
+    desk.sees_no_condition("source_down").await;
     assert_eq!(desk.violations().await, Vec::<String>::new());
 }
 
