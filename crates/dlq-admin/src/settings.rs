@@ -90,7 +90,7 @@ impl AdminSection {
             );
         }
         let named = self.tokens.unwrap_or_default().0;
-        if named.is_empty() {
+        if section.at("tokens").keys().next().is_none() {
             require_token(section);
         }
         let read_only = self.read_only_token_file;
