@@ -63,6 +63,16 @@ trail:
   keep: 7d
   # The disk space for the records. The bridge deletes the oldest ones first.
   max_bytes: 1 GiB
+  # What happens to an action of an operator while the trail cannot be written. `continue`: it is done; the log has it
+  # at once, and the trail when it works again. `refuse`: it is refused.
+  on_audit_failure: continue
+  # A file with the private Ed25519 key that signs the trail. `mqtt-bridge trail keygen` makes one.
+  # signing_key: /etc/bridge/trail.key
+  # Where the bridge sends signed checkpoints. They show later whether the end of the trail was removed.
+  # checkpoints:
+  #   binding: telemetry/cloud
+  #   topic: bridge/checkpoints
+  #   every: 5m
 
 # How long a stop waits until all received messages are settled. The source keeps the others, and delivers them again
 # after the next start. Messages of QoS 0 and of an ephemeral session are lost.

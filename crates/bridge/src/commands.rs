@@ -1,6 +1,7 @@
 //! The commands: one module for each, with its arguments. This module parses the command line, runs
 //! the command, and reports its error.
 
+mod actions;
 mod bindings;
 mod check;
 mod dead_letters;
@@ -70,6 +71,9 @@ enum Command {
     /// Show messages as they pass through the bridge: delivered, queued, refused or dropped
     #[command(after_help = format!("{}\n\n{}", help::TAP, exit::HELP))]
     Tap(tap::TapArgs),
+    /// Show who did what: redrives, deletions, pauses, reloads, and the reading of payloads
+    #[command(after_help = format!("{}\n\n{}", help::ACTIONS, exit::HELP))]
+    Actions(Box<actions::ActionsArgs>),
     /// Check or export the trail of a data folder: the record of what became of each message
     #[command(subcommand)]
     Trail(trail::TrailCommand),
@@ -146,6 +150,7 @@ impl Command {
             Self::Health(args) => health::run(&args),
             Self::Find(args) => find::run(&args),
             Self::Tap(args) => tap::run(&args),
+            Self::Actions(args) => actions::run(&args),
             Self::Trail(command) => trail::run(&command),
             Self::Journal(command) => journal::run(&command),
             Self::Queue(command) => queue::run(&command),

@@ -20,7 +20,8 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::file::{self, ReadFileError};
+use crate::file;
+pub use crate::file::ReadFileError;
 
 /// The largest secret file that is read.
 const MAX_SECRET_BYTES: u64 = 64 * 1024;

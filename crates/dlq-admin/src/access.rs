@@ -52,21 +52,23 @@ async fn authorize(
     Ok(Response::from_parts(head, Body::from(value.to_string())))
 }
 
-/// Cuts every text behind the status in `HTTP 422 Unprocessable Entity: body`. Many servers repeat
-/// the request in the body of an error, and that text is a part of dead letters, reasons and log
-/// events. So this works on whole responses, and no view can forget it.
+/// Cuts a text behind the status in `HTTP 422 Unprocessable Entity: body`. Many servers repeat the
+/// request in the body of an error, and that text is a part of dead letters, conditions and log events.
+pub(crate) fn hide_http_body(text: &mut String) {
+    let end = text.match_indices("HTTP ").find_map(|(at, word)| {
+        let status = text.get(at + word.len()..)?;
+        status.get(..3)?.parse::<u16>().ok()?;
+        Some(at + word.len() + status.find(": ")?)
+    });
+    if let Some(end) = end {
+        text.replace_range(end.., " (the rest needs the role reader)");
+    }
+}
+
+/// Works on a whole response, so that no view can forget it.
 fn hide_http_bodies(value: &mut Value) {
     match value {
-        Value::String(text) => {
-            let end = text.match_indices("HTTP ").find_map(|(at, word)| {
-                let status = text.get(at + word.len()..)?;
-                status.get(..3)?.parse::<u16>().ok()?;
-                Some(at + word.len() + status.find(": ")?)
-            });
-            if let Some(end) = end {
-                text.replace_range(end.., " (the rest needs the role reader)");
-            }
-        }
+        Value::String(text) => hide_http_body(text),
         Value::Array(items) => items.iter_mut().for_each(hide_http_bodies),
         Value::Object(fields) => fields.values_mut().for_each(hide_http_bodies),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}

@@ -1,5 +1,6 @@
 //! The calls of the API, grouped by subject.
 
+pub(crate) mod actions;
 pub(crate) mod configuration;
 pub(crate) mod dead_letters;
 pub(crate) mod delivery;
@@ -94,6 +95,7 @@ pub(crate) fn offline() -> RoleRouter {
             post(change::redrive),
         )
         .route("/api/v1/dead-letters/delete", Admin, post(change::delete))
+        .route("/api/v1/actions", Viewer, get(actions::list))
         .route("/api/v1/jobs", Viewer, get(jobs::list))
         .route("/api/v1/jobs/{id}", Viewer, get(jobs::show))
         .route("/api/v1/jobs/{id}/cancel", Operator, post(jobs::cancel))

@@ -1,19 +1,22 @@
 //! The state that all calls of the admin API share.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Clock};
-use bridge_runtime::Control;
+use bridge_runtime::{Control, Trail};
 use tokio::sync::Notify;
 use tokio_util::task::TaskTracker;
 use tracing::error;
 
-use crate::auth::Auth;
+use crate::audit::{AuditRecord, Auditor};
+use crate::auth::{Auth, Principal};
 use crate::bridge::ManagedBridge;
 use crate::history::History;
-use crate::problem::Problem;
+use crate::problem::{Problem, ProblemKind};
 use crate::rates::RateWindow;
 use crate::types::{ConditionView, ReplicaView};
 
@@ -25,6 +28,9 @@ pub(crate) struct AppState {
     pub(crate) bridge: Arc<dyn ManagedBridge>,
     pub(crate) control: Control,
     pub(crate) auth: Arc<Auth>,
+    pub(crate) auditor: Auditor,
+    /// Locked while a call reads the actions in the trail.
+    reading_actions: Arc<tokio::sync::Mutex<()>>,
     pub(crate) clock: Arc<dyn Clock>,
     rates: Mutex<RateWindow>,
     history: Mutex<History>,
@@ -43,6 +49,8 @@ impl AppState {
         clock: Arc<dyn Clock>,
     ) -> Self {
         Self {
+            auditor: Auditor::new(control.trail(), clock.clone()),
+            reading_actions: Arc::default(),
             bridge,
             control,
             auth,
@@ -53,6 +61,37 @@ impl AppState {
             changes: TaskTracker::new(),
             has_configuration: true,
         }
+    }
+
+    /// `who` requests this. `action` is a verb, and `what` is for example a filter or a binding.
+    pub(crate) fn audit(
+        &self,
+        who: &Principal,
+        action: &'static str,
+        what: impl Display,
+    ) -> AuditRecord {
+        self.auditor.record(who.actor(), action, what)
+    }
+
+    /// Reads the trail in a thread that may block. Only one call at a time does, also after its
+    /// client has disconnected, because it has all actions in memory.
+    pub(crate) async fn read_trail<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Trail) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, Problem> {
+        let turn = self.reading_actions.clone().lock_owned().await;
+        let trail = self.auditor.trail.clone();
+        let found = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            read(&trail)
+        });
+        let found = found.await.map_err(io::Error::other).flatten();
+        found.map_err(|error| {
+            // The error may contain paths of this machine, so the answer does not repeat it.
+            error!(event = "call_store_failed", %error, "the trail cannot be read");
+            let detail = "the trail cannot be read; the bridge's log says why (call_store_failed)";
+            Problem::new(ProblemKind::StoreUnavailable, detail)
+        })
     }
 
     pub(crate) fn rates(&self) -> MutexGuard<'_, RateWindow> {
@@ -69,13 +108,16 @@ impl AppState {
         self.changes.wait().await;
     }
 
-    /// Runs a change in its own task. So the change ends, and the audit log gets its result, even
-    /// if the client disconnects.
+    /// Runs a change in its own task. So the change ends, and its result is recorded, even if the
+    /// client disconnects. The client gets its answer after the trail has the result.
     pub(crate) async fn spawn_change<T: Send + 'static>(
         &self,
         act: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Result<T, Problem> {
-        self.changes.spawn(act).await.unwrap_or_else(|failure| {
+        let result = self.changes.spawn(act).await;
+        // If this fails, the trail logs it and tries again. The change is made anyway.
+        self.auditor.flush().await;
+        result.unwrap_or_else(|failure| {
             error!(event = "call_failed", error = %failure, "a defect; please report it");
             Err(Problem::defect())
         })

@@ -1,151 +1,253 @@
-//! The audit log: who changed or read what, and with which result.
+//! Records who changed or read what, and with which result: in the log and in the trail (ADR 30).
 //!
-//! Its target is `audit`, which the log of the service never filters out. A change is logged before
-//! it begins and after it has ended, so that a crash in between leaves a trace. Each change that
-//! has begun gets exactly one end in the log, even if its client disconnects.
+//! An action is recorded before it begins and after it has ended, so that a crash in between leaves a
+//! trace. Each action that has begun gets exactly one end, even if its client disconnects. The target
+//! in the log is `audit`, which the log of the service never filters out.
+
 use std::collections::BTreeMap;
-use std::fmt::{self, Display, Write as _};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::fmt::Display;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
 
-use tracing::info;
+use bridge_core::{Clock, MessageId};
+use bridge_trail::{ActionEnd, Actor, EntryGroup, OperatorAction, Trail};
+use tokio::time::timeout;
+use tracing::{error, info};
 
-use crate::auth::Principal;
+use crate::bridge::ReloadError;
 
 /// The number of ids in the first line of a call. This line also says how many there are in total.
 const FIRST: usize = 20;
 /// The largest number of ids in each further line.
 const IDS_PER_LINE: usize = 100;
+/// The results of a job go to the trail when there are this many, so that they need few blocks.
+const IDS_PER_PART: usize = 5_000;
+/// How long an action waits for the trail.
+const TRAIL_TIMEOUT: Duration = Duration::from_secs(5);
+/// The longest text in the trail, in characters. A client chooses a part of it.
+const MAX_TEXT: usize = 2_000;
 
-/// The number of the next call. It shows which lines belong to the same call.
-static CALLS: AtomicU64 = AtomicU64::new(1);
-
-/// A change that is requested, or data that is read.
-#[derive(Debug)]
-pub(crate) struct AuditRecord {
-    call: u64,
-    who: Principal,
-    what: &'static str,
-    target: String,
-    /// The ids that are not in `target`, one text for each line.
-    more: Vec<String>,
+/// Records actions.
+#[derive(Debug, Clone)]
+pub struct Auditor {
+    pub(crate) trail: Trail,
+    clock: Arc<dyn Clock>,
 }
 
-/// A change that has begun. If it is dropped without a result, the log says that the result is
-/// unknown.
+/// An action that is requested. Nothing is recorded before [`AuditRecord::begin`].
 #[derive(Debug)]
-pub(crate) struct AuditGuard {
-    act: AuditRecord,
-    told: bool,
+pub struct AuditRecord {
+    auditor: Auditor,
+    /// The next part for the trail.
+    part: OperatorAction,
+    /// The ids that the request names.
+    requested: Vec<String>,
+}
+
+/// An action that has begun. If it is dropped without a result, its result is recorded as unknown.
+#[derive(Debug)]
+pub struct AuditGuard {
+    record: AuditRecord,
+    /// The outcome if the guard is dropped; `None` after the end.
+    if_dropped: Option<&'static str>,
+}
+
+/// The trail cannot record an action, and the configuration refuses such actions.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "nothing was done, because the trail cannot record it and `trail.on_audit_failure` is `refuse`; \
+     the log says why (audit_not_recorded)"
+)]
+pub struct NotRecorded;
+
+impl Auditor {
+    /// Records in the log and in `trail`.
+    pub fn new(trail: Trail, clock: Arc<dyn Clock>) -> Self {
+        Self { trail, clock }
+    }
+
+    /// `actor` requests this. `action` is a verb, and `what` is for example a filter or a binding.
+    pub fn record(&self, actor: Actor, action: &'static str, what: impl Display) -> AuditRecord {
+        let at = self.clock.wall();
+        AuditRecord {
+            auditor: self.clone(),
+            part: OperatorAction {
+                id: MessageId::new(at, rand::random()).to_string(),
+                part: 0,
+                at,
+                actor,
+                action: action.to_owned(),
+                what: shortened(what),
+                entries: Vec::new(),
+                ended: None,
+            },
+            requested: Vec::new(),
+        }
+    }
+
+    /// Waits until the trail has everything that was recorded so far. Returns `false` if it has not.
+    pub(crate) async fn flush(&self) -> bool {
+        timeout(TRAIL_TIMEOUT, self.trail.flush()).await == Ok(true)
+    }
 }
 
 impl AuditRecord {
-    /// `who` requests this. `what` is a verb, and `target` is for example a filter or a binding.
-    pub(crate) fn new(who: &Principal, what: &'static str, target: impl Display) -> Self {
-        Self {
-            call: CALLS.fetch_add(1, Ordering::Relaxed),
-            who: who.clone(),
-            what,
-            target: target.to_string(),
-            more: Vec::new(),
+    /// The action is about these ids.
+    pub(crate) fn of<T: Display>(mut self, ids: &[T]) -> Self {
+        self.requested = ids.iter().map(ToString::to_string).collect();
+        let first = self.requested.get(..FIRST).unwrap_or(&self.requested);
+        let more = if ids.len() > FIRST { "…" } else { "" };
+        self.part.what = format!("{} entries: {}{more}", ids.len(), first.join(" "));
+        self
+    }
+
+    /// Keeps an action that neither changes nor reveals anything out of the trail.
+    pub(crate) fn log_only(mut self) -> Self {
+        self.auditor.trail = Trail::default();
+        self
+    }
+
+    /// Records that the action is about to begin, and waits until the trail has that on disk.
+    ///
+    /// # Errors
+    /// The trail cannot be written, and the configuration says that the action is refused then.
+    pub async fn begin(mut self) -> Result<AuditGuard, NotRecorded> {
+        let requested = std::mem::take(&mut self.requested);
+        self.log("begins", &self.part.what, None);
+        for ids in requested
+            .get(FIRST..)
+            .unwrap_or_default()
+            .chunks(IDS_PER_LINE)
+        {
+            self.log("begins", &ids.join(" "), None);
+        }
+        self.add_entries("requested", &requested);
+        let written = timeout(TRAIL_TIMEOUT, self.write_part());
+        let mut guard = AuditGuard {
+            record: self,
+            if_dropped: Some("nothing was done: the client disconnected"),
+        };
+        let written = written.await;
+        if let Err(error) = written.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into())) {
+            let refused = guard.record.auditor.trail.refuses_unrecorded();
+            error!(
+                event = "audit_not_recorded",
+                call = %guard.record.part.id,
+                %error,
+                refused,
+                "the trail cannot record this action now; keep the log"
+            );
+            if refused {
+                guard.ended("nothing was done: the trail could not be written");
+                return Err(NotRecorded);
+            }
+        }
+        guard.if_dropped = Some("unknown: it was cut off");
+        Ok(guard)
+    }
+
+    fn add_entries(&mut self, outcome: &str, ids: &[String]) {
+        let (at, groups) = (self.auditor.clock.wall(), &mut self.part.entries);
+        for (binding, number) in ids.iter().filter_map(|id| EntryGroup::split(id)) {
+            let mut recent = groups.iter_mut().rev().take_while(|group| group.at == at);
+            match recent.find(|group| group.outcome == outcome && group.binding == binding) {
+                Some(group) => group.numbers.push(number),
+                None => groups.push(EntryGroup {
+                    at,
+                    outcome: outcome.to_owned(),
+                    binding: binding.to_owned(),
+                    numbers: vec![number],
+                }),
+            }
         }
     }
 
-    /// Like `new`, for a list of ids.
-    pub(crate) fn of<T: Display>(who: &Principal, what: &'static str, ids: &[T]) -> Self {
-        let more = ids.get(FIRST..).unwrap_or_default();
-        Self {
-            more: more.chunks(IDS_PER_LINE).map(line).collect(),
-            ..Self::new(who, what, Ids(ids))
-        }
+    /// Hands the next part to the trail, also if the future is dropped. The trail logs a failure.
+    fn write_part(&mut self) -> impl Future<Output = io::Result<()>> + use<> {
+        let written = self.auditor.trail.record_action(self.part.clone());
+        self.part.entries.clear();
+        self.part.part += 1;
+        written
     }
 
-    /// Logs that the change is about to begin.
-    pub(crate) fn begin(self) -> AuditGuard {
-        self.write("begins", &self.target, None);
-        for ids in &self.more {
-            self.write("begins", ids, None);
-        }
-        AuditGuard {
-            act: self,
-            told: false,
-        }
-    }
-
-    /// Logs the end, with its outcome.
-    pub(crate) fn ended(self, outcome: impl Display) {
-        self.write("ended", &self.target, Some(&outcome));
-    }
-
-    fn write(&self, stage: &'static str, target: &str, outcome: Option<&dyn Display>) {
+    fn log(&self, stage: &'static str, what: &str, outcome: Option<&str>) {
+        let OperatorAction {
+            id, actor, action, ..
+        } = &self.part;
         info!(
             target: "audit",
             event = "audit",
-            call = self.call,
-            action = self.what,
+            call = %id,
+            action,
             stage,
-            who = %self.who,
-            peer = %self.who.peer().address.ip(),
-            what = target,
+            who = actor.name,
+            via = actor.via,
+            peer = actor.peer.as_ref().map(tracing::field::display),
+            what,
             outcome = outcome.map(tracing::field::display),
         );
     }
 }
 
 impl AuditGuard {
-    /// Logs the outcome of each id, with several ids on a line.
+    /// Records the outcome of each id. The log has `remark` behind the outcome.
     pub(crate) fn record_outcomes<T: Display>(
-        &self,
-        results: impl IntoIterator<Item = (T, String)>,
+        &mut self,
+        results: impl IntoIterator<Item = (T, &'static str, String)>,
     ) {
-        let mut by_outcome: BTreeMap<String, Vec<T>> = BTreeMap::new();
-        for (id, outcome) in results {
-            by_outcome.entry(outcome).or_default().push(id);
+        let mut by_outcome: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        for (id, outcome, remark) in results {
+            let ids = by_outcome.entry((outcome, remark)).or_default();
+            ids.push(id.to_string());
         }
-        for (outcome, ids) in by_outcome {
+        let record = &mut self.record;
+        for ((outcome, remark), ids) in by_outcome {
             for ids in ids.chunks(IDS_PER_LINE) {
-                self.act.write("came", &line(ids), Some(&outcome));
+                record.log("came", &ids.join(" "), Some(&format!("{outcome}{remark}")));
             }
+            record.add_entries(outcome, &ids);
+        }
+        let waiting = record.part.entries.iter().map(|group| group.numbers.len());
+        if waiting.sum::<usize>() >= IDS_PER_PART {
+            drop(record.write_part());
         }
     }
 
-    /// Logs the end, with its outcome.
-    pub(crate) fn ended(&mut self, outcome: impl Display) {
-        self.told = true;
-        self.act.write("ended", &self.act.target, Some(&outcome));
+    /// Records the end of a reload, with its changes.
+    pub fn reloaded(&mut self, result: &Result<Vec<String>, ReloadError>) {
+        self.ended(match result {
+            Ok(changes) if changes.is_empty() => "nothing changed".to_owned(),
+            Ok(changes) => changes.join("; "),
+            Err(why) => format!("not applied: {}", why.to_string().replace('\n', "; ")),
+        });
+    }
+
+    /// Records the end, with its outcome. Only the first call counts.
+    pub fn ended(&mut self, outcome: impl Display) {
+        if self.if_dropped.take().is_none() {
+            return;
+        }
+        let (record, outcome) = (&mut self.record, shortened(outcome));
+        record.log("ended", &record.part.what, Some(&outcome));
+        let at = record.auditor.clock.wall();
+        record.part.ended = Some(ActionEnd { at, outcome });
+        drop(record.write_part());
     }
 }
 
 impl Drop for AuditGuard {
     fn drop(&mut self) {
-        if !self.told {
-            self.ended("unknown: it was cut off");
+        if let Some(outcome) = self.if_dropped {
+            self.ended(outcome);
         }
     }
 }
 
-fn line<T: Display>(ids: &[T]) -> String {
-    ids.iter().fold(String::new(), |mut line, id| {
-        if !line.is_empty() {
-            line.push(' ');
-        }
-        // Writing into a String cannot fail.
-        let _ = write!(line, "{id}");
-        line
-    })
-}
-
-/// Shows how many ids there are, and the first ones.
-struct Ids<'a, T>(&'a [T]);
-
-impl<T: Display> Display for Ids<'_, T> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} entries:", self.0.len())?;
-        for id in self.0.iter().take(FIRST) {
-            write!(f, " {id}")?;
-        }
-        if self.0.len() > FIRST {
-            f.write_char('…')?;
-        }
-        Ok(())
+fn shortened(text: impl Display) -> String {
+    let mut text = text.to_string();
+    if let Some((end, _)) = text.char_indices().nth(MAX_TEXT) {
+        text.replace_range(end.., "…");
     }
+    text
 }

@@ -14,6 +14,7 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, header};
 use bridge_core::Clock;
 use bridge_net::keys::{Reload, Reloading};
+use bridge_trail::Actor;
 use tracing::{error, info};
 
 use self::sessions::{PageSessionId, PageSessions};
@@ -39,11 +40,13 @@ pub(crate) struct Principal {
     pub(crate) via: String,
     /// Where the request came from.
     peer: Peer,
+    /// Whether it is the user of a command that works on the data folder.
+    is_local: bool,
 }
 
 impl Principal {
     /// The user who runs this process.
-    pub(crate) fn local(name: String) -> Self {
+    pub(crate) fn local(name: String, via: String) -> Self {
         let peer = Peer {
             address: SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0),
             encrypted: true,
@@ -51,8 +54,20 @@ impl Principal {
         Self {
             name,
             role: AccessRole::Admin,
-            via: "offline".to_owned(),
+            via,
             peer,
+            is_local: true,
+        }
+    }
+
+    /// The client as the log and the trail record it.
+    pub(crate) fn actor(&self) -> Actor {
+        Actor {
+            name: self.name.clone(),
+            via: self.via.clone(),
+            role: (!self.is_local).then(|| self.role.to_string()),
+            peer: (!self.is_local).then(|| self.peer.address.ip().to_string()),
+            offline: self.is_local,
         }
     }
 
@@ -140,6 +155,7 @@ impl Credential {
             role: self.settings.role,
             via,
             peer,
+            is_local: false,
         }
     }
 }

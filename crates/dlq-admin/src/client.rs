@@ -21,11 +21,11 @@ use bytes::Bytes;
 use serde_json::{Value, json};
 
 use crate::types::{
-    BindingView, BridgeView, ConditionView, DeadLetterDetail, DeadLetterPage, DeadLetterQuery,
-    DeadLetterTotal, DeleteRequest, DeleteResponse, GiveUpResponse, ImportResponse, InjectRequest,
-    InjectResponse, JobView, List, MAX_PAGE_SIZE, MessageDetail, MessagePage, MessageQuery,
-    PauseResponse, ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan, ReloadResponse,
-    ReplicaView, RouteView, SessionView, TryResponse,
+    ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
+    DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse,
+    GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, List, MAX_PAGE_SIZE,
+    MessageDetail, MessagePage, MessageQuery, PauseResponse, ReconnectResponse, RedriveRequest,
+    RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, RouteView, SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -286,6 +286,13 @@ pub fn delete_job(request: DeleteRequest) -> Call<JobView> {
             ..request
         }),
     )
+}
+
+/// Lists one page of what operators did. `cursor` is the `next` of the previous page.
+pub fn actions(query: &ActionQuery, limit: usize, cursor: Option<&str>) -> Call<ActionPage> {
+    Call::get("actions")
+        .query(&json!(query))
+        .page(limit, cursor)
 }
 
 /// Lists the latest jobs.

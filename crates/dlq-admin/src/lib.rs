@@ -44,6 +44,7 @@ mod settings;
 pub mod types;
 
 pub use admin::{Admin, AdminOptions};
+pub use audit::{AuditGuard, AuditRecord, Auditor, NotRecorded};
 pub use auth::{AccessRole, NamedToken, Token, TokenOrigin};
 pub use bridge::{
     BridgeInfo, LeaseHolder, LeaseStatus, LogEvent, ManagedBridge, ReloadError, SessionSummary,

@@ -29,10 +29,11 @@ pub struct OfflineApi {
 }
 
 impl OfflineApi {
-    /// `control` works on the data folder. `who` is the name of the client in the audit log.
+    /// `control` works on the data folder. Actions are recorded with the name of `user`, and
+    /// with `via`, which says how that name is known.
     /// `described` has no routes if the configuration of the folder is not known.
     pub fn new(
-        who: String,
+        (user, via): (String, String),
         described: BridgeInfo,
         control: Control,
         clock: Arc<dyn Clock>,
@@ -43,7 +44,7 @@ impl OfflineApi {
         let mut app = AppState::new(bridge, control, auth, clock);
         app.has_configuration = has_configuration;
         let app = Arc::new(app);
-        let routes = guard::without_login(api::offline().0, &app, Principal::local(who));
+        let routes = guard::without_login(api::offline().0, &app, Principal::local(user, via));
         Self {
             app,
             routes,

@@ -153,7 +153,8 @@ fn readiness(conditions: &[Condition], level: Level, role: Option<&str>) -> (boo
         .iter()
         .filter(|one| one.severity != Severity::Info)
     {
-        let line = condition.to_string().replace(char::is_control, " ");
+        let mut line = condition.to_string().replace(char::is_control, " ");
+        crate::access::hide_http_body(&mut line);
         let _ = writeln!(text, "{}: {line}", condition.severity.as_str());
     }
     (ready, text)

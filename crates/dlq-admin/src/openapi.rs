@@ -4,7 +4,9 @@ use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder
 use utoipa::{Modify, OpenApi};
 
 use crate::api::dead_letters::{self, change, export, import};
-use crate::api::{configuration, delivery, events, jobs, login, messages, replicas, state, tap};
+use crate::api::{
+    actions, configuration, delivery, events, jobs, login, messages, replicas, state, tap,
+};
 
 #[derive(OpenApi)]
 #[openapi(
@@ -42,6 +44,7 @@ use crate::api::{configuration, delivery, events, jobs, login, messages, replica
         import::import,
         change::redrive,
         change::delete,
+        actions::list,
         jobs::list,
         jobs::show,
         jobs::cancel,
@@ -57,6 +60,7 @@ use crate::api::{configuration, delivery, events, jobs, login, messages, replica
         (name = "state", description = "The state of the bridge"),
         (name = "messages", description = "Where messages are, and what became of them"),
         (name = "dead letters", description = "Messages that the bridge has given up"),
+        (name = "actions", description = "Who did what"),
         (name = "jobs", description = "Redrives and deletions of many dead letters"),
         (name = "delivery", description = "Paused bindings and test messages"),
     ),

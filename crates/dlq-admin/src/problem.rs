@@ -10,6 +10,7 @@ use serde::Serialize;
 use tracing::error;
 use utoipa::ToSchema;
 
+use crate::audit::NotRecorded;
 use crate::auth::AuthError;
 
 /// The media type of RFC 9457.
@@ -39,6 +40,7 @@ pub(crate) enum ProblemKind {
     Defect,
     Stopping,
     StoreUnavailable,
+    NotRecorded,
     NoAnswer,
 }
 
@@ -79,6 +81,7 @@ impl ProblemKind {
             Self::Defect => (500, "defect", "A defect of the bridge"),
             Self::Stopping => (503, "stopping", "The bridge is stopping"),
             Self::StoreUnavailable => (503, "store-unavailable", "The store does not work"),
+            Self::NotRecorded => (503, "not-recorded", "The trail cannot record this"),
             Self::NoAnswer => (503, "no-answer", "There was no answer in time"),
         }
     }
@@ -203,6 +206,12 @@ impl From<AuthError> for Problem {
             ),
             AuthError::Foreign(why) => Self::new(ProblemKind::ForeignRequest, why),
         }
+    }
+}
+
+impl From<NotRecorded> for Problem {
+    fn from(error: NotRecorded) -> Self {
+        Self::new(ProblemKind::NotRecorded, error.to_string()).retry_after(Duration::from_secs(5))
     }
 }
 

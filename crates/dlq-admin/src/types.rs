@@ -1,6 +1,7 @@
 //! The requests and responses of the admin API. The server and its clients use the same types, and
 //! `spec/openapi.yaml` is generated from them.
 
+mod actions;
 mod configuration;
 mod dead_letters;
 mod delivery;
@@ -8,6 +9,7 @@ mod jobs;
 mod messages;
 mod state;
 
+pub use actions::*;
 pub use configuration::*;
 pub use dead_letters::*;
 pub use delivery::*;

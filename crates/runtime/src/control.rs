@@ -314,6 +314,14 @@ impl Control {
         self.running()?.taps.tap_outcomes(waiting)
     }
 
+    /// The trail, which also records what operators do. After a stop, this is one that is off.
+    pub fn trail(&self) -> Trail {
+        let shared = self.shared.upgrade();
+        shared
+            .map(|shared| shared.trail.clone())
+            .unwrap_or_default()
+    }
+
     fn running(&self) -> Result<Arc<ControlShared>, ControlError> {
         let shared = self.shared.upgrade();
         shared

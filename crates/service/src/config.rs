@@ -40,6 +40,8 @@ pub struct Config {
     pub journal: JournalSettings,
     /// How much of the trail is kept; `None` if the trail is off.
     pub trail: Option<bridge_trail::TrailRetention>,
+    /// The other settings of the trail.
+    pub audit: bridge_trail::AuditSettings,
     /// The sessions, by their names.
     pub sessions: BTreeMap<Name, Arc<dyn Session>>,
     /// The client ids and the mode of each session that has them.
@@ -96,7 +98,7 @@ struct RootSection {
     journal: JournalSettings,
     /// The trail: a record of what happened to each message, without payloads; `off` turns it off.
     #[schemars(transform = or_off)]
-    trail: Option<bridge_trail::TrailRetention>,
+    trail: Option<bridge_trail::TrailSection>,
     /// The connections to brokers and other systems; the scheme of `url` says which protocol a
     /// session uses.
     #[serde(rename = "sessions")]
@@ -242,6 +244,8 @@ pub(crate) fn read(
             "choose another port",
         );
     }
+    let trail = fields.trail.map(|trail| trail.check(&root.at("trail")));
+    let (trail, audit) = trail.unzip();
     let store = store::read(root, stores, fields.journal);
     let shared_queue = store
         .as_ref()
@@ -301,7 +305,8 @@ pub(crate) fn read(
         data_dir,
         store,
         journal,
-        trail: fields.trail,
+        trail,
+        audit: audit.unwrap_or_default(),
         sessions: sessions
             .into_iter()
             .map(|(name, checked)| (name, checked.session))

@@ -34,15 +34,24 @@ pub(crate) type Reloaded = Result<Vec<String>, ReloadError>;
 /// when a `ConfigMap` changes.
 type FileContent = Result<SourceFile, ConfigErrors>;
 
-/// The callers that wait for a reload, in the order of their calls.
-pub(crate) type Requests = mpsc::Receiver<oneshot::Sender<Reloaded>>;
+/// The requests for a reload, in their order.
+pub(crate) type Requests = mpsc::Receiver<ReloadCause>;
+
+/// What asks for a reload.
+#[derive(Debug)]
+pub(crate) enum ReloadCause {
+    Signal,
+    ChangedFile,
+    /// A call of the admin API, which records the reload itself, and waits for the result.
+    Call(oneshot::Sender<Reloaded>),
+}
 
 /// The configuration file of a bridge. Clones are the same file.
 #[derive(Debug, Clone)]
 pub struct ConfigFile {
     path: PathBuf,
     registry: Registry,
-    ask: mpsc::Sender<oneshot::Sender<Reloaded>>,
+    ask: mpsc::Sender<ReloadCause>,
     requests: Arc<Mutex<Option<Requests>>>,
     status: Arc<Mutex<ConfigStatus>>,
     /// The content of the file when it was last read.
@@ -130,6 +139,14 @@ impl ConfigFile {
         reloaded
     }
 
+    /// Refuses the present content of the file, so that [`ConfigFile::watch`] does not ask again.
+    pub(crate) async fn refuse(&self, why: String) {
+        let path = self.path.clone();
+        let content = tokio::task::spawn_blocking(move || SourceFile::read_regular(&path)).await;
+        *self.content() = content.ok();
+        drop(self.record(Err(ReloadError::Invalid(vec![why]))));
+    }
+
     pub(crate) fn metrics(&self, samples: &mut Samples) {
         let status = self.lock();
         samples.gauge(
@@ -185,15 +202,20 @@ impl ConfigFile {
     }
 
     /// Asks [`Service::run_until`](crate::Service::run_until) for a reload, and does not wait for it.
+    /// The trail records it as caused by a signal.
     pub fn request_reload(&self) {
+        self.request(ReloadCause::Signal);
+    }
+
+    fn request(&self, cause: ReloadCause) {
         // If the channel is full, one of the waiting requests will read the file anyway.
-        let _ = self.ask.try_send(oneshot::channel().0);
+        let _ = self.ask.try_send(cause);
     }
 
     /// Asks for a reload and waits for its result.
     pub(crate) async fn reload(&self) -> Reloaded {
         let (tell, told) = oneshot::channel();
-        let asked = self.ask.send(tell).await;
+        let asked = self.ask.send(ReloadCause::Call(tell)).await;
         asked.map_err(|_| ReloadError::Stopping)?;
         told.await.unwrap_or(Err(ReloadError::Stopping))
     }
@@ -213,7 +235,7 @@ impl ConfigFile {
             let now = tokio::task::spawn_blocking(move || Some(SourceFile::read_regular(&path)));
             let Ok(now) = now.await else { return };
             if now == before && now != *self.content() {
-                self.request_reload();
+                self.request(ReloadCause::ChangedFile);
             }
             before = now;
         }

@@ -91,7 +91,7 @@ impl ConfigDiff {
             ("data_dir", old.data_dir != new.data_dir),
             ("store", old.store != new.store),
             ("journal", old.journal != new.journal),
-            ("trail", old.trail != new.trail),
+            ("trail", old.trail != new.trail || old.audit != new.audit),
             ("admin", listener(old) != listener(new)),
             (
                 "lease",

@@ -14,6 +14,12 @@ use tokio::task::JoinError;
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ServiceError {
+    /// The key that signs the trail cannot be used.
+    #[error("the file of `trail.signing_key` {0}")]
+    SigningKey(bridge_trail::TrailKeyError),
+    /// The trail cannot be opened, and the configuration relies on it.
+    #[error("cannot open the trail, which `signing_key` and `on_audit_failure: refuse` rely on")]
+    Trail(#[source] std::io::Error),
     /// The data folder is in use, or cannot be read or written.
     #[error("cannot use the folder {} (data_dir)", folder.display())]
     DataDir {

@@ -9,6 +9,7 @@
 #![doc = include_str!("../examples/embed.rs")]
 //! ```
 
+mod checkpoints;
 mod clock;
 mod config;
 mod config_file;

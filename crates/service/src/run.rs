@@ -5,10 +5,11 @@ use std::pin::pin;
 use bridge_config::ConfigErrors;
 use bridge_dlq_admin::ReloadError;
 use bridge_runtime::ShutdownReport;
+use bridge_trail::Actor;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::error;
 
-use crate::config_file::{ConfigFile, Reloaded, log_warnings};
+use crate::config_file::{ConfigFile, ReloadCause, Reloaded, log_warnings};
 use crate::error::ServiceError;
 use crate::service::{Interruption, Service};
 
@@ -31,7 +32,7 @@ impl Service {
         let watching = watching.map(AbortOnDropHandle::new);
         let failure = loop {
             let request = async { Some((file?, requests.as_mut()?.recv().await?)) };
-            let (file, caller) = tokio::select! {
+            let (file, cause) = tokio::select! {
                 _ = &mut stop => break None,
                 Some(request) = request => request,
                 interruption = self.interrupted() => match interruption {
@@ -47,8 +48,7 @@ impl Service {
                 },
             };
             tokio::select! {
-                // The caller may have stopped waiting for the answer.
-                reloaded = self.reload_file(file) => drop(caller.send(file.record(reloaded))),
+                () = self.reload_for(file, cause) => {}
                 _ = &mut stop => break None,
             }
         };
@@ -63,6 +63,31 @@ impl Service {
         drop((watching, requests));
         let stopped = self.shutdown().await;
         failure.map_or(stopped, Err)
+    }
+
+    /// Reloads, and records who asked for it.
+    async fn reload_for(&mut self, file: &ConfigFile, cause: ReloadCause) {
+        // These names have a space, so no token can have them.
+        let (name, via) = match cause {
+            ReloadCause::Signal => ("a signal", "SIGHUP"),
+            ReloadCause::ChangedFile => ("a changed file", "the configuration file"),
+            ReloadCause::Call(caller) => {
+                // The caller may have stopped waiting for the answer.
+                return drop(caller.send(file.record(self.reload_file(file).await)));
+            }
+        };
+        let actor = Actor {
+            name: name.to_owned(),
+            via: via.to_owned(),
+            role: None,
+            peer: None,
+            offline: false,
+        };
+        let record = self.auditor().record(actor, "reload", "configuration");
+        match record.begin().await {
+            Ok(mut act) => act.reloaded(&file.record(self.reload_file(file).await)),
+            Err(refusal) => file.refuse(refusal.to_string()).await,
+        }
     }
 
     /// Reads the file again and applies the changes.

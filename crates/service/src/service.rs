@@ -6,15 +6,16 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Permit, Store};
-use bridge_dlq_admin::{Admin, Monitor};
+use bridge_dlq_admin::{Admin, Auditor, Monitor};
 use bridge_runtime::{Control, Runtime, RuntimeParts, ShutdownReport};
-use bridge_trail::{Trail, TrailFolder, TrailThread};
+use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 use tracing::{error, info, warn};
 
+use crate::checkpoints::CheckpointTask;
 use crate::clock::{ClockRecorder, TrackedClock};
 use crate::config::Config;
 use crate::difference::ConfigDiff;
@@ -63,6 +64,7 @@ pub struct Service {
     storage: Arc<dyn OpenStore>,
     lease: Option<Arc<Lease>>,
     listeners: Vec<ListenerTask>,
+    checkpoints: Option<CheckpointTask>,
     /// Stops the export of traces.
     traces: Option<BoxFuture<'static, ()>>,
     /// These write to the data folder until they are dropped, which may block.
@@ -138,7 +140,7 @@ impl Service {
             }
             None => None,
         };
-        let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await;
+        let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await?;
         if let Some(lease) = &lease {
             lease.start();
         }
@@ -181,7 +183,11 @@ impl Service {
             (config, &sessions),
             clock.clone(),
         );
+        let checkpoints = config.audit.checkpoints.clone().map(|settings| {
+            CheckpointTask::spawn(config.bridge_id.clone(), settings, runtime.control())
+        });
         let mut service = Self {
+            checkpoints,
             environment,
             clock,
             sessions,
@@ -237,6 +243,10 @@ impl Service {
     /// The queues, for reading. Change them only through [`Service::control`].
     pub fn store(&self) -> Arc<dyn Store> {
         self.storage.store()
+    }
+
+    pub(crate) fn auditor(&self) -> Auditor {
+        Auditor::new(self.control().trail(), self.clock.clone())
     }
 
     pub(crate) const fn environment(&self) -> &Environment {
@@ -327,6 +337,9 @@ impl Service {
 
     async fn stop(self, drain_timeout: Duration) -> Result<ShutdownReport, ServiceError> {
         self.observer.set_stopping();
+        if let Some(checkpoints) = self.checkpoints {
+            checkpoints.stop().await;
+        }
         let stopped = self.runtime.shutdown(drain_timeout).await;
         self.storage.hand_over().await;
         if let Some(lease) = &self.lease {
@@ -419,21 +432,35 @@ fn log_start(config: &Config) {
     }
 }
 
-/// Opens the trail. If this fails, the bridge runs without a trail.
+/// Opens the trail. If this fails, the bridge runs without a trail, unless an auditor relies on it.
 async fn open_trail(
     config: &Config,
     store: &dyn OpenStore,
     clock: &Arc<dyn Clock>,
-) -> (Trail, Option<TrailThread>) {
+) -> Result<(Trail, Option<TrailThread>), ServiceError> {
     let Some(limits) = config.trail else {
-        return (Trail::default(), None);
+        return Ok((Trail::default(), None));
+    };
+    let signing_key = match config.audit.signing_key.clone() {
+        Some(path) => {
+            let read = move || SigningKey::read(&path).map_err(ServiceError::SigningKey);
+            Some(spawn_blocking(read).await??)
+        }
+        None => None,
+    };
+    let is_required = signing_key.is_some() || config.audit.refuses_unrecorded;
+    let audit = AuditOptions {
+        signing_key,
+        data_dir: Some(config.data_dir.clone()),
+        refuses_unrecorded: config.audit.refuses_unrecorded,
     };
     let folder = || Arc::new(TrailFolder::new(config.data_dir.join(TRAIL))) as _;
     let storage = store.trail().unwrap_or_else(folder);
     let (inner, clock) = (storage.clone(), clock.clone());
-    let opened = spawn_blocking(move || Trail::open(inner, limits, clock));
+    let opened = spawn_blocking(move || Trail::open_with(inner, limits, audit, clock));
     match opened.await.map_err(io::Error::other).flatten() {
-        Ok((trail, keeper)) => (trail, Some(keeper)),
+        Ok((trail, keeper)) => Ok((trail, Some(keeper))),
+        Err(error) if is_required => Err(ServiceError::Trail(error)),
         Err(error) => {
             error!(
                 event = "trail_failed",
@@ -442,7 +469,7 @@ async fn open_trail(
                 "cannot open the trail: the bridge does not record what becomes of messages until \
                  the next start"
             );
-            (Trail::default(), None)
+            Ok((Trail::default(), None))
         }
     }
 }

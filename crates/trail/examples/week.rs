@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use bridge_core::{BindingKey, MessageId, Name, Timestamp, Topic, TopicFilter};
 use bridge_trail::{
     MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, Trail, TrailFolder, TrailQuery,
-    TrailRecord, TrailRetention, verify,
+    TrailRecord, TrailRetention, VerifyOptions, verify,
 };
 
 /// The key of message `n`. Keys are not in order, so that they do not compress unusually well.
@@ -158,7 +158,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         began.elapsed()
     );
     let began = Instant::now();
-    let verified = verify(&*storage, None)?;
+    let verified = verify(&*storage, &VerifyOptions::default())?;
     println!(
         "verified {} records in {:?}",
         verified.records,

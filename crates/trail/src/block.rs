@@ -2,12 +2,13 @@
 //!
 //! | field | encoding |
 //! |---|---|
-//! | kind | one byte: 0 records, 1 event, 2 close |
+//! | kind | one byte: 0 records, 1 event, 2 close; plus 128 if the block is signed |
 //! | when it was written | varint, in milliseconds |
 //! | stamp | varint; it counts from the time before it |
 //! | content of *records* | see [`records`] |
 //! | content of *event* | the position of the previous event in the segment or 0 (varint), and the bytes of the event |
 //! | content of *close* | whether the run ends (one byte), the number of lost records (varint), and the filter of the segment's keys |
+//! | signature, if the block is signed | 64 bytes; see [`sign`](crate::segment::sign) |
 //!
 //! In the first format, a body had only the content of *records*. A block without records ended a
 //! run.
@@ -23,6 +24,8 @@ use crate::record::TrailRecord;
 const RECORDS: u8 = 0;
 const EVENT: u8 = 1;
 const CLOSE: u8 = 2;
+/// Added to the kind of a block that ends with a signature.
+pub(crate) const SIGNED: u8 = 0x80;
 
 /// A block. Reading it decompresses nothing.
 #[derive(Debug, Clone, Copy)]
@@ -61,11 +64,20 @@ pub(crate) struct BlockEncoder {
 }
 
 impl<'a> TrailBlock<'a> {
+    /// The body without its signature, and the signature if there is one.
+    pub(crate) fn split_signature(body: &[u8]) -> (&[u8], Option<&[u8; 64]>) {
+        let is_signed = body.first().is_some_and(|kind| kind & SIGNED != 0);
+        match body.split_last_chunk() {
+            Some((rest, signature)) if is_signed => (rest, Some(signature)),
+            _ => (body, None),
+        }
+    }
+
     pub(crate) fn read(body: &'a [u8]) -> Result<Self, DecodeError> {
-        let mut reader = ByteReader::new(body);
+        let mut reader = ByteReader::new(Self::split_signature(body).0);
         let (kind, written) = (reader.u8()?, reader.varint()?);
         let stamp = written.saturating_add(reader.varint()?);
-        let content = match kind {
+        let content = match kind & !SIGNED {
             RECORDS => BlockContent::Records(RecordBlock::read(reader, true)?),
             EVENT => BlockContent::Event {
                 previous: reader.varint()?,

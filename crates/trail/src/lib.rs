@@ -7,10 +7,14 @@
 //! [`Trail::search`] reads the blocks while they are written. [`verify`] shows whether a block was
 //! changed or removed.
 //!
+//! It also records what operators do ([`Trail::record_action`]), and can be signed.
+//!
 //! The trail never contains a payload, only its length, its digest, and the key that a route names.
 
+mod audit;
 mod block;
 mod chain;
+mod chain_event;
 mod events;
 mod folder;
 mod gap;
@@ -21,6 +25,9 @@ mod record;
 mod recorder;
 mod search;
 mod segment;
+mod settings;
+mod signing;
+mod spool;
 mod storage;
 mod summary;
 mod verify;
@@ -31,13 +38,18 @@ pub mod testing {
 }
 
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
 use bridge_core::{Clock, Message, Timestamp};
 use tracing::warn;
 
+pub use self::audit::AuditOptions;
+use self::audit::AuditState;
 pub use self::chain::ChainHash;
+use self::chain_event::ChainEvent;
+pub use self::chain_event::{ActionEnd, Actor, EntryGroup, OperatorAction, RetentionRecord};
 pub use self::events::TrailEvent;
 pub use self::folder::TrailFolder;
 pub use self::gap::{GapCause, TrailGap};
@@ -50,9 +62,12 @@ pub use self::record::{
 use self::recorder::Recorder;
 pub use self::recorder::TrailThread;
 pub use self::search::{SearchResult, visit};
+pub use self::settings::{AuditSettings, CheckpointSettings, TrailSection};
+pub use self::signing::{Checkpoint, SigningKey, TrailKeyError, VerifyingKey};
+use self::spool::SpoolWriter;
 pub use self::storage::{ReplicaProgress, TrailCatalog, TrailSegment, TrailStorage};
 pub use self::summary::SegmentSummary;
-pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyReport, verify};
+pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyOptions, VerifyReport, verify};
 pub use self::writer::TrailRetention;
 use self::writer::TrailWriter;
 
@@ -65,6 +80,9 @@ pub struct Trail {
     is_written: bool,
     /// Where the messages that this value records have their key.
     key: Option<TrailKey>,
+    audit: Arc<AuditState>,
+    /// Where the actions go if this process does not write the chain.
+    spool: Option<Arc<SpoolWriter>>,
 }
 
 impl Trail {
@@ -79,7 +97,22 @@ impl Trail {
         limits: TrailRetention,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, TrailThread)> {
-        let writer = TrailWriter::open(storage.clone(), limits, clock.wall())?;
+        Self::open_with(storage, limits, AuditOptions::default(), clock)
+    }
+
+    /// Like [`Trail::open`], with settings for auditors.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Trail::open`].
+    pub fn open_with(
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        audit: AuditOptions,
+        clock: Arc<dyn Clock>,
+    ) -> io::Result<(Self, TrailThread)> {
+        let audit = Arc::new(AuditState::new(audit));
+        let writer = TrailWriter::open_with(storage.clone(), limits, audit.clone(), clock.wall())?;
         if writer.was_killed {
             warn!(
                 event = "trail_cut_short",
@@ -90,6 +123,7 @@ impl Trail {
         let (recorder, thread) = TrailThread::start(writer, storage.is_shared(), clock)?;
         let trail = Self {
             recorder: Some(recorder),
+            audit,
             ..Self::reading(storage, true)
         };
         Ok((trail, thread))
@@ -101,8 +135,24 @@ impl Trail {
         Self {
             is_written: is_written && !storage.is_shared(),
             storage: Some(storage),
-            recorder: None,
-            key: None,
+            ..Self::default()
+        }
+    }
+
+    /// The same trail for a command that works on `data_dir`. Its actions go to a file there, which
+    /// the bridge moves into the chain.
+    #[must_use]
+    pub fn offline(self, data_dir: &Path, refuses_unrecorded: bool) -> Self {
+        let audit = Arc::new(AuditState::new(AuditOptions {
+            signing_key: None,
+            data_dir: Some(data_dir.to_owned()),
+            refuses_unrecorded,
+        }));
+        let spool = Some(Arc::new(SpoolWriter::new(data_dir)));
+        Self {
+            audit,
+            spool,
+            ..self
         }
     }
 
@@ -191,6 +241,73 @@ impl Trail {
     pub fn events(&self, since: Option<Timestamp>) -> io::Result<Vec<TrailEvent>> {
         let storage = self.storage.as_deref();
         storage.map_or(Ok(Vec::new()), |storage| events::read(storage, since))
+    }
+
+    /// Records a part of an action, like [`Trail::record_event`]. A trail that is off ignores it.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be written.
+    pub fn record_action(
+        &self,
+        part: OperatorAction,
+    ) -> impl Future<Output = io::Result<()>> + use<> {
+        let spooled = self.spool.as_ref().map(|spool| spool.append(&part));
+        let event = || Some(ChainEvent::Action(part).to_bytes());
+        let queued = self.recorder.as_ref().map(|it| it.flush(event()));
+        async {
+            match queued {
+                Some(queued) => queued.await,
+                None => spooled.unwrap_or(Ok(())),
+            }
+        }
+    }
+
+    /// Whether an action is refused if it cannot be recorded.
+    pub fn refuses_unrecorded(&self) -> bool {
+        self.audit.options.refuses_unrecorded
+    }
+
+    /// Why an action of this offline command could not be recorded, if one could not.
+    pub fn offline_problem(&self) -> Option<String> {
+        self.spool.as_ref()?.problem()
+    }
+
+    /// The actions that have a part from `since` or later, the newest first, also those of offline
+    /// commands that are not in the chain yet. This call blocks the thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage or the data folder cannot be read.
+    pub fn actions(&self, since: Option<Timestamp>) -> io::Result<Vec<OperatorAction>> {
+        // These files come first: each is deleted only when the chain has its content.
+        let folder = self.audit.options.data_dir.as_deref();
+        let offline = folder.map_or(Ok(Vec::new()), spool::read_all)?;
+        let events = self.events(since)?.into_iter();
+        let chained = events.filter_map(|event| match ChainEvent::from_bytes(&event.bytes)? {
+            ChainEvent::Action(part) => Some(part),
+            ChainEvent::Retention(_) | ChainEvent::Start {} => None,
+        });
+        Ok(OperatorAction::join(chained.chain(offline)))
+    }
+
+    /// Signs a checkpoint for everything that was recorded so far.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the trail has no signing key, or if this process cannot write it.
+    pub async fn checkpoint(&self, bridge: &str) -> io::Result<Checkpoint> {
+        // If this fails, the checkpoint is for the blocks that were written.
+        let works = self.flush().await;
+        if works && self.audit.checkpoint(bridge).is_none() {
+            self.record_event(ChainEvent::Start {}.to_bytes()).await?;
+        }
+        let why = || {
+            self.problem()
+                .unwrap_or_else(|| "it is not signed".to_owned())
+        };
+        let checkpoint = self.audit.checkpoint(bridge);
+        checkpoint.ok_or_else(|| io::Error::other(why()))
     }
 
     /// Waits until a search can find everything that this process has recorded so far. Returns

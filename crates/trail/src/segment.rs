@@ -17,9 +17,10 @@ use std::io;
 use bridge_core::Timestamp;
 use bridge_core::codec::{ByteReader, DecodeError};
 
-use crate::block::TrailBlock;
+use crate::block::{SIGNED, TrailBlock};
 use crate::chain::ChainHash;
 use crate::gap::{GapCause, TrailGap};
+use crate::signing::{SigningKey, VerifyingKey};
 use crate::storage::{TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
 
@@ -62,6 +63,21 @@ pub(crate) fn frame(before: ChainHash, body: &[u8]) -> io::Result<(Vec<u8>, Chai
     Ok(([&front[..], &sum, body].concat(), chain))
 }
 
+/// Adds a signature to the body of a block that follows `before`. Through `before`, it covers all
+/// earlier blocks of the segment with this header.
+pub(crate) fn sign(body: &mut Vec<u8>, header: &[u8], before: ChainHash, key: &SigningKey) {
+    if let Some(kind) = body.first_mut() {
+        *kind |= SIGNED;
+    }
+    let signature = key.sign(&statement(header, before, body));
+    body.extend(signature);
+}
+
+/// The bytes that the signature of a block is made of.
+fn statement(header: &[u8], before: ChainHash, unsigned: &[u8]) -> Vec<u8> {
+    [b"mqtt-bridge block 1\n", header, &before.extend(unsigned).0].concat()
+}
+
 /// The summary of a segment without blocks.
 pub(crate) fn empty_summary(number: u64, chain: ChainHash) -> SegmentSummary {
     SegmentSummary {
@@ -77,7 +93,7 @@ pub(crate) fn empty_summary(number: u64, chain: ChainHash) -> SegmentSummary {
 pub(crate) struct BlockReader<'a> {
     storage: &'a dyn TrailStorage,
     number: u64,
-    is_first_format: bool,
+    pub(crate) is_first_format: bool,
     /// The position of the next block.
     pub(crate) at: u64,
     pub(crate) length: u64,
@@ -249,6 +265,45 @@ impl<'a> BlockReader<'a> {
     /// Whether the latest block follows `before`.
     pub(crate) fn follows(&self, before: ChainHash, chain: ChainHash) -> bool {
         before.extend(self.in_window(self.body)) == chain
+    }
+
+    /// Whether one of `keys` has signed the block at this position, which follows `before`.
+    pub(crate) fn is_signed(
+        &mut self,
+        at: u64,
+        before: ChainHash,
+        keys: &[VerifyingKey],
+    ) -> io::Result<bool> {
+        let header = self.bytes(0, HEADER)?.to_vec();
+        if self.block_at(at)?.is_none() {
+            return Ok(false);
+        }
+        let (unsigned, signature) = TrailBlock::split_signature(self.in_window(self.body));
+        let statement = statement(&header, before, unsigned);
+        let has_signed = |it: &[u8; 64]| keys.iter().any(|key| key.has_signed(&statement, it));
+        Ok(signature.is_some_and(has_signed))
+    }
+
+    /// The hash of the last block that follows the one before it, when it was written, and the
+    /// number of records up to it. The hash covers the time, so nobody can forge one for the other.
+    pub(crate) fn last_block(&mut self) -> io::Result<Option<(ChainHash, Timestamp, u64)>> {
+        let before = self.header.as_ref().map(|header| header.before);
+        let (mut summary, mut last) =
+            (empty_summary(self.number, before.unwrap_or_default()), None);
+        loop {
+            match self.next()? {
+                NextBlock::Block { at, chain } => {
+                    if let (true, Ok(block)) = (self.follows(summary.chain, chain), self.block()) {
+                        summary.add((at, self.at), chain, &block);
+                        let written = block.written.max(Timestamp::from_millis(block.stamp));
+                        last = Some((chain, written, summary.records));
+                    }
+                    summary.chain = chain;
+                }
+                NextBlock::Damaged { .. } => {}
+                NextBlock::Unfinished { .. } | NextBlock::End => return Ok(last),
+            }
+        }
     }
 
     /// Passes each intact block with its position to `each`, from the first to the last. A block for

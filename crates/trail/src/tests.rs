@@ -114,7 +114,7 @@ fn i30_what_was_recorded_is_found_at_once_and_after_a_restart() {
         drop(keeper);
         assert_eq!(find(folder.path(), "plants/+/other").len() as u64, n + 1);
     }
-    let verified = verify(&*storage(folder.path()), None).unwrap();
+    let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems), (6, Vec::new()));
 }
 
@@ -191,13 +191,19 @@ fn a_changed_and_a_removed_block_are_named() {
     );
     let path = file(folder.path(), numbers(folder.path())[0]);
     let sound = fs::read(&path).unwrap();
-    let verified = verify(&*storage(folder.path()), None).unwrap();
+    let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems.len()), (1_000, 0));
     let chain = verified.chain.to_string();
     assert!(
-        verify(&*storage(folder.path()), Some(&chain))
-            .unwrap()
-            .has_expected_chain
+        verify(
+            &*storage(folder.path()),
+            &VerifyOptions {
+                contains: Some(chain.clone()),
+                ..VerifyOptions::default()
+            }
+        )
+        .unwrap()
+        .has_expected_chain
     );
 
     let files = storage(folder.path());
@@ -213,7 +219,9 @@ fn a_changed_and_a_removed_block_are_named() {
     let mut changed = sound.clone();
     changed[place(4) + 60] ^= 1;
     fs::write(&path, &changed).unwrap();
-    let problems = verify(&*storage(folder.path()), None).unwrap().problems;
+    let problems = verify(&*storage(folder.path()), &VerifyOptions::default())
+        .unwrap()
+        .problems;
     assert_eq!(
         (problems[0].at, problems[0].kind),
         (places[4], IntegrityErrorKind::Changed)
@@ -231,7 +239,7 @@ fn a_changed_and_a_removed_block_are_named() {
         let mut hidden = sound.clone();
         hide(&mut hidden[place(4)..place(4) + 44]);
         fs::write(&path, &hidden).unwrap();
-        let verified = verify(&*storage(folder.path()), None).unwrap();
+        let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
         assert_eq!(verified.problems[0].at, places[4]);
         let mut seen = 0;
         let damaged = visit(&*storage(folder.path()), |_| {
@@ -245,17 +253,22 @@ fn a_changed_and_a_removed_block_are_named() {
     fs::write(&path, &sound).unwrap();
     let other = file(folder.path(), START + 1);
     fs::rename(&path, &other).unwrap();
-    let problems = verify(&*storage(folder.path()), None).unwrap().problems;
+    let problems = verify(&*storage(folder.path()), &VerifyOptions::default())
+        .unwrap()
+        .problems;
+    let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
     assert_eq!(
-        (problems.len(), problems[0].kind),
-        (1, IntegrityErrorKind::Changed)
+        kinds,
+        [IntegrityErrorKind::FileMissing, IntegrityErrorKind::Changed]
     );
     assert_eq!(find(folder.path(), "t").len(), 1_000);
     fs::rename(&other, &path).unwrap();
 
     let removed = [&sound[..place(4)], &sound[place(5)..]].concat();
     fs::write(&path, &removed).unwrap();
-    let problems = verify(&*storage(folder.path()), None).unwrap().problems;
+    let problems = verify(&*storage(folder.path()), &VerifyOptions::default())
+        .unwrap()
+        .problems;
     assert_eq!(
         (problems.len(), problems[0].kind),
         (1, IntegrityErrorKind::Gap)
@@ -282,7 +295,7 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
         .map(|file| file.metadata().unwrap().len())
         .sum();
     assert!((40_000..=50_000).contains(&size), "{size}");
-    let left = verify(&*storage(folder.path()), None).unwrap();
+    let left = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert!(left.problems.is_empty(), "{:?}", left.problems);
     let newest = START + 9_999 + 1;
     assert_eq!(left.span.unwrap().1.as_millis(), newest);
@@ -299,7 +312,12 @@ fn the_oldest_records_go_when_the_trail_is_too_large_or_too_old() {
             short,
         );
     }
-    assert_eq!(verify(&*storage(folder.path()), None).unwrap().records, 2);
+    assert_eq!(
+        verify(&*storage(folder.path()), &VerifyOptions::default())
+            .unwrap()
+            .records,
+        2
+    );
 }
 
 #[test]
@@ -326,7 +344,7 @@ fn a_failed_write_is_repeated_and_harms_nothing_before_it() {
     assert_eq!(trail.problem(), None);
     drop(keeper);
     assert_eq!(find(&inner, "t"), [2, 1, 0]);
-    let verified = verify(&*storage(&inner), None).unwrap();
+    let verified = verify(&*storage(&inner), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.lost, verified.problems), (0, Vec::new()));
 }
 
@@ -349,7 +367,9 @@ fn a_file_whose_only_block_was_changed_is_kept_and_named() {
         fs::write(&path, &changed).unwrap();
         run(1_000);
         assert_eq!(fs::read(&path).unwrap(), changed);
-        let problems = verify(&*storage(folder.path()), None).unwrap().problems;
+        let problems = verify(&*storage(folder.path()), &VerifyOptions::default())
+            .unwrap()
+            .problems;
         let kinds: Vec<_> = problems.iter().map(|problem| problem.kind).collect();
         assert_eq!(kinds, [IntegrityErrorKind::Changed]);
     }
@@ -425,7 +445,12 @@ fn files_with_other_names_are_left_alone() {
     fs::create_dir(file(folder.path(), 9)).unwrap();
     run(1);
     assert_eq!(find(folder.path(), "t"), [1, 0]);
-    assert_eq!(verify(&*storage(folder.path()), None).unwrap().problems, []);
+    assert_eq!(
+        verify(&*storage(folder.path()), &VerifyOptions::default())
+            .unwrap()
+            .problems,
+        []
+    );
     assert!(folder.path().join("7.trail").exists());
 }
 

@@ -1,5 +1,7 @@
-//! Checks that the trail has not been changed since it was written.
+//! Checks that the trail has not been changed since it was written. The chapter "Who did what" of the
+//! book says what this proves.
 
+use std::collections::{HashMap, HashSet};
 use std::fmt;
 use std::io;
 
@@ -7,14 +9,32 @@ use bridge_core::Timestamp;
 
 use crate::block::BlockContent;
 use crate::chain::ChainHash;
-use crate::segment::{BlockReader, NextBlock};
+use crate::chain_event::{ChainEvent, RetentionRecord};
+use crate::segment::{self, BlockReader, HEADER, NextBlock};
+use crate::signing::{Checkpoint, VerifyingKey};
 use crate::storage::{TrailSegment, TrailStorage};
+
+/// How often the check begins if the retention deletes a segment meanwhile.
+const ATTEMPTS: usize = 3;
+
+/// What the person who checks has from other places than the trail.
+#[derive(Debug, Clone, Default)]
+pub struct VerifyOptions {
+    /// If there are any, one of them must have signed each segment and each checkpoint.
+    pub keys: Vec<VerifyingKey>,
+    /// The trail must have the blocks that these name, unless the retention has deleted them.
+    pub checkpoints: Vec<Checkpoint>,
+    /// The hash of a block to look for.
+    pub contains: Option<String>,
+}
 
 /// The result of checking the whole trail.
 #[derive(Debug, Clone, Default)]
 pub struct VerifyReport {
     /// The number of records.
     pub records: u64,
+    /// The number of actions of operators.
+    pub actions: u64,
     /// The number of records that could not be written, according to later blocks.
     pub lost: u64,
     /// The size of unfinished blocks at the ends of files, in bytes. A kill leaves at most one such
@@ -25,16 +45,24 @@ pub struct VerifyReport {
     /// The chain of the last block. Keep it elsewhere to prove later that nothing before it was
     /// changed.
     pub chain: ChainHash,
-    /// Whether the trail has a block with the given chain.
+    /// Whether the trail has the block of [`VerifyOptions::contains`].
     pub has_expected_chain: bool,
-    /// All problems, oldest first.
+    /// The newest thing that the retention has deleted. Nothing is known about the time before it.
+    pub retention: Option<RetentionRecord>,
+    /// Whether the trail begins with a file of a version whose retention recorded nothing.
+    pub begins_unrecorded: bool,
+    /// The number of checkpoints whose blocks are there.
+    pub checkpoints: u64,
+    /// The time of the newest of them.
+    pub newest_checkpoint: Option<Timestamp>,
+    /// All problems.
     pub problems: Vec<IntegrityError>,
 }
 
 /// A change that the writer did not make.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IntegrityError {
-    /// The name of the segment.
+    /// The name of the segment, or of the checkpoints.
     pub segment: String,
     /// The position of the block in bytes.
     pub at: u64,
@@ -44,24 +72,73 @@ pub struct IntegrityError {
     pub kind: IntegrityErrorKind,
 }
 
-/// What is wrong with a block.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// What is wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum IntegrityErrorKind {
     /// The bytes of the block are not those that were written.
     Changed,
     /// The block does not follow the block before it, which was changed or removed.
     Gap,
+    /// The chain had earlier segments, and no record of the retention explains their absence.
+    BeginningMissing,
+    /// The catalog lists a segment that does not exist.
+    FileMissing,
+    /// The catalog says something else about a segment than its blocks.
+    CatalogDiffers,
+    /// None of the keys has signed the segment.
+    NotSigned,
+    /// The trail does not have the block of a checkpoint.
+    CheckpointMissing,
+    /// None of the keys has signed a checkpoint.
+    CheckpointNotSigned,
+    /// The retention has deleted the blocks of all checkpoints.
+    CheckpointsTooOld,
+}
+
+/// One check while it runs.
+struct Verifier<'a> {
+    storage: &'a dyn TrailStorage,
+    options: &'a VerifyOptions,
+    report: VerifyReport,
+    /// The hashes to look for, and whether they were found.
+    wanted: HashMap<ChainHash, bool>,
+    /// The first segment of each chain that had earlier ones, with the hash before it.
+    beginnings: Vec<(u64, ChainHash)>,
+    /// The last hashes of the segments that the retention has deleted.
+    expired: HashSet<String>,
 }
 
 impl fmt::Display for IntegrityError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let what = match self.kind {
-            IntegrityErrorKind::Changed => "was changed",
-            IntegrityErrorKind::Gap => {
-                "does not follow the block before it, which was changed or removed"
+        use IntegrityErrorKind as Kind;
+        let at = self.at;
+        write!(f, "{}: ", self.segment)?;
+        match self.kind {
+            Kind::Changed => write!(f, "the block at byte {at} was changed"),
+            Kind::Gap => write!(
+                f,
+                "the block at byte {at} does not follow the block before it, which was changed or \
+                 removed"
+            ),
+            Kind::BeginningMissing => {
+                f.write_str("the part of the trail before it was deleted, and not by the retention")
             }
-        };
-        write!(f, "{}: the block at byte {} {what}", self.segment, self.at)?;
+            Kind::FileMissing => f.write_str("it was deleted, and not by the retention"),
+            Kind::CatalogDiffers => f.write_str(
+                "it is not what the catalog says: one of the two was changed, or its end was removed",
+            ),
+            Kind::NotSigned => f.write_str(
+                "it is not signed with this key: it was forged, or written with another key or none",
+            ),
+            Kind::CheckpointMissing => f.write_str(
+                "the trail does not have this block: it was changed or removed, or this is an older \
+                 copy or another trail",
+            ),
+            Kind::CheckpointNotSigned => f.write_str("not signed with this key"),
+            Kind::CheckpointsTooOld => {
+                f.write_str("the retention has deleted this block, so it proves nothing: use a newer one")
+            }
+        }?;
         match self.after {
             Some(after) => write!(f, "; the last intact record before it is from {after}"),
             None => Ok(()),
@@ -69,89 +146,248 @@ impl fmt::Display for IntegrityError {
     }
 }
 
-/// Checks all chains of the trail in `storage`. `asked` is a chain that was noted earlier.
+/// Checks all chains of the trail in `storage`.
 ///
 /// # Errors
 ///
-/// Fails if the storage cannot be read. Changed or missing blocks are not an
-/// error: the report lists them.
-pub fn verify(storage: &dyn TrailStorage, asked: Option<&str>) -> io::Result<VerifyReport> {
-    let mut verified = VerifyReport::default();
-    let catalog = storage.catalog()?;
-    for chain in catalog.chains() {
-        verify_chain(storage, &chain, asked, &mut verified)?;
+/// Fails if the storage cannot be read. Changed or missing blocks are not an error: the report lists
+/// them.
+pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result<VerifyReport> {
+    let attempt = || {
+        let hashes = options.checkpoints.iter().map(|it| &it.hash);
+        let hashes = hashes.chain(&options.contains);
+        let hashes = hashes.filter_map(|text| ChainHash::parse(text));
+        let mut verifier = Verifier {
+            storage,
+            options,
+            report: VerifyReport::default(),
+            wanted: hashes.map(|hash| (hash, false)).collect(),
+            beginnings: Vec::new(),
+            expired: HashSet::new(),
+        };
+        for chain in storage.catalog()?.chains() {
+            let mut last = None;
+            for segment in chain {
+                verifier.check_segment(segment, &mut last)?;
+            }
+        }
+        Ok(verifier.finish())
+    };
+    for _ in 1..ATTEMPTS {
+        match attempt() {
+            Err::<_, io::Error>(error) if error.kind() == io::ErrorKind::NotFound => {}
+            report => return report,
+        }
     }
-    Ok(verified)
+    attempt()
 }
 
-fn verify_chain(
-    storage: &dyn TrailStorage,
-    chain: &[&TrailSegment],
-    asked: Option<&str>,
-    verified: &mut VerifyReport,
-) -> io::Result<()> {
-    let mut last = None;
-    for segment in chain {
-        let problem = |at, after, kind| IntegrityError {
-            segment: storage.describe(segment.number),
-            at,
-            after,
-            kind,
-        };
-        let mut blocks = match BlockReader::open(storage, segment) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
-            blocks => blocks?,
-        };
-        let after = verified.span.map(|(_, to)| to);
-        let kind = match (&blocks.header, last) {
-            (None, _) => Some(IntegrityErrorKind::Changed),
-            (Some(header), Some(last)) if header.before != last => Some(IntegrityErrorKind::Gap),
-            // If this is the first file, older ones were deleted because of their age.
-            _ => None,
-        };
-        let found = kind.map(|kind| problem(0, after, kind));
-        verified.problems.extend(found);
+impl Verifier<'_> {
+    /// Checks a segment. `last` is the hash of the last block of its chain so far.
+    fn check_segment(
+        &mut self,
+        segment: &TrailSegment,
+        last: &mut Option<ChainHash>,
+    ) -> io::Result<()> {
+        let (number, known) = (segment.number, self.report.problems.len());
+        if segment.is_missing {
+            self.segment_problem(number, IntegrityErrorKind::FileMissing);
+            return Ok(());
+        }
+        // Its writer was killed, or is still writing the header.
+        if segment.length < HEADER as u64 && segment.summary.is_none() {
+            return Ok(());
+        }
+        if segment.length < HEADER as u64 {
+            self.segment_problem(number, IntegrityErrorKind::CatalogDiffers);
+            return Ok(());
+        }
+        let mut blocks = BlockReader::open(self.storage, segment)?;
         let header = blocks.header.as_ref().map(|header| header.before);
-        let mut before = header.or(last).unwrap_or_default();
+        if header.is_none() {
+            self.block_problem(number, 0, IntegrityErrorKind::Changed);
+        }
+        let mut summary = segment::empty_summary(number, header.or(*last).unwrap_or_default());
+        // The position of the last block, and the hash before it.
+        let (mut end, mut retention) = (None, Vec::new());
         loop {
-            let after = verified.span.map(|(_, to)| to);
-            match blocks.next()? {
-                NextBlock::Block { at, chain } => {
-                    if !blocks.follows(before, chain) {
-                        verified
-                            .problems
-                            .push(problem(at, after, IntegrityErrorKind::Gap));
-                    }
-                    before = chain;
-                    verified.has_expected_chain |=
-                        asked.is_some_and(|asked| asked == chain.to_string());
-                    match blocks.block().map(|block| block.content) {
-                        Ok(BlockContent::Records(block)) => {
-                            let summary = block.summary;
-                            verified.records += summary.records as u64;
-                            verified.lost += summary.lost;
-                            let span = (summary.earliest, summary.latest);
-                            let (from, to) = verified.span.unwrap_or(span);
-                            verified.span = Some((from.min(span.0), to.max(span.1)));
-                        }
-                        Ok(BlockContent::Close { lost, .. }) => verified.lost += lost,
-                        Ok(BlockContent::Event { .. }) | Err(_) => {}
-                    }
-                }
+            let (at, chain) = match blocks.next()? {
+                NextBlock::Block { at, chain } => (at, chain),
                 NextBlock::Damaged { at } => {
-                    verified
-                        .problems
-                        .push(problem(at, after, IntegrityErrorKind::Changed));
+                    self.block_problem(number, at, IntegrityErrorKind::Changed);
+                    continue;
                 }
                 NextBlock::Unfinished { at } => {
-                    verified.unfinished += blocks.length.saturating_sub(at);
+                    self.report.unfinished += blocks.length.saturating_sub(at);
                     break;
                 }
                 NextBlock::End => break,
+            };
+            // Only a block signs the header, so a header without blocks links nothing.
+            if end.is_none() {
+                self.check_link(number, header, *last, blocks.is_first_format);
+            }
+            end = Some((at, summary.chain));
+            if !blocks.follows(summary.chain, chain) {
+                self.block_problem(number, at, IntegrityErrorKind::Gap);
+            } else if let Some(found) = self.wanted.get_mut(&chain) {
+                *found = true;
+            }
+            (*last, self.report.chain, summary.chain) = (Some(chain), chain, chain);
+            match blocks.block() {
+                Ok(block) => {
+                    summary.add((at, blocks.at), chain, &block);
+                    retention.extend(self.count(&block.content));
+                }
+                Err(_) => self.block_problem(number, at, IntegrityErrorKind::Changed),
             }
         }
-        last = Some(before);
-        verified.chain = before;
+        let is_intact = self.report.problems.len() == known;
+        if is_intact && segment.summary.is_some_and(|listed| listed != summary) {
+            self.segment_problem(number, IntegrityErrorKind::CatalogDiffers);
+        }
+        if let Some((at, before)) = end
+            && !self.options.keys.is_empty()
+            && !blocks.is_signed(at, before, &self.options.keys)?
+        {
+            self.segment_problem(number, IntegrityErrorKind::NotSigned);
+            // Its records of the retention may be forged.
+            return Ok(());
+        }
+        for record in retention {
+            self.expired.insert(record.hash.clone());
+            if self.deleted_until() <= Some(record.until) {
+                self.report.retention = Some(record);
+            }
+        }
+        Ok(())
     }
-    Ok(())
+
+    /// Checks the hash in the header of a segment against the end of the segment before it.
+    fn check_link(
+        &mut self,
+        number: u64,
+        header: Option<ChainHash>,
+        last: Option<ChainHash>,
+        is_first_format: bool,
+    ) {
+        match (header, last) {
+            (Some(before), Some(last)) if before != last => {
+                self.block_problem(number, 0, IntegrityErrorKind::Gap);
+            }
+            (Some(before), None) if before != ChainHash::default() => {
+                self.beginnings.push((number, before));
+                self.report.begins_unrecorded |= is_first_format;
+            }
+            _ => {}
+        }
+    }
+
+    /// Adds a block to the report. Returns its content if it is a record of the retention.
+    fn count(&mut self, content: &BlockContent<'_>) -> Option<RetentionRecord> {
+        let report = &mut self.report;
+        match content {
+            BlockContent::Records(block) => {
+                let summary = block.summary;
+                report.records += summary.records as u64;
+                report.lost = report.lost.saturating_add(summary.lost);
+                let (from, to) = report.span.unwrap_or((summary.earliest, summary.latest));
+                report.span = Some((from.min(summary.earliest), to.max(summary.latest)));
+            }
+            BlockContent::Close { lost, .. } => report.lost = report.lost.saturating_add(*lost),
+            BlockContent::Event { bytes, .. } => match ChainEvent::from_bytes(bytes)? {
+                ChainEvent::Action(action) => report.actions += u64::from(action.part == 0),
+                ChainEvent::Retention(record) => return Some(record),
+                ChainEvent::Start {} => {}
+            },
+        }
+        None
+    }
+
+    fn finish(mut self) -> VerifyReport {
+        self.report.begins_unrecorded &= self.expired.is_empty();
+        for (number, before) in std::mem::take(&mut self.beginnings) {
+            // The record may have been in another chain, in a segment that is deleted by now. Then
+            // the retention has passed the beginning of this segment.
+            let is_explained = self.expired.contains(&before.to_string())
+                || self.deleted_until() >= Some(Timestamp::from_millis(number))
+                || self.report.begins_unrecorded;
+            if !is_explained {
+                self.segment_problem(number, IntegrityErrorKind::BeginningMissing);
+            }
+        }
+        self.check_checkpoints();
+        let contains = self.options.contains.as_ref();
+        self.report.has_expected_chain = contains.is_some_and(|hash| self.has_block(hash));
+        self.report
+    }
+
+    fn check_checkpoints(&mut self) {
+        let (options, mut failed) = (self.options, Vec::new());
+        for checkpoint in &options.checkpoints {
+            let is_signed = options.keys.iter().any(|key| checkpoint.is_signed_by(key));
+            let kind = if !is_signed {
+                IntegrityErrorKind::CheckpointNotSigned
+            } else if self.has_block(&checkpoint.hash) {
+                let report = &mut self.report;
+                report.checkpoints += 1;
+                report.newest_checkpoint = report.newest_checkpoint.max(Some(checkpoint.at));
+                continue;
+            } else if Some(checkpoint.at) <= self.deleted_until() {
+                IntegrityErrorKind::CheckpointsTooOld
+            } else {
+                IntegrityErrorKind::CheckpointMissing
+            };
+            failed.push((kind, checkpoint));
+        }
+        if self.report.checkpoints > 0 {
+            failed.retain(|(kind, _)| *kind != IntegrityErrorKind::CheckpointsTooOld);
+        }
+        // One problem for each kind: a removed end makes all later checkpoints fail.
+        failed.sort_by_key(|(kind, checkpoint)| (*kind, checkpoint.at));
+        for same in failed.chunk_by(|a, b| a.0 == b.0) {
+            let Some(((kind, first), later)) = same.split_first() else {
+                continue;
+            };
+            let more = match later.len() {
+                0 => String::new(),
+                count => format!(" (and {count} more)"),
+            };
+            let name = format!("the checkpoint of {} from {}{more}", first.bridge, first.at);
+            self.problem(name, *kind);
+        }
+    }
+
+    fn deleted_until(&self) -> Option<Timestamp> {
+        self.report.retention.as_ref().map(|record| record.until)
+    }
+
+    fn has_block(&self, hash: &str) -> bool {
+        ChainHash::parse(hash).is_some_and(|hash| self.wanted.get(&hash) == Some(&true))
+    }
+
+    fn block_problem(&mut self, number: u64, at: u64, kind: IntegrityErrorKind) {
+        self.report.problems.push(IntegrityError {
+            segment: self.storage.describe(number),
+            at,
+            after: self.report.span.map(|(_, to)| to),
+            kind,
+        });
+    }
+
+    fn segment_problem(&mut self, number: u64, kind: IntegrityErrorKind) {
+        self.problem(self.storage.describe(number), kind);
+    }
+
+    fn problem(&mut self, segment: String, kind: IntegrityErrorKind) {
+        self.report.problems.push(IntegrityError {
+            segment,
+            at: 0,
+            after: None,
+            kind,
+        });
+    }
 }
+
+#[cfg(test)]
+mod tests;

@@ -1,23 +1,25 @@
 //! Writing the trail: adds blocks, begins new segments, and deletes the oldest ones.
 
-use std::collections::VecDeque;
-use std::io;
+use std::collections::{BTreeSet, VecDeque};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
+use std::{fs, io};
 
-use bridge_config::types::{duration, size};
 use bridge_core::Timestamp;
-use schemars::JsonSchema;
-use serde::Deserialize;
 use tracing::{error, warn};
 
+use crate::audit::AuditState;
 use crate::block::records::PathDictionary;
 use crate::block::{BlockEncoder, TrailBlock};
 use crate::chain::ChainHash;
+use crate::chain_event::{ChainEvent, RetentionRecord};
 use crate::gap::{GapCause, TrailGap};
 use crate::key_filter;
 use crate::record::TrailRecord;
 use crate::segment::{self, BlockReader, HEADER};
+use crate::signing::{Checkpoint, SigningKey};
+use crate::spool;
 use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
 
@@ -35,14 +37,11 @@ const MAX_SEGMENT_KEYS: usize = 1 << 19;
 pub(crate) const RETENTION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// How much of the trail is kept.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TrailRetention {
-    /// How long the record of a message is kept; a file is deleted when all its records are older.
-    #[schemars(transform = duration("1h", "3650d"), extend("default" = "7d"))]
+    /// A segment is deleted when all its records are older than this.
     pub keep: Duration,
-    /// The space for the records, on the disk or, for all replicas together, in the database of the
-    /// shared queue; the bridge deletes the oldest ones first.
-    #[schemars(transform = size("1 MiB", "1024 GiB"), extend("default" = "1 GiB"))]
+    /// The space for the segments of all chains.
     pub max_bytes: u64,
 }
 
@@ -51,6 +50,9 @@ pub struct TrailRetention {
 pub struct TrailWriter {
     storage: Arc<dyn TrailStorage>,
     limits: TrailRetention,
+    audit: Arc<AuditState>,
+    /// The files of offline commands that could not be taken. They are tried again at the next start.
+    failed_spools: BTreeSet<PathBuf>,
     current: Option<CurrentSegment>,
     /// The chain of the last block.
     chain: ChainHash,
@@ -72,6 +74,8 @@ pub struct TrailWriter {
 #[derive(Debug)]
 struct CurrentSegment {
     number: u64,
+    header: Vec<u8>,
+    signing_key: Option<SigningKey>,
     begun: Timestamp,
     summary: SegmentSummary,
     paths: PathDictionary,
@@ -140,7 +144,7 @@ impl CurrentSegment {
         let mut summary = self.summary;
         let after = summary.stamp;
         let encoder = BlockEncoder { now, after };
-        let body = match block {
+        let mut body = match block {
             PendingBlock::Records { records, lost } => {
                 let keys = records.iter().filter_map(|record| record.key.as_deref());
                 self.key_hashes.extend(keys.map(key_filter::hash));
@@ -151,6 +155,9 @@ impl CurrentSegment {
                 encoder.close(*ends_run, *lost, &key_filter::build(&mut self.key_hashes))
             }
         };
+        if let Some(key) = &self.signing_key {
+            segment::sign(&mut body, &self.header, summary.chain, key);
+        }
         let (bytes, chain) = segment::frame(summary.chain, &body)?;
         let block = TrailBlock::read(&body).map_err(io::Error::other)?;
         let place = (summary.length, summary.length + bytes.len() as u64);
@@ -171,9 +178,20 @@ impl TrailWriter {
         limits: TrailRetention,
         now: Timestamp,
     ) -> io::Result<Self> {
+        Self::open_with(storage, limits, Arc::default(), now)
+    }
+
+    pub(crate) fn open_with(
+        storage: Arc<dyn TrailStorage>,
+        limits: TrailRetention,
+        audit: Arc<AuditState>,
+        now: Timestamp,
+    ) -> io::Result<Self> {
         let mut writer = Self {
             storage,
             limits,
+            audit,
+            failed_spools: BTreeSet::new(),
             current: None,
             chain: ChainHash::default(),
             next_number: 0,
@@ -185,10 +203,10 @@ impl TrailWriter {
         };
         if !writer.storage.is_shared() {
             writer.resume()?;
-            writer.apply_retention(now);
             // Begin a file now, so that the next run notices a kill even if nothing was recorded. If
             // this fails, the next write tries again and reports the error.
             let _ = writer.begin(now);
+            writer.apply_retention(now);
         }
         Ok(writer)
     }
@@ -296,7 +314,8 @@ impl TrailWriter {
         let ends_run = true;
         self.pending
             .push_back(PendingBlock::Close { ends_run, lost });
-        self.write_pending(now)
+        // The retention must not run now: its record would begin a segment that nothing ends.
+        self.append_pending(now)
     }
 
     /// Writes the blocks that earlier calls could not write.
@@ -330,6 +349,14 @@ impl TrailWriter {
                 appended => appended?,
             }
             let summary = current.summary;
+            self.audit.set_head(Checkpoint {
+                bridge: String::new(),
+                chain: self.storage.chain().to_owned(),
+                segment: current.number,
+                hash: summary.chain.to_string(),
+                at: Timestamp::from_millis(summary.stamp),
+                signature: String::new(),
+            });
             self.chain = summary.chain;
             self.next_number = summary.stamp.saturating_add(1);
             self.retention.0 = self.retention.0.saturating_sub(summary.length - before);
@@ -363,17 +390,19 @@ impl TrailWriter {
     /// Begins a new segment.
     fn begin(&mut self, now: Timestamp) -> io::Result<()> {
         let mut number = now.as_millis().max(self.next_number);
-        let summary = loop {
+        let (header, summary) = loop {
             let header = segment::header(number, self.chain, self.gap.as_ref());
             let summary = segment::empty_summary(number, self.chain);
             match self.storage.create(number, &header, &summary) {
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
-                created => break created.map(|()| summary)?,
+                created => break created.map(|()| (header, summary))?,
             }
         };
         self.next_number = number.saturating_add(1);
         self.current = Some(CurrentSegment {
             number,
+            header,
+            signing_key: self.audit.options.signing_key.clone(),
             begun: now,
             summary,
             paths: PathDictionary::default(),
@@ -395,6 +424,7 @@ impl TrailWriter {
         if self.current.is_none() {
             self.begin(now)?;
         }
+        self.take_offline_actions(now)?;
         if now < self.retention.1 || now.since(self.retention.1) >= RETENTION_INTERVAL {
             self.apply_retention(now);
         }
@@ -407,6 +437,49 @@ impl TrailWriter {
             self.storage.finish(old.number, &summary, true)?;
         }
         Ok(())
+    }
+
+    /// Moves the actions of offline commands that have ended into the chain. After a crash, a part
+    /// can be there twice, which readers notice.
+    fn take_offline_actions(&mut self, now: Timestamp) -> io::Result<()> {
+        let Some(folder) = self.audit.options.data_dir.clone() else {
+            return Ok(());
+        };
+        let paths = spool::list(&folder).unwrap_or_else(|error| {
+            self.spool_failed(&folder, &error);
+            Vec::new()
+        });
+        for path in paths {
+            if self.failed_spools.contains(&path) {
+                continue;
+            }
+            let taken = match spool::read_finished(&path) {
+                Ok(None) => continue,
+                Ok(Some(parts)) => {
+                    for part in parts {
+                        self.write_event(ChainEvent::Action(part).to_bytes(), now)?;
+                    }
+                    fs::remove_file(&path)
+                }
+                Err(error) => Err(error),
+            };
+            if let Err(error) = taken {
+                self.spool_failed(&path, &error);
+            }
+        }
+        Ok(())
+    }
+
+    fn spool_failed(&mut self, path: &Path, error: &io::Error) {
+        if self.failed_spools.insert(path.to_owned()) {
+            error!(
+                event = "offline_actions_not_taken",
+                file = %path.display(),
+                %error,
+                "cannot move the actions of an offline command into the trail: let the bridge read \
+                 and delete the file, and restart it"
+            );
+        }
     }
 
     /// Tells other replicas that all records are written that are older than `age`.
@@ -424,7 +497,7 @@ impl TrailWriter {
     fn apply_retention(&mut self, now: Timestamp) {
         let applied = self.storage.catalog().and_then(|mut catalog| {
             while let Some((expired, end)) = self.next_expired(&catalog, now) {
-                self.expire(&expired, end)?;
+                self.expire(&expired, end, now)?;
                 catalog
                     .segments
                     .retain(|kept| kept.number != expired.number);
@@ -474,8 +547,31 @@ impl TrailWriter {
             .then(|| (oldest.clone(), end))
     }
 
-    /// The one place where records are deleted. `end` is the time of the last one.
-    fn expire(&mut self, segment: &TrailSegment, end: Timestamp) -> io::Result<()> {
+    /// The one place where records are deleted. `end` is the time of the last one. The chain first
+    /// gets a record of it, which is made from the segment, because the catalog may be forged. A
+    /// segment that somebody else has deleted gets none, so that `verify` still reports it.
+    fn expire(&mut self, segment: &TrailSegment, end: Timestamp, now: Timestamp) -> io::Result<()> {
+        // While the storage fails, this returns here, so the records do not pile up.
+        self.append_pending(now)?;
+        let last = BlockReader::open(&*self.storage, segment).and_then(|mut it| it.last_block());
+        let last = match last {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            last => last?,
+        };
+        if let Some((hash, until, records)) = last {
+            let record = ChainEvent::Retention(RetentionRecord {
+                chain: segment.chain.clone(),
+                segment: segment.number,
+                hash: hash.to_string(),
+                records,
+                until,
+                keep_seconds: self.limits.keep.as_secs(),
+                max_bytes: self.limits.max_bytes,
+            });
+            self.pending
+                .push_back(PendingBlock::Event(record.to_bytes()));
+            self.append_pending(now)?;
+        }
         self.unsummarised.retain(|old| old.number != segment.number);
         self.storage.delete(segment.number, Some(end))
     }

@@ -28,7 +28,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(600);
 /// The admin API on a data folder, before it starts.
 struct LocalServer<'a> {
     folder: &'a Path,
-    /// The configuration, if searches are to read the database of its shared queue.
+    /// The configuration, if it is known. Searches then read the database of its shared queue.
     config: Option<&'a Config>,
     described: BridgeInfo,
     store: Arc<dyn Store>,
@@ -47,6 +47,31 @@ pub(crate) fn read_or_connect<T>(
         Some(folder) => read(folder, None, command),
         None => remote::connect(&args.connection, command),
     }
+}
+
+/// Like [`read_or_connect`], but reads the data folder of the configuration if the bridge does not run
+/// or has no admin API.
+pub(crate) fn read_or_ask<T>(
+    args: &SourceArgs,
+    command: impl AsyncFn(&AdminClient) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
+    read_or_connect(args, &command).or_else(|error| {
+        let why = if matches!(error.downcast_ref(), Some(ClientError::Connect { .. })) {
+            "the bridge does not answer, so new messages may wait at their source brokers"
+        } else if error.is::<remote::AdminNotConfigured>() {
+            "the configuration has no `admin`, so the bridge cannot be asked"
+        } else {
+            return Err(error);
+        };
+        let file = remote::config_file_in_use(&args.connection).ok_or(error)?;
+        let (config, _) = registry().load(&file)?;
+        let place = match config.shared_queue() {
+            Some(queue) => queue.database.to_string(),
+            None => config.data_dir.display().to_string(),
+        };
+        output::eprint(format!("{why}; reading {place} instead\n"))?;
+        read(&config.data_dir, Some(&config), command)
+    })
 }
 
 /// Calls `command` with a client for a snapshot of `folder`, which a bridge may be using. `config`
@@ -97,12 +122,12 @@ pub(crate) fn write<T>(
     let journal = Arc::new(open_journal(&config)?);
     let server = LocalServer {
         folder: &config.data_dir,
-        config: None,
         described: bridge_service::describe(&config),
         store: journal.clone(),
         clock: Arc::new(TrackedClock::open(&config.data_dir)),
         timeout: args.timeout,
         snapshot: None,
+        config: Some(&config),
     };
     let result = block_on(server.serve(command));
     journal.close();
@@ -127,18 +152,24 @@ impl LocalServer<'_> {
         let shared = self.config.map(bridge_service::shared_trail).transpose()?;
         let in_folder = || Arc::new(TrailFolder::new(self.folder.join(TRAIL))) as _;
         let trail = Trail::reading(shared.flatten().unwrap_or_else(in_folder), is_written);
+        let has_trail = self.config.map(|config| config.trail.is_some());
+        let trail = if has_trail.unwrap_or_else(|| self.folder.join(TRAIL).is_dir()) {
+            let refuses = self.config.is_some_and(|it| it.audit.refuses_unrecorded);
+            trail.offline(self.folder, refuses)
+        } else {
+            trail
+        };
         let at_rest = OfflineRuntime::open(
             &self.described.routes,
             self.store,
             self.clock.clone(),
-            trail,
+            trail.clone(),
         )?;
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
             at_rest.control().search_peers(messages);
         }
-        let user = format!("user {}, offline", rustix::process::getuid().as_raw());
         let api = Arc::new(OfflineApi::new(
-            user,
+            user(),
             self.described,
             at_rest.control(),
             self.clock,
@@ -151,10 +182,24 @@ impl LocalServer<'_> {
         drop(client);
         api.end().await;
         let flushed = at_rest.end().await;
+        if let Some(problem) = trail.offline_problem() {
+            let folder = self.folder.display();
+            output::eprint(format!(
+                "warning: the trail has no complete record of this, because {folder} cannot be written: {problem}\n"
+            ))?;
+        }
         let value = result?;
         flushed.context("the journal could not be flushed")?;
         Ok(value)
     }
+}
+
+/// The name of the user who runs this command, and how it is known.
+fn user() -> (String, String) {
+    let uid = rustix::process::geteuid().as_raw();
+    let name = whoami::username().unwrap_or_else(|_| format!("user {uid}"));
+    let sudo = std::env::var("SUDO_USER").map(|caller| format!(", sudo by {caller}"));
+    (name, format!("uid {uid}{}", sudo.unwrap_or_default()))
 }
 
 /// Refuses a configuration whose messages wait in a database, unless there still is a journal.

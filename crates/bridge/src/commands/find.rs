@@ -18,10 +18,9 @@ use serde_json::json;
 
 use crate::args::SourceArgs;
 use crate::args::filter::{BindingSelector, route_and_binding};
-use crate::client::{AdminClient, ClientError, local, remote};
+use crate::client::{AdminClient, local};
 use crate::exit;
 use crate::output::{self, Column, Table, Text, format};
-use crate::registry::registry;
 
 pub(crate) const EXIT_HELP: &str = "Exit status: 0 if a message was found, 1 if there is none, 2 if \
 the command line is wrong, 3 if neither the bridge nor its data folder could be asked.";
@@ -127,23 +126,7 @@ impl FindArgs {
 pub(super) fn run(args: &FindArgs) -> anyhow::Result<ExitCode> {
     let query = args.query()?;
     let search = async |client: &AdminClient| find(client, args, &query).await;
-    local::read_or_connect(&args.source, search).or_else(|error| {
-        let why = if matches!(error.downcast_ref(), Some(ClientError::Connect { .. })) {
-            "the bridge does not answer, so new messages may wait at their source brokers"
-        } else if error.is::<remote::AdminNotConfigured>() {
-            "the configuration has no `admin`, so the bridge cannot be asked"
-        } else {
-            return Err(error);
-        };
-        let file = remote::config_file_in_use(&args.source.connection).ok_or(error)?;
-        let (config, _) = registry().load(&file)?;
-        let place = match config.shared_queue() {
-            Some(queue) => queue.database.to_string(),
-            None => config.data_dir.display().to_string(),
-        };
-        output::eprint(format!("{why}; reading {place} instead\n"))?;
-        local::read(&config.data_dir, Some(&config), search)
-    })
+    local::read_or_ask(&args.source, search)
 }
 
 async fn find(

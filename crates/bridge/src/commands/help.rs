@@ -11,7 +11,7 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
         "Configure it",
         &["check", "explain", "plan", "reload", "schema"],
     ),
-    ("Watch it", &["status", "health", "find", "tap"]),
+    ("Watch it", &["status", "health", "find", "tap", "actions"]),
     (
         "Act on messages",
         &["queue", "dead-letters", "jobs", "bindings", "inject"],
@@ -39,6 +39,10 @@ pub(super) const FIND: &str = "Examples:
   mqtt-bridge find sensors/boiler-3 --since 10m
   mqtt-bridge find --contains boiler --state dead_letter
   mqtt-bridge find 'sensors/#' --data-dir /var/lib/bridge";
+
+pub(super) const ACTIONS: &str = "Examples:
+  mqtt-bridge actions --since 2h
+  mqtt-bridge actions --who alice --action delete";
 
 pub(super) const TAP: &str = "Examples:
   mqtt-bridge tap telemetry

@@ -1,7 +1,8 @@
 //! `mqtt-bridge trail`: checks that nobody has changed the trail, and exports it.
 
+mod verify;
+
 use std::borrow::Cow;
-use std::fmt::Write as _;
 use std::io::{self, BufWriter, Write as _};
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -9,15 +10,12 @@ use std::sync::Arc;
 use anyhow::Context as _;
 use bridge_core::Topic;
 use bridge_service::TRAIL;
-use bridge_trail::{
-    PayloadDigest, TrailFolder, TrailRecord, TrailStorage, VerifyReport, verify, visit,
-};
+use bridge_trail::{PayloadDigest, TrailFolder, TrailRecord, TrailStorage, visit};
 use clap::{Subcommand, ValueEnum};
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::args::{DataDirArgs, InspectArgs};
-use crate::exit;
+use crate::args::DataDirArgs;
 use crate::output::{self, format};
 
 const VERIFY_HELP: &str = "Exit status: 0 if nothing was changed or removed, 1 if something was, 2 \
@@ -30,14 +28,9 @@ damaged and was left out, 2 if the command line is wrong, 3 if the trail could n
 pub(crate) enum TrailCommand {
     /// Check that no record was changed or removed since it was written
     #[command(after_help = VERIFY_HELP)]
-    Verify {
-        #[command(flatten)]
-        args: InspectArgs,
-        /// Also check that the trail still has the block with this digest, which an earlier check
-        /// has printed
-        #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
-        contains: Option<String>,
-    },
+    Verify(verify::VerifyArgs),
+    /// Make a pair of keys for a signed trail
+    Keygen(verify::KeygenArgs),
     /// Write all records to standard output, the oldest first
     #[command(after_help = EXPORT_HELP)]
     Export {
@@ -57,20 +50,11 @@ pub(crate) enum ExportFormat {
     Csv,
 }
 
-fn parse_digest(text: &str) -> Result<String, String> {
-    let is_one = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let text = is_one.then(|| text.to_ascii_lowercase());
-    text.ok_or_else(|| {
-        "a digest has 64 hexadecimal digits: use one that an earlier check has printed".to_owned()
-    })
-}
-
 /// Runs the command.
 pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
     match command {
-        TrailCommand::Verify { args, contains } => {
-            check(&*storage(&args.folder)?, contains.as_deref(), args.json)
-        }
+        TrailCommand::Verify(args) => verify::run(args, &*storage(&args.inspect.folder)?),
+        TrailCommand::Keygen(args) => verify::keygen(args),
         TrailCommand::Export { folder, format } => export(&*storage(folder)?, *format),
     }
 }
@@ -88,74 +72,6 @@ fn storage(args: &DataDirArgs) -> anyhow::Result<Arc<dyn TrailStorage>> {
     let reading = || format!("reading {}", folder.display());
     folder.read_dir().with_context(reading)?;
     Ok(Arc::new(TrailFolder::new(folder)))
-}
-
-fn check(trail: &dyn TrailStorage, asked: Option<&str>, json: bool) -> anyhow::Result<ExitCode> {
-    let verified = verify(trail, asked).with_context(|| format!("reading {trail}"))?;
-    let found = asked.map(|_| verified.has_expected_chain);
-    if json {
-        output::print_json(&to_json(&verified, found))?;
-    } else {
-        output::print(render(&verified, found))?;
-    }
-    Ok(exit::status(
-        verified.problems.is_empty() && found != Some(false),
-    ))
-}
-
-fn render(verified: &VerifyReport, found: Option<bool>) -> String {
-    let mut out = String::new();
-    for problem in &verified.problems {
-        // Writing into a String cannot fail.
-        let _ = writeln!(out, "{problem}");
-    }
-    let records = format::count(verified.records, "record");
-    let span = verified
-        .span
-        .map_or_else(String::new, |(from, to)| format!(" from {from} to {to}"));
-    let _ = writeln!(out, "{records}{span}");
-    if verified.lost > 0 {
-        let lost = format::count(verified.lost, "record");
-        let _ = writeln!(
-            out,
-            "{lost} are missing, because the bridge could not write them"
-        );
-    }
-    if verified.unfinished > 0 {
-        let size = format::size(verified.unfinished);
-        let _ = writeln!(
-            out,
-            "{size} of unfinished blocks are left out: a kill or a power failure leaves at most one, with about one second of records"
-        );
-    }
-    out.push_str(match found {
-        Some(true) => "the block with that digest is in the trail\n",
-        Some(false) => "the block with that digest is not in the trail: it was changed, removed, or deleted because of its age\n",
-        None => "",
-    });
-    if verified.problems.is_empty() && found != Some(false) && verified.records > 0 {
-        let _ = writeln!(
-            out,
-            "nothing between the first record and the last was changed or removed; to check later that the last ones are \
-             still there, keep this digest in another place, and use it with --contains:\n{}",
-            verified.chain
-        );
-    }
-    out
-}
-
-fn to_json(verified: &VerifyReport, found: Option<bool>) -> Value {
-    let problems: Vec<_> = verified.problems.iter().map(ToString::to_string).collect();
-    json!({
-        "records": verified.records,
-        "lost": verified.lost,
-        "unfinished_bytes": verified.unfinished,
-        "from": verified.span.map(|(from, _)| from.to_string()),
-        "to": verified.span.map(|(_, to)| to.to_string()),
-        "digest": verified.chain.to_string(),
-        "contains": found,
-        "problems": problems,
-    })
 }
 
 /// One record of an export. CSV has the columns in this order.

@@ -56,6 +56,14 @@ fn listeners_and_tokens() {
             "an unknown role",
             admin(&format!("tokens: {{ bob: {{ role: root, {TOKEN} }} }}")),
         ),
+        (
+            "checkpoints without a key and a binding",
+            format!("{GOOD}trail: {{ checkpoints: {{ binding: no/such, topic: \"a/#\" }} }}\n"),
+        ),
+        (
+            "a signing key that is none",
+            format!("{GOOD}trail: {{ signing_key: bridge.yaml }}\n"),
+        ),
         ("a misspelt field", admin("token_flie: x")),
     ];
     insta::assert_snapshot!("admin", refused(cases));

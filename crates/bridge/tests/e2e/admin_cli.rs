@@ -1,5 +1,6 @@
 //! Commands that ask a running bridge.
 
+mod audit;
 mod find;
 mod messages;
 mod reconnect;

@@ -305,6 +305,37 @@ async fn i05_too_many_headers_cost_one_message_and_a_refusal_shows_no_secret() {
 }
 
 #[tokio::test]
+async fn a_viewer_does_not_see_a_payload_that_a_refusal_repeats() {
+    let (app, site) = to_app("", "").await;
+    app.answer(|_, _| "422 No\n\ninvalid: top-secret".to_owned());
+    site.publish([RawPublish::new("t", "top-secret")]).await;
+    site.until(|ledger| ledger.dead_letters == 1).await;
+    let config = site.installation.config_path();
+    let token = config.with_file_name("viewer");
+    std::fs::write(&token, "the-token-of-a-viewer").unwrap();
+    let viewer = "admin: { tokens: { vera: { role: viewer, token_file: viewer } },";
+    let text = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(&config, text.replace("admin: {", viewer)).unwrap();
+    let as_viewer = format!("--json --token-file {}", token.display());
+    bridge_testkit::wait_for("the new token is accepted", TIMEOUT, async || {
+        let (succeeded, said) = command(&site, &format!("actions {as_viewer}")).await;
+        (succeeded && said.contains("a changed file")).then_some(())
+    })
+    .await;
+    for arguments in ["dead-letters list", "find t", "status"] {
+        let (_, all) = command(&site, &format!("{arguments} --json")).await;
+        let (_, seen) = command(&site, &format!("{arguments} {as_viewer}")).await;
+        assert_eq!(
+            all.contains("top-secret"),
+            seen.contains("HTTP 422"),
+            "{seen}"
+        );
+        assert!(arguments == "status" || all.contains("top-secret"), "{all}");
+        assert!(!seen.contains("top-secret"), "{seen}");
+    }
+}
+
+#[tokio::test]
 async fn i35_requests_and_tokens_go_through_the_proxy_and_its_refusal_is_no_verdict() {
     let (app, issuer, authority) = (
         HttpApp::start().await,

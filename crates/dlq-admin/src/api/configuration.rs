@@ -5,7 +5,6 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 
 use crate::app::AppState;
-use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::bridge::ReloadError;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
@@ -41,14 +40,12 @@ pub(crate) async fn reload(
     query: Query,
 ) -> Result<Json<ReloadResponse>, Problem> {
     query.end()?;
-    let mut begun = AuditRecord::new(&who, "reload", "configuration").begin();
+    let record = app.audit(&who, "reload", "configuration");
     let bridge = app.bridge.clone();
     let reloading = async move {
+        let mut act = record.begin().await?;
         let reloaded = bridge.reload().await;
-        begun.ended(match &reloaded {
-            Ok(changes) => format!("changes={}", changes.len()),
-            Err(why) => why.to_string().replace('\n', "; "),
-        });
+        act.reloaded(&reloaded);
         reloaded.map_err(|why| problem(&why))
     };
     let changes = app.spawn_change(reloading).await?;

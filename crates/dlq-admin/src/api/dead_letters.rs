@@ -13,7 +13,6 @@ use axum::extract::State;
 use bridge_runtime::{EntryId, ListCursor};
 
 use crate::app::AppState;
-use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Path, Query, count};
@@ -105,7 +104,7 @@ pub(crate) async fn show(
     let id: EntryId = id
         .parse()
         .map_err(|_| Problem::not_found("there is no such dead letter: this is not a valid id"))?;
-    let act = AuditRecord::new(&who, "read", &id);
+    let mut act = app.audit(&who, "read", &id).begin().await?;
     let found = app.control.get(&id).await.map_err(Problem::from);
     let found = found.and_then(|found| {
         found.ok_or_else(|| {

@@ -11,7 +11,6 @@ use bridge_runtime::{ControlError, InjectTarget, RedriveVerdict};
 
 use super::replicas;
 use crate::app::AppState;
-use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query, batch_status, name};
@@ -38,7 +37,7 @@ pub(crate) async fn pause(
     query: Query,
 ) -> Result<Json<PauseResponse>, Problem> {
     query.end()?;
-    set(&app, &who, &path, true)
+    set(&app, &who, &path, true).await
 }
 
 /// Resume a paused binding. The messages in its queue are sent first.
@@ -59,11 +58,11 @@ pub(crate) async fn resume(
     query: Query,
 ) -> Result<Json<PauseResponse>, Problem> {
     query.end()?;
-    set(&app, &who, &path, false)
+    set(&app, &who, &path, false).await
 }
 
-fn set(
-    app: &AppState,
+async fn set(
+    app: &Arc<AppState>,
     who: &Principal,
     (route, binding): &(String, String),
     paused: bool,
@@ -73,13 +72,18 @@ fn set(
         (Ok(route), Ok(binding)) => BindingKey::new(route, binding),
         _ => return Err(unknown()),
     };
-    let mut act = AuditRecord::new(who, if paused { "pause" } else { "resume" }, &key).begin();
-    let done = replicas::pause(app, &key, paused);
-    let changed = done.map_err(|error| {
-        act.ended(&error);
-        Problem::from(error)
-    })?;
-    act.ended(if changed { "done" } else { "nothing changed" });
+    let record = app.audit(who, if paused { "pause" } else { "resume" }, &key);
+    let (shared, binding) = (app.clone(), key.clone());
+    let changed = app.spawn_change(async move {
+        let mut act = record.begin().await?;
+        let changed = replicas::pause(&shared, &binding, paused).map_err(|error| {
+            act.ended(&error);
+            Problem::from(error)
+        })?;
+        act.ended(if changed { "done" } else { "nothing changed" });
+        Ok(changed)
+    });
+    let changed = changed.await?;
     Ok(Json(PauseResponse {
         route: key.route.to_string(),
         binding: key.binding.to_string(),
@@ -110,7 +114,7 @@ pub(crate) async fn reconnect(
 ) -> Result<Json<ReconnectResponse>, Problem> {
     query.end()?;
     let session = name(&session).map_err(|_| ControlError::NoSuchSession)?;
-    let mut act = AuditRecord::new(&who, "reconnect", &session).begin();
+    let mut act = app.audit(&who, "reconnect", &session).begin().await?;
     let outcome = app.control.reconnect(&session);
     let (outcome, state) = match outcome.inspect_err(|error| act.ended(error))? {
         ReconnectOutcome::Started => ("started", "tries to connect now"),
@@ -177,16 +181,16 @@ pub(crate) async fn inject(
         None => InjectTarget::Pipeline,
     };
     let message = input.message()?;
-    let act = match &target {
-        InjectTarget::Pipeline => AuditRecord::new(&who, "inject", &route),
-        InjectTarget::Binding(binding) => {
-            AuditRecord::new(&who, "inject", format_args!("{route}/{binding}"))
-        }
+    let topic = message.topic.as_str();
+    let what = match &target {
+        InjectTarget::Pipeline => format!("{route} topic={topic:?}"),
+        InjectTarget::Binding(binding) => format!("{route}/{binding} topic={topic:?}"),
     };
-    let mut act = act.begin();
+    let record = app.audit(&who, "inject", what);
     let wait = wait.filter(|wait| !wait.is_zero());
     let control = app.control.clone();
     let injected = app.spawn_change(async move {
+        let mut act = record.begin().await?;
         let injected = control.inject(&route, message, target, wait).await;
         let injected = injected.map_err(|error| {
             act.ended(&error);

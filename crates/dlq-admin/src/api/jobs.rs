@@ -13,7 +13,7 @@ use tracing::error;
 
 use super::dead_letters::filter::FilterDisplay;
 use crate::app::AppState;
-use crate::audit::{AuditGuard, AuditRecord};
+use crate::audit::AuditGuard;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Json, Path, Query};
@@ -83,7 +83,8 @@ pub(crate) async fn cancel(
 ) -> Result<Json<JobView>, Problem> {
     query.end()?;
     let id = parse(&id)?;
-    let mut act = AuditRecord::new(&who, "cancel", format_args!("job {id}")).begin();
+    let record = app.audit(&who, "cancel", format!("job {id}"));
+    let mut act = record.begin().await?;
     match app.control.cancel_job(id) {
         Ok(Some(job)) => {
             act.ended(job.state.as_str());
@@ -101,21 +102,23 @@ pub(crate) async fn cancel(
 }
 
 /// Starts a job.
-pub(crate) fn begin(
+pub(crate) async fn begin(
     app: &AppState,
     who: &Principal,
     kind: JobKind,
     filter: DeadLetterFilter,
 ) -> Result<Response, Problem> {
-    let act = AuditRecord::new(who, kind.as_str(), FilterDisplay(&filter)).begin();
-    let audited = Arc::new(JobAudit(Mutex::new(act)));
-    let job = app
-        .control
-        .start_observed_job(kind, filter, audited.clone());
-    let job = job.map_err(|error| {
-        audited.tell(&error);
-        Problem::from(error)
-    })?;
+    let record = app.audit(who, kind.as_str(), FilterDisplay(&filter));
+    let control = app.control.clone();
+    let job = app.spawn_change(async move {
+        let audited = Arc::new(JobAudit(Mutex::new(record.begin().await?)));
+        let job = control.start_observed_job(kind, filter, audited.clone());
+        job.map_err(|error| {
+            audited.tell(&error);
+            Problem::from(error)
+        })
+    });
+    let job = job.await?;
     let location = HeaderValue::from_str(&format!("/api/v1/jobs/{}", job.id));
     let mut response = (StatusCode::ACCEPTED, Json(JobView::from(job))).into_response();
     if let Ok(location) = location {
@@ -136,10 +139,9 @@ impl JobAudit {
 
 impl JobObserver for JobAudit {
     fn on_results(&self, job: JobId, results: &[EntryResult]) {
-        let results = results.iter().map(|EntryResult { id, outcome }| {
-            let outcome = outcome.as_str();
-            (id, format!("{outcome} by job {job}"))
-        });
+        let results = results
+            .iter()
+            .map(|EntryResult { id, outcome }| (id, outcome.as_str(), format!(" by job {job}")));
         self.act().record_outcomes(results);
     }
 

@@ -1,6 +1,7 @@
 //! Finds messages, and retries or gives up waiting ones.
 
-mod hints;
+mod attribution;
+pub(super) mod hints;
 mod view;
 
 use std::fmt::Display;
@@ -18,8 +19,7 @@ use bridge_runtime::{
 
 use super::dead_letters::filter::{read, topics};
 use crate::app::AppState;
-use crate::audit::AuditRecord;
-use crate::auth::Principal;
+use crate::auth::{AccessRole, Principal};
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query, batch_status, count, instant, name};
 use crate::types::{
@@ -97,6 +97,10 @@ pub(crate) async fn list(
     mut query: Query,
 ) -> Result<Json<MessagePage>, Problem> {
     let filter = MessageQuery::take(&mut query)?.validate(&app)?;
+    if filter.which.key.is_some() || filter.which.digest.is_some() {
+        // Whether a message is found would confirm a guess about its content.
+        who.require(AccessRole::Reader, "a search by key or by payload")?;
+    }
     let limit = query
         .take("limit", count(1, MAX_PAGE_SIZE))?
         .unwrap_or(DEFAULT_PAGE_SIZE);
@@ -113,11 +117,21 @@ pub(crate) async fn list(
     } else {
         Vec::new()
     };
+    let attributed = attribution::whereabouts(&app, &page.messages).await;
     let mut page = MessagePage::of(page, hints);
+    if attributed.is_none() {
+        let gap = "the trail cannot say now who has redriven, deleted or given up a message";
+        page.gaps.push(gap.to_owned());
+    }
+    for (item, words) in page.items.iter_mut().zip(attributed.unwrap_or_default()) {
+        if let Some(words) = words {
+            item.whereabouts = words;
+        }
+    }
     if !who.reads_content() {
-        // A short payload can be guessed from its digest.
+        // A key is a part of the content, and a short payload can be guessed from its digest.
         for item in &mut page.items {
-            item.payload_b3sum_start = None;
+            (item.payload_b3sum_start, item.key) = (None, None);
         }
     }
     Ok(Json(page))
@@ -142,7 +156,7 @@ pub(crate) async fn show(
 ) -> Result<Json<MessageDetail>, Problem> {
     query.end()?;
     let id = entry(&id)?;
-    let act = AuditRecord::new(&who, "read", &id);
+    let mut act = app.audit(&who, "read", &id).begin().await?;
     let found = app.control.waiting(&id).await.map_err(Problem::from);
     let found = match found {
         Ok(None) => Err(not_found(&app, &id).await),
@@ -188,7 +202,7 @@ pub(crate) async fn try_now(
         .unwrap_or(Duration::from_secs(5));
     query.end()?;
     let id = entry(&id)?;
-    let act = AuditRecord::new(&who, "try", &id);
+    let mut act = app.audit(&who, "try", &id).begin().await?;
     let verdict = app.control.try_now(&id, wait).await;
     let verdict = match verdict.map_err(Problem::from) {
         Ok(None) => Err(not_found(&app, &id).await),
@@ -235,13 +249,17 @@ pub(crate) async fn give_up(
 ) -> Result<Response, Problem> {
     query.end()?;
     let id = entry(&id)?;
-    let mut act = AuditRecord::new(&who, "give up", &id).begin();
+    let record = app.audit(&who, "give-up", &id);
     let control = app.control.clone();
     let letter = id.clone();
     let outcome = app.spawn_change(async move {
+        let mut act = record.begin().await?;
         let outcome = control.give_up(&letter).await;
         match &outcome {
-            Ok(outcome) => act.ended(outcome.as_str()),
+            Ok(outcome) => {
+                act.record_outcomes([(&letter, outcome.as_str(), String::new())]);
+                act.ended(outcome.as_str());
+            }
             Err(error) => act.ended(error),
         }
         outcome.map_err(Problem::from)

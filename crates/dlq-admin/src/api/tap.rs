@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::dead_letters::filter::topics;
 use crate::app::AppState;
-use crate::audit::{AuditGuard, AuditRecord};
+use crate::audit::AuditGuard;
 use crate::auth::{AccessRole, Principal};
 use crate::listener::ShutdownToken;
 use crate::problem::{Problem, ProblemDetails};
@@ -100,15 +100,18 @@ pub(crate) async fn tap(
     if payload {
         who.require(AccessRole::Reader, "a tap with payloads")?;
     }
-    let what = if payload { "tap with payloads" } else { "tap" };
-    let act = AuditRecord::new(&who, what, target);
+    let act = if payload {
+        app.audit(&who, "tap with payloads", target)
+    } else {
+        app.audit(&who, "tap", target).log_only()
+    };
     let rate = u32::try_from(rate).unwrap_or(u32::MAX);
     let tap = Tap {
         passed: app.control.tap(filter, rate)?,
         payload,
         stops: request.extensions().get::<ShutdownToken>().cloned(),
         ends: Instant::now() + MAX_DURATION,
-        act: act.begin(),
+        act: act.begin().await?,
         shown: 0,
     };
     let lines = stream::unfold(tap, |mut tap| async {

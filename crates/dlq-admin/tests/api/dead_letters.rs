@@ -131,7 +131,7 @@ async fn one_is_shown_whole_and_that_is_in_the_audit_log() {
         "{lines:?}"
     );
     assert!(
-        lines.iter().any(|line| line.contains("who=admin")),
+        lines.iter().any(|line| line.contains("who=\"admin\"")),
         "{lines:?}"
     );
     assert!(!logged().contains("onerror"), "a payload is in the log");

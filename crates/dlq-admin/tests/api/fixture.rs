@@ -145,6 +145,7 @@ pub(crate) struct Setup {
     pub(crate) token: TokenOrigin,
     pub(crate) tls: Option<TlsFiles>,
     pub(crate) lease: Option<LeaseStatus>,
+    pub(crate) trail: bridge_runtime::Trail,
     /// The template for the topic at the binding `one`.
     pub(crate) topic: &'static str,
 }
@@ -155,6 +156,7 @@ impl Default for Setup {
             token: TokenOrigin::Text(Token::parse(TOKEN).unwrap()),
             tls: None,
             lease: None,
+            trail: bridge_runtime::Trail::default(),
             topic: "out/{topic}",
         }
     }
@@ -245,7 +247,7 @@ impl Fixture {
             subscriptions: vec![asked],
             except: Vec::new(),
             expect_every: None,
-            trail_key: None,
+            trail_key: Some(bridge_trail::TrailKey::parse("/order").unwrap()),
             mode: DeliveryMode::StoreAndForward,
             bindings,
         };
@@ -263,7 +265,7 @@ impl Fixture {
             clock: clock.clone(),
             registry: registry.clone(),
             backoff: Backoff::try_new(second, 20 * second).unwrap(),
-            trail: bridge_runtime::Trail::default(),
+            trail: setup.trail,
             annotate: None,
         })
         .unwrap();

@@ -23,6 +23,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("GET", "/tap", Viewer),
     ("GET", "/dead-letters", Viewer),
     ("GET", "/dead-letters/total", Viewer),
+    ("GET", "/actions", Viewer),
     ("GET", "/jobs", Viewer),
     ("GET", "/jobs/{id}", Viewer),
     ("GET", "/messages/{entry}", Reader),
@@ -76,7 +77,9 @@ async fn each_call_needs_exactly_its_least_role() {
 
 #[tokio::test]
 async fn a_viewer_learns_nothing_of_a_payload() {
-    let fixture = with_dead_letters(&[("salary/1", "top-secret")]).await;
+    let fixture = with_dead_letters(&[("salary/1", r#"{"order":"top-secret"}"#)]).await;
+    let found = fixture.ask_as(Reader, "GET", "/api/v1/messages", "").await;
+    assert_eq!(json(&found)["items"][0]["key"], "top-secret");
     let open = CALLS.iter().filter(|(method, path, least)| {
         *method == "GET" && *least == Viewer && *path != "/tap" && !path.contains('{')
     });
@@ -84,11 +87,15 @@ async fn a_viewer_learns_nothing_of_a_payload() {
         let path = format!("/api/v1{path}");
         let response = fixture.ask_as(Viewer, method, &path, "").await;
         assert_eq!(response.status, 200, "{path}");
-        for content in ["top-secret", "dG9wLXNlY3JldA", "b3sum"] {
+        for content in ["top-secret", "eyJvcmRlciI6", "b3sum"] {
             assert!(!response.body.contains(content), "{path}: {response:?}");
         }
     }
-    for path in ["/api/v1/tap?payload=true"] {
+    for path in [
+        "/api/v1/tap?payload=true",
+        "/api/v1/messages?key=top-secret",
+        "/api/v1/messages?digest=6437b3ac38465133",
+    ] {
         let refused = fixture.ask_as(Viewer, "GET", path, "").await;
         let detail = problem(&refused, 403, "role-needed")["detail"].to_string();
         assert!(detail.contains("needs the role reader"), "{detail}");

@@ -140,7 +140,7 @@ fn events_are_durable_in_the_chain_and_read_back_in_order() {
     let since = Some(Timestamp::from_millis(START + 3_000));
     assert_eq!(trail.events(since).unwrap().len(), 4);
     assert!(block_on(trail.record_event(Vec::new())).is_err());
-    let verified = verify(&*storage(folder.path()), None).unwrap();
+    let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems), (6, Vec::new()));
 }
 
@@ -166,6 +166,6 @@ fn files_of_the_first_format_are_searched_verified_and_continued() {
     assert_eq!(find(folder.path(), "t"), [DAY + 500, 5, DAY + 1, DAY]);
     assert_eq!(search(folder.path(), &since(DAY + 1)).records.len(), 2);
     assert_eq!(losses(folder.path(), &TrailQuery::default()), []);
-    let verified = verify(&*storage(folder.path()), None).unwrap();
+    let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems), (4, Vec::new()));
 }

@@ -38,8 +38,12 @@ fn done(folder: &Path, commands: &[&str]) -> String {
     let all = asked(folder, &commands);
     let instant = regex_lite::Regex::new(r"20\d\d-\d\d-\d\dT[0-9:.]+Z").unwrap();
     let all = instant.replace_all(&all, "[instant]");
-    let own = format!("user {}, offline", rustix::process::getuid().as_raw());
-    all.replace(&own, "user [own], offline")
+    let own = regex_lite::Regex::new(r#"call=\S+|who=\S+ via="uid [^"]+""#).unwrap();
+    let name = |found: &regex_lite::Captures<'_>| match &found[0][..4] {
+        "call" => "call=[id]",
+        _ => "who=[own]",
+    };
+    own.replace_all(&all, name).into_owned()
 }
 
 #[tokio::test]
@@ -185,6 +189,11 @@ async fn i21_a_kill_in_the_middle_of_an_offline_redrive_loses_and_doubles_nothin
     let all: Vec<MessageId> = (0..COUNT).map(id).collect();
     assert!(whole.keys().copied().eq(all.iter().copied()), "i09");
     assert_eq!(places(folder).len(), all.len(), "i09");
+    let recorded = asked(folder, &["actions --config bridge.yaml"]);
+    assert!(
+        recorded.contains("the process died during it"),
+        "{recorded}"
+    );
 
     let rest = redriving(folder).wait_with_output().unwrap();
     let answer = said(&rest);

@@ -17,6 +17,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("instance_id: plant-7-0", "instance_id: plant-7-1"),
     ("data_dir: ", "data_dir: other-"),
     ("segment_size: 8 MiB", "segment_size: 16 MiB"),
+    ("on_audit_failure: continue", "on_audit_failure: refuse"),
     ("keep: 7d", "keep: 30d"),
     ("\n  max_bytes: 1 GiB", "\n  max_bytes: 2 GiB"),
     ("drain_timeout: 30s", "drain_timeout: 20s"),

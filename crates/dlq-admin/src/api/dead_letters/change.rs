@@ -65,21 +65,21 @@ pub(crate) async fn redrive(
             return Err(Problem::new(ProblemKind::Invalid, detail).field(field));
         }
         let filter = chosen.job_filter(app.clock.wall())?;
-        return jobs::begin(&app, &who, JobKind::Redrive, filter);
+        return jobs::begin(&app, &who, JobKind::Redrive, filter).await;
     }
     let selection = chosen.validate(app.clock.wall())?;
-    let what = if dry_run {
-        "redrive, dry run"
+    let record = if dry_run {
+        record(&app, &who, "redrive, dry run", &selection).log_only()
     } else {
-        "redrive"
+        record(&app, &who, "redrive", &selection)
     };
-    let mut act = act(&who, what, &selection).begin();
     let options = RedriveOptions {
         dry_run,
         wait: wait.filter(|wait| !wait.is_zero()),
     };
     let control = app.control.clone();
     let redriven = app.spawn_change(async move {
+        let mut act = record.begin().await?;
         let results = control.redrive(selection, options).await;
         let results = results.map_err(|error| {
             act.ended(&error);
@@ -129,12 +129,13 @@ pub(crate) async fn delete(
     let chosen: DeleteRequest = request::json(request).await?;
     if chosen.job {
         let filter = chosen.job_filter(app.clock.wall())?;
-        return jobs::begin(&app, &who, JobKind::Delete, filter);
+        return jobs::begin(&app, &who, JobKind::Delete, filter).await;
     }
     let selection = chosen.validate(app.clock.wall())?;
-    let mut act = act(&who, "delete", &selection).begin();
+    let record = record(&app, &who, "delete", &selection);
     let control = app.control.clone();
     let deleted = app.spawn_change(async move {
+        let mut act = record.begin().await?;
         let results = control.delete(selection).await;
         let results = results.map_err(|error| {
             act.ended(&error);
@@ -222,28 +223,31 @@ impl DeleteRequest {
     }
 }
 
-fn act(who: &Principal, what: &'static str, selection: &Selection) -> AuditRecord {
+fn record(
+    app: &AppState,
+    who: &Principal,
+    action: &'static str,
+    selection: &Selection,
+) -> AuditRecord {
     match selection {
-        Selection::Ids(ids) => AuditRecord::of(who, what, ids),
-        Selection::Matching { filter, limit } => AuditRecord::new(
-            who,
-            what,
-            format_args!("at most {limit} of {}", FilterDisplay(filter)),
-        ),
+        Selection::Ids(ids) => app.audit(who, action, "").of(ids),
+        Selection::Matching { filter, limit } => {
+            let filter = FilterDisplay(filter);
+            app.audit(who, action, format_args!("at most {limit} of {filter}"))
+        }
     }
 }
 
-/// The result for a dead letter, in the words of the audit log.
-fn audit_outcome(result: &EntryResult) -> (&EntryId, String) {
-    let word = result.outcome.as_str();
-    let words = match &result.outcome {
+/// The outcome for a dead letter, and its verdict as a remark for the log.
+fn audit_outcome(result: &EntryResult) -> (&EntryId, &'static str, String) {
+    let remark = match &result.outcome {
         EntryOutcome::Moved {
             verdict: Some(verdict),
             ..
-        } => format!("{word}, {}", verdict.as_str()),
-        _ => word.to_owned(),
+        } => format!(", {}", verdict.as_str()),
+        _ => String::new(),
     };
-    (&result.id, words)
+    (&result.id, result.outcome.as_str(), remark)
 }
 
 /// Whether the message moved, and did not become a dead letter again as far as is known.

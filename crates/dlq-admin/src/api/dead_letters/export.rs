@@ -16,7 +16,7 @@ use tracing::error;
 
 use super::filter::FilterDisplay;
 use crate::app::AppState;
-use crate::audit::{AuditGuard, AuditRecord};
+use crate::audit::AuditGuard;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::Query;
@@ -56,7 +56,8 @@ pub(crate) async fn export(
     let input = DeadLetterQuery::take(&mut query)?;
     query.end()?;
     let filter = input.validate(app.clock.wall())?;
-    let act = AuditRecord::new(&who, "export", FilterDisplay(&filter)).begin();
+    let act = app.audit(&who, "export", FilterDisplay(&filter));
+    let act = act.begin().await?;
     let mut left = ExportStream {
         act: Some(act),
         export: None,

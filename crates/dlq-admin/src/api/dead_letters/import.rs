@@ -12,7 +12,6 @@ use serde::Deserialize;
 
 use crate::api::delivery::{base64, qos, topic};
 use crate::app::AppState;
-use crate::audit::AuditRecord;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Query, batch_status, instant, name};
@@ -101,15 +100,16 @@ pub(crate) async fn import(
     let readable: Vec<bool> = imports.iter().map(Option::is_some).collect();
     let imports: Vec<DeadLetterImport> = imports.into_iter().flatten().collect();
     let messages: Vec<MessageId> = imports.iter().map(|import| import.stored.id).collect();
-    let mut act = AuditRecord::of(&who, "import", &messages).begin();
+    let record = app.audit(&who, "import", "").of(&messages);
     let done = app.spawn_change(async move {
+        let mut act = record.begin().await?;
         let outcomes = importer.import(imports).await.map_err(|error| {
             act.ended(&error);
             Problem::from(error)
         })?;
         let outcomes_by_id = messages.iter().zip(&outcomes).map(|(message, outcome)| {
             let id = imported_id(outcome).unwrap_or_else(|| message.to_string());
-            (id, outcome.as_str().to_owned())
+            (id, outcome.as_str(), String::new())
         });
         act.record_outcomes(outcomes_by_id);
         let mut outcomes = outcomes.iter();

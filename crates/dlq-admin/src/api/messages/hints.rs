@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::mem::discriminant;
 
 use bridge_core::Topic;
-use bridge_runtime::{FoundPage, GapCause, MessageFilter};
+use bridge_runtime::{FoundPage, GapCause, MessageFilter, TrailGap};
 
 use crate::bridge::ManagedBridge;
 
@@ -49,16 +49,18 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
                 .to_owned(),
         );
     }
-    gaps.extend(periods(page, |cause| *cause != GapCause::Stopped));
+    gaps.extend(periods(&page.trail_gaps, |cause| {
+        *cause != GapCause::Stopped
+    }));
     gaps
 }
 
 /// The latest gaps of the trail for each of the causes that `is_wanted`, and how many others there
 /// are.
-fn periods(page: &FoundPage, is_wanted: impl Fn(&GapCause) -> bool) -> Vec<String> {
+pub(crate) fn periods(gaps: &[TrailGap], is_wanted: impl Fn(&GapCause) -> bool) -> Vec<String> {
     let (mut named, mut others) = (Vec::new(), Vec::new());
     let mut counts = HashMap::new();
-    for gap in page.trail_gaps.iter().filter(|gap| is_wanted(&gap.cause)) {
+    for gap in gaps.iter().filter(|gap| is_wanted(&gap.cause)) {
         let count = counts.entry(discriminant(&gap.cause)).or_insert(0);
         *count += 1;
         if *count <= MAX_GAPS {
@@ -93,7 +95,9 @@ pub(super) fn hints(
                 .push("the trail has no records, so delivered messages cannot be found".to_owned());
         }
     }
-    hints.extend(periods(page, |cause| *cause == GapCause::Stopped));
+    hints.extend(periods(&page.trail_gaps, |cause| {
+        *cause == GapCause::Stopped
+    }));
     // Without a configuration the routes are not known.
     if !routes.is_empty() {
         let which = &filter.which;

@@ -133,6 +133,8 @@ pub enum MessageLocation {
         outcome: MessageOutcome,
         /// The digest of its payload.
         digest: PayloadDigest,
+        /// The id that it had as a dead letter.
+        dead_letter: Option<EntryId>,
     },
 }
 
@@ -252,6 +254,10 @@ impl fmt::Display for MessageLocation {
                 MessageOutcome::Sent => {
                     let took = DisplayDuration(*took);
                     write!(f, "sent with QoS 0 (no answer) {ended} after {took}")
+                }
+                // The alternate form is for a caller that knows what happened later.
+                MessageOutcome::DeadLetter(reason) if f.alternate() => {
+                    write!(f, "became a dead letter {ended} ({reason})")
                 }
                 MessageOutcome::DeadLetter(reason) => write!(
                     f,

@@ -175,6 +175,7 @@ impl ControlShared {
 }
 
 fn left(record: TrailRecord) -> FoundMessage {
+    let entry = record.message_path.binding.clone().zip(record.entry);
     FoundMessage {
         id: record.id,
         cause: record.cause,
@@ -190,6 +191,7 @@ fn left(record: TrailRecord) -> FoundMessage {
             took: record.took,
             outcome: record.outcome,
             digest: record.digest,
+            dead_letter: entry.map(|(binding, seq)| EntryId { binding, seq }),
         },
     }
 }

@@ -1,0 +1,93 @@
+//! Sends signed checkpoints of the trail through a binding.
+
+use std::time::Duration;
+
+use bridge_core::{Message, Name, QoS};
+use bridge_runtime::{Control, ControlError, InjectTarget, RedriveVerdict};
+use bridge_trail::CheckpointSettings;
+use tokio::time::{MissedTickBehavior, interval, timeout};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::AbortOnDropHandle;
+use tracing::{info, warn};
+
+/// How long a checkpoint waits for its result, so that a refusal is logged.
+const RESULT_TIMEOUT: Duration = Duration::from_secs(1);
+/// How long a stop waits for the last checkpoint.
+const STOP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The task that sends the checkpoints.
+pub(crate) struct CheckpointTask {
+    stop: CancellationToken,
+    task: AbortOnDropHandle<()>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum CheckpointError {
+    #[error("the trail cannot be written: {0}")]
+    Trail(#[from] std::io::Error),
+    #[error(transparent)]
+    Queue(#[from] ControlError),
+    #[error("it was {} at the binding", .0.as_str())]
+    Refused(RedriveVerdict),
+}
+
+impl CheckpointTask {
+    /// Sends one checkpoint now, and one after each interval.
+    pub(crate) fn spawn(bridge: Name, settings: CheckpointSettings, control: Control) -> Self {
+        let stop = CancellationToken::new();
+        let stopped = stop.clone();
+        let task = tokio::spawn(async move {
+            let (mut ticks, mut fails) = (interval(settings.every), false);
+            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+            loop {
+                let is_last = stopped.run_until_cancelled(ticks.tick()).await.is_none();
+                let sent = send(&bridge, &settings, &control).await;
+                match (std::mem::replace(&mut fails, sent.is_err()), sent) {
+                    (false, Err(error)) => warn!(
+                        event = "checkpoint_not_sent",
+                        binding = %settings.binding,
+                        %error,
+                        "a checkpoint of the trail was not sent; the next one covers its time too"
+                    ),
+                    (true, Ok(())) => {
+                        info!(event = "checkpoint_sent", "checkpoints are sent again");
+                    }
+                    _ => {}
+                }
+                if is_last {
+                    return;
+                }
+            }
+        });
+        let task = AbortOnDropHandle::new(task);
+        Self { stop, task }
+    }
+
+    /// Sends a last checkpoint. If it is not delivered in time, it waits in the queue.
+    pub(crate) async fn stop(self) {
+        self.stop.cancel();
+        if !matches!(timeout(STOP_TIMEOUT, self.task).await, Ok(Ok(()))) {
+            warn!(
+                event = "checkpoint_not_sent",
+                "the last checkpoint of the trail was not stored in time"
+            );
+        }
+    }
+}
+
+async fn send(
+    bridge: &Name,
+    settings: &CheckpointSettings,
+    control: &Control,
+) -> Result<(), CheckpointError> {
+    let checkpoint = control.trail().checkpoint(bridge.as_str()).await?;
+    let mut message = Message::new(settings.topic.clone(), checkpoint.to_string());
+    message.qos = QoS::AtLeastOnce;
+    let (key, wait) = (&settings.binding, Some(RESULT_TIMEOUT));
+    let target = InjectTarget::Binding(key.binding.clone());
+    let report = control.inject(&key.route, message, target, wait).await?;
+    match report.bindings.into_iter().find_map(|(_, verdict)| verdict) {
+        None | Some(RedriveVerdict::Delivered | RedriveVerdict::Queued) => Ok(()),
+        Some(verdict) => Err(CheckpointError::Refused(verdict)),
+    }
+}
