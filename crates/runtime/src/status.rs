@@ -139,7 +139,7 @@ impl StatusReader {
                     .extend((waiting > 0).then_some((key, waiting)));
             }
         }
-        symptoms.push(diagnosis::lost_records(self.trail.lost()));
+        symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
         symptoms.extend(self.trail.problem().map(diagnosis::unwritten_trail));
         symptoms.splice(0..0, service.symptoms);
         status.conditions = memory.conditions.update(symptoms, now);

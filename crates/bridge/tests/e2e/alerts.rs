@@ -323,7 +323,11 @@ async fn disk_full(views: &Views) {
     )
     .await;
     views
-        .show(&bridge, Type::TrailIncomplete, "the trail could not record")
+        .show(
+            &bridge,
+            Type::TrailIncomplete,
+            "the trail cannot be written",
+        )
         .await;
     destination.stop().await;
     let mut client = RawClient::connect(source.port(), "publisher")

@@ -378,10 +378,14 @@ pub(crate) fn unwritten_trail(problem: String) -> Symptom {
     Symptom::new(Type::TrailIncomplete, summary).because(problem)
 }
 
-/// The symptom for records that the trail has lost since the start.
-pub(crate) fn lost_records(lost: u64) -> Symptom {
-    let summary = "the trail could not record some messages, so `find` does not know them";
-    Symptom::new(Type::TrailIncomplete, summary).counted(lost)
+/// The symptom of a trail that fails now with `problem`, or has lost records since the start.
+pub(crate) fn trail(problem: Option<String>, lost: u64) -> Symptom {
+    let symptom = |summary| Symptom::new(Type::TrailIncomplete, summary);
+    match problem {
+        Some(problem) => symptom("the trail cannot be written").because(problem),
+        None => symptom("the trail could not record some messages, so `find` does not know them")
+            .counted(lost),
+    }
 }
 
 fn dead_letters() -> Symptom {

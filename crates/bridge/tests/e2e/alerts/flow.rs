@@ -61,7 +61,9 @@ async fn full_queue(views: &Views) {
     let held_up = "source plant is held up: the queue of archive/cloud is full";
     views.show(&bridge, Type::SourceHeldUp, held_up).await;
     let status = command(&bridge, &["status"]).await.unwrap();
-    let healthy = status.lines().find(|line| line.starts_with("alarms/near"));
+    let healthy = status
+        .lines()
+        .find(|line| line.trim_start().starts_with("alarms/near "));
     assert!(healthy.unwrap().contains("source_held_up"), "{status}");
     let found = command(&bridge, &["find", "a", "--limit", "1"])
         .await

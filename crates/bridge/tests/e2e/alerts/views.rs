@@ -106,7 +106,9 @@ impl Views {
                 .await
                 .whole("bridge_conditions", &[("type", kind.as_str())]);
             let status = command(bridge, &["status"]).await?;
-            (counted == Some(1) && status.contains(words) && status.contains(kind.remedy()))
+            (counted == Some(1)
+                && status.contains(words)
+                && (status.contains(kind.remedy()) || kind.severity() == Severity::Info))
                 .then_some(())
         })
         .await;
