@@ -140,7 +140,6 @@ impl StatusReader {
             }
         }
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
-        symptoms.extend(self.trail.problem().map(diagnosis::unwritten_trail));
         symptoms.splice(0..0, service.symptoms);
         status.conditions = memory.conditions.update(symptoms, now);
         status

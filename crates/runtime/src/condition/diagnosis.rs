@@ -372,12 +372,6 @@ pub(crate) fn removed_binding(
         .map(move |symptom| symptom.at([key.clone()]))
 }
 
-/// The symptom for a trail that cannot be written.
-pub(crate) fn unwritten_trail(problem: String) -> Symptom {
-    let summary = "the trail cannot be written, so `find` does not know the latest messages";
-    Symptom::new(Type::TrailIncomplete, summary).because(problem)
-}
-
 /// The symptom of a trail that fails now with `problem`, or has lost records since the start.
 pub(crate) fn trail(problem: Option<String>, lost: u64) -> Symptom {
     let symptom = |summary| Symptom::new(Type::TrailIncomplete, summary);
