@@ -44,7 +44,7 @@ pub(crate) fn read_or_connect<T>(
     command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     match &args.data_dir {
-        Some(folder) => read(folder, None, command),
+        Some(folder) => read(folder, None, JournalSnapshot::of(folder)?, command),
         None => remote::connect(&args.connection, command),
     }
 }
@@ -55,7 +55,10 @@ pub(crate) fn read_or_ask<T>(
     args: &SourceArgs,
     command: impl AsyncFn(&AdminClient) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
-    read_or_connect(args, &command).or_else(|error| {
+    if let Some(folder) = &args.data_dir {
+        return search(folder, None, command);
+    }
+    remote::connect(&args.connection, &command).or_else(|error| {
         let why = if matches!(error.downcast_ref(), Some(ClientError::Connect { .. })) {
             "the bridge does not answer, so new messages may wait at their source brokers"
         } else if error.is::<remote::AdminNotConfigured>() {
@@ -70,23 +73,40 @@ pub(crate) fn read_or_ask<T>(
             None => config.data_dir.display().to_string(),
         };
         output::eprint(format!("{why}; reading {place} instead\n"))?;
-        read(&config.data_dir, Some(&config), command)
+        search(&config.data_dir, Some(&config), command)
     })
 }
 
-/// Calls `command` with a client for a snapshot of `folder`, which a bridge may be using. `config`
-/// is the configuration of this bridge, if it is known.
-pub(crate) fn read<T>(
+/// Calls `command` with a client that searches `folder`, which a bridge may be using, or the
+/// database of a shared queue. `config` is the configuration of this bridge, if it is known.
+fn search<T>(
     folder: &Path,
     config: Option<&Config>,
     command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
 ) -> anyhow::Result<T> {
     config.map_or(Ok(()), require_known_store)?;
-    let snapshot = match config.and_then(Config::shared_queue) {
-        None => JournalSnapshot::of(folder)?,
-        // The messages and the trail are in the database.
-        Some(_) => JournalSnapshot::of_any(folder)?,
+    let snapshot = if config.and_then(Config::shared_queue).is_some() {
+        JournalSnapshot::of_any(folder)?
+    } else if !JournalSnapshot::exists(folder) && folder.join(TRAIL).is_dir() {
+        // An older version kept the trail of a replica here.
+        let shown = folder.display();
+        output::eprint(format!(
+            "{shown} has no journal, so only its trail is searched\n"
+        ))?;
+        JournalSnapshot::of_any(folder)?
+    } else {
+        JournalSnapshot::of(folder)?
     };
+    read(folder, config, snapshot, command)
+}
+
+/// Calls `command` with a client for a snapshot of `folder`.
+fn read<T>(
+    folder: &Path,
+    config: Option<&Config>,
+    snapshot: JournalSnapshot,
+    command: impl AsyncFnOnce(&AdminClient) -> anyhow::Result<T>,
+) -> anyhow::Result<T> {
     let status = FolderStatus::of(&snapshot);
     output::eprint(status.damage_warning())?;
     let described = match config {

@@ -170,6 +170,7 @@ async fn what_is_in_a_folder_is_shown_to_people() {
             "find --contains BOILER/2 --data-dir data --limit 1",
             "find --contains BOILER/1 --data-dir data --limit 1",
             "find nothing --data-dir data",
+            "find --key ORDER-1 --data-dir data",
             "dead-letters list --data-dir data",
             "dead-letters list --data-dir data --limit 1",
             "dead-letters list --data-dir data --route telemetry --binding levels",

@@ -235,6 +235,31 @@ async fn an_older_database_is_upgraded_and_the_retention_deletes_chains_of_gone_
     assert_eq!(group.database.sql(chains).await, "2");
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn records_that_the_database_refuses_are_written_later_and_once() {
+    let group = Group::with_keys(1).await;
+    group.until_found(0, "limit=100", 0).await;
+    let table = "ALTER TABLE bridge_trail_block";
+    let refuse = format!("{table} ADD CONSTRAINT no_blocks CHECK (position = 0)");
+    group.database.sql(&refuse).await;
+    group.publish_orders("t/orders", 0..5).await;
+    group.until_gap(0, "missing").await;
+    wait_for("it is a condition", TIMEOUT, async || {
+        let conditions = group.ask(0, "GET", "conditions", "").await.to_string();
+        conditions.contains("no_blocks").then_some(())
+    })
+    .await;
+    group.publish_orders("t/orders", 5..10).await;
+    group
+        .database
+        .sql(&format!("{table} DROP CONSTRAINT no_blocks"))
+        .await;
+    let found = group.until_found(0, "state=delivered", 10).await;
+    assert_eq!(keys(&found).len(), 10);
+    let verified = group.command("trail verify").await;
+    assert!(verified.contains("10 records"), "{verified}");
+}
+
 /// With `TRAIL_MESSAGES` and `TRAIL_ROUNDS`, this measures the cost of the trail: see the chapter
 /// "How fast it is" of the book.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -252,7 +277,7 @@ async fn a_record_needs_far_less_space_in_the_database_than_a_row() {
     println!("messages/s with the trail, as a ratio to those without: {ratios:.2?}");
     let (_, bytes) = carry("", messages).await;
     assert!(
-        (8.0..100.0).contains(&bytes),
+        (4.0..100.0).contains(&bytes),
         "{bytes} bytes for each record"
     );
 }

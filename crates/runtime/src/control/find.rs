@@ -96,6 +96,9 @@ pub struct FoundPage {
     pub trail_problem: Option<String>,
     /// Why the waiting messages of a shared store could not be searched.
     pub store_problem: Option<String>,
+    /// Whether the search is by key, and messages wait for a route that the configuration does not
+    /// have, so that their keys are not known.
+    pub has_unknown_keys: bool,
     /// The number of damaged entries and blocks that the search skipped.
     pub damaged: u64,
 }
@@ -161,7 +164,10 @@ impl Control {
             None => (waiting.await?, None),
             Some(_) => match timeout(SHARED_STORE_TIMEOUT, waiting).await {
                 Ok(Ok(waiting)) => (waiting, None),
-                Ok(Err(error)) => (SearchBatch::empty(), Some(error.to_string())),
+                Ok(Err(ControlError::Store(error))) => {
+                    (SearchBatch::empty(), Some(error.to_string()))
+                }
+                Ok(Err(error)) => return Err(error),
                 Err(_) => {
                     let problem = "the database does not answer".to_owned();
                     (SearchBatch::empty(), Some(problem))
@@ -208,6 +214,7 @@ impl Control {
             trail_is_late: trail.is_late,
             trail_problem: trail.problem,
             store_problem,
+            has_unknown_keys: filter.which.key.is_some() && shared.has_unknown_route(filter),
             damaged: waiting.damaged + left.damaged,
         })
     }
@@ -254,6 +261,19 @@ impl ControlShared {
         let topology = self.topology.current();
         let route = topology.routes.iter().find(|it| it.name == binding.route)?;
         route.trail_key.as_ref()?.of(&stored.message)
+    }
+
+    /// Whether the store has messages for `filter` whose route is not in the configuration.
+    fn has_unknown_route(&self, filter: &MessageFilter) -> bool {
+        let topology = self.topology.current();
+        self.store.bindings().iter().any(|key| {
+            filter.which.matches_binding(key)
+                && !topology.routes.iter().any(|route| route.name == key.route)
+                && (self.store.has_dead_letters(key) || {
+                    let usage = self.store.usage(key);
+                    usage.queue.entries + usage.deferred.entries > 0
+                })
+        })
     }
 
     /// Whether a waiting message matches `filter`. Its payload is read only if the rest matches.

@@ -56,10 +56,23 @@ async fn i30_a_message_is_found_by_its_key_and_its_payload_wherever_it_is() {
     }
     assert_eq!(site.ask("find --key ORDER-471").await.code, 1);
 
-    // A deleted file is named, also when the search finds something else.
     site.bridge.sigterm();
     assert!(site.bridge.wait().await.success());
-    let folder = site.installation.data_dir().join("trail");
+    // A folder with only a trail, as an older replica with a shared queue has left it.
+    let data = site.installation.data_dir();
+    let only_trail = tempfile::tempdir().unwrap();
+    std::os::unix::fs::symlink(data.join("trail"), only_trail.path().join("trail")).unwrap();
+    let path = only_trail.path().to_str().unwrap();
+    let found = run(
+        &["find", "--key", "ORDER-4711", "--data-dir", path],
+        &[],
+        b"",
+    )
+    .await;
+    assert!(found.out.contains("delivered"), "{}", found.all());
+
+    // A deleted file is named.
+    let folder = data.join("trail");
     let mut files = folder.read_dir().unwrap().map(|file| file.unwrap().path());
     let file = files.find(|file| file.extension().is_some()).unwrap();
     std::fs::remove_file(&file).unwrap();

@@ -20,6 +20,12 @@ pub(super) fn gaps(page: &FoundPage) -> Vec<String> {
             "waiting messages and dead letters are missing here, because the shared queue cannot be read: {problem}"
         ));
     }
+    if page.has_unknown_keys {
+        gaps.push(
+            "some waiting messages and dead letters were not searched by key, because the `trail_key` of their route is not known: use --config in place of --data-dir, or add the route again"
+                .to_owned(),
+        );
+    }
     if page.trail_is_off {
         gaps.push(
             "messages that have left the bridge are missing here, because the trail is off or could not be opened"
