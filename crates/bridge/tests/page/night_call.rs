@@ -112,6 +112,9 @@ async fn what_is_refused_again_and_what_somebody_else_moved_is_told_for_each() {
         .await;
     other.click("button", "Delete for good").await;
     other.browser.sees("1 deleted").await;
+    other.click("button", "Close").await;
+    other.go("#/messages?search=sensors/b").await;
+    other.browser.sees("deleted by admin at ").await;
 
     // The list does not change by itself. The page only says that it is out of date.
     desk.browser
