@@ -14,13 +14,83 @@ servers:
 - url: /
   description: This bridge
 paths:
+  /api/v1/actions:
+    get:
+      tags:
+      - actions
+      summary: "List who did what, the newest first: every change, and every reading of payloads."
+      operationId: actions
+      parameters:
+      - name: who
+        in: query
+        description: The name of a token or of a user.
+        required: false
+        schema:
+          type: string
+      - name: action
+        in: query
+        description: The `action`, such as `delete`.
+        required: false
+        schema:
+          type: string
+      - name: entry
+        in: query
+        description: Only actions on this entry.
+        required: false
+        schema:
+          type: string
+        example: telemetry~cloud~4711
+      - name: id
+        in: query
+        description: Only the action with this id, with its `entries`.
+        required: false
+        schema:
+          type: string
+      - name: since
+        in: query
+        description: "Begun at this time (RFC 3339) or later. An age also works: `90s`, `15m`, `2h`, `7d`."
+        required: false
+        schema:
+          type: string
+      - name: until
+        in: query
+        description: Begun before this time, or longer ago than this age.
+        required: false
+        schema:
+          type: string
+      - name: limit
+        in: query
+        description: The largest number of actions on the page; 100 by default
+        required: false
+        schema:
+          type: integer
+          format: int64
+          maximum: 1000
+          minimum: 1
+      - name: cursor
+        in: query
+        description: The `next` of the previous page
+        required: false
+        schema:
+          type: string
+      responses:
+        "200":
+          description: One page
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ActionPage"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/bindings:
     get:
       tags:
       - state
-      summary: >-
-        List all bindings with their queues, dead letters and rates, and say why one is
-        blocked.
+      summary: List all bindings with their queues, dead letters and rates.
       operationId: bindings
       responses:
         "200":
@@ -116,14 +186,35 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  /api/v1/conditions:
+    get:
+      tags:
+      - state
+      summary: |-
+        List what is wrong now, the most severe condition first. One cause is one entry. With a shared
+        queue, the list also has the conditions that only other replicas have.
+      operationId: conditions
+      responses:
+        "200":
+          description: Every condition
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/List_ConditionView"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/config/plan:
     post:
       tags:
       - state
       summary: |-
         Show what a reload would change if this were the configuration file. This call changes nothing.
-        The answer never contains the value of an environment variable of the bridge. So if the file
-        uses variables, the answer only says where its errors are.
+        It reads a variable or a file only if the running configuration has the same field with the same
+        text. If it reads variables, the answer only says where the errors are.
       operationId: plan
       requestBody:
         description: The configuration file, at most 1 MiB
@@ -690,6 +781,24 @@ paths:
         required: false
         schema:
           type: string
+      - name: key
+        in: query
+        description: >-
+          The value that the `trail_key` of the route names. Its first 128 bytes are
+          compared.
+        required: false
+        schema:
+          type: string
+        example: ORDER-4711
+      - name: digest
+        in: query
+        description: >-
+          The BLAKE3 digest of the payload, as `b3sum` prints it. Its first 16 digits are
+          compared.
+        required: false
+        schema:
+          type: string
+          pattern: ^[0-9a-fA-F]{16,64}$
       - name: route
         in: query
         description: The name of the route.
@@ -823,7 +932,9 @@ paths:
           type: string
       - name: wait
         in: query
-        description: How long to wait for the result, up to 60s; 5s by default. A number means seconds
+        description: >-
+          How long to wait for the result, up to 60s; 5s by default. A number means
+          seconds
         required: false
         schema:
           type: string
@@ -1014,6 +1125,36 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  "/api/v1/sessions/{session}/reconnect":
+    post:
+      tags:
+      - delivery
+      summary: >-
+        Let a session that is not connected try again now, without waiting for the end
+        of its back-off.
+      description: |-
+        The call does not wait for the result of the attempt, and never closes a connection. The status
+        is 409 while the session waits because another client seems to use its client id.
+      operationId: reconnect
+      parameters:
+      - name: session
+        in: path
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          description: What the session does now
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ReconnectResponse"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/tap:
     get:
       tags:
@@ -1078,6 +1219,107 @@ paths:
                 $ref: "#/components/schemas/Problem"
 components:
   schemas:
+    AccessRole:
+      type: string
+      description: What a token allows. Each role includes the roles before it.
+      enum:
+      - viewer
+      - reader
+      - operator
+      - admin
+    ActionPage:
+      type: object
+      description: One page of actions, the newest first.
+      required:
+      - items
+      - gaps
+      properties:
+        gaps:
+          type: array
+          items:
+            type: string
+          description: Why actions may be missing.
+        items:
+          type: array
+          items:
+            $ref: "#/components/schemas/ActionView"
+          description: The actions.
+        next:
+          type:
+          - string
+          - "null"
+          description: The `cursor` of the next page; absent on the last page.
+    ActionView:
+      type: object
+      description: Something that an operator did.
+      required:
+      - id
+      - at
+      - who
+      - via
+      - offline
+      - action
+      - what
+      properties:
+        action:
+          type: string
+          description: What was done.
+          example: delete
+        at:
+          type: string
+          format: date-time
+          description: When it began.
+        ended:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When it ended.
+        entries:
+          type: object
+          description: "With `id`: the ids of the entries, by their outcome. `requested` has those of the request."
+          additionalProperties:
+            type: array
+            items:
+              type: string
+          propertyNames:
+            type: string
+        id:
+          type: string
+          description: The id of the action. The log has it as `call`.
+        offline:
+          type: boolean
+          description: >-
+            Whether a command worked on the data folder. Then the bridge has not checked
+            the name.
+        outcome:
+          type:
+          - string
+          - "null"
+          description: |-
+            The result. Absent if the action still runs, or if the process died during it: then it may
+            have been done completely, partly or not at all.
+        peer:
+          type:
+          - string
+          - "null"
+          description: The address that the request came from.
+        role:
+          type:
+          - string
+          - "null"
+          description: The role of the token.
+        via:
+          type: string
+          description: How the name is known.
+          example: token 9f86d0
+        what:
+          type: string
+          description: What it was done to.
+        who:
+          type: string
+          description: The name of the token or of the user, or what caused a reload.
+          example: alice
     BindingView:
       type: object
       description: One binding.
@@ -1108,13 +1350,6 @@ components:
         deferred:
           $ref: "#/components/schemas/QueueSize"
           description: The deferred messages.
-        head:
-          oneOf:
-          - type: "null"
-          - $ref: "#/components/schemas/HeadView"
-            description: |-
-              The refusals of the first message of the queue. Absent if it is not refused, or if the
-              latest attempt got no answer.
         held_dead_letters:
           type: integer
           format: int64
@@ -1127,12 +1362,6 @@ components:
           format: int64
           description: Messages that the binding has not settled yet.
           minimum: 0
-        next_attempt:
-          type:
-          - string
-          - "null"
-          format: date-time
-          description: When the binding or its session tries again, if that is known.
         oldest_seconds:
           type: integer
           format: int64
@@ -1164,15 +1393,11 @@ components:
         session:
           type: string
           description: The session that it publishes to.
-        since:
-          type:
-          - string
-          - "null"
-          format: date-time
-          description: Since when nothing moves, if that is known.
         state:
           type: string
-          description: "`live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`."
+          description: |-
+            `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`. In place of
+            the first two, the type of a critical condition that affects the binding.
         topic:
           type: string
           description: The template for the topic at the destination.
@@ -1181,11 +1406,6 @@ components:
           - type: "null"
           - $ref: "#/components/schemas/MessageTotals"
             description: Messages since the start; absent in the first seconds.
-        why:
-          type:
-          - string
-          - "null"
-          description: Why nothing moves, since when, and what happens next; absent while it moves.
     BridgeView:
       type: object
       description: The bridge as a whole.
@@ -1210,13 +1430,6 @@ components:
           type: integer
           description: The number of bindings whose queue is blocked.
           minimum: 0
-        configuration_problems:
-          type: array
-          items:
-            type: string
-          description: |-
-            Why the current configuration file is not in use, one line for each reason. Empty while it
-            is in use.
         configured:
           type:
           - string
@@ -1286,11 +1499,6 @@ components:
           type: integer
           description: The number of sessions that are missing a connection.
           minimum: 0
-        store_problem:
-          type:
-          - string
-          - "null"
-          description: Why the store that replicas share cannot be used. Absent while it works.
         version:
           type: string
           description: The version of the program.
@@ -1309,6 +1517,78 @@ components:
           format: int32
           description: How often it has been redriven, including that time.
           minimum: 0
+    ConditionView:
+      type: object
+      description: Something that is wrong now.
+      required:
+      - type
+      - severity
+      - since
+      - summary
+      - text
+      - remedy
+      - runbook
+      - sessions
+      - routes
+      - bindings
+      properties:
+        bindings:
+          type: array
+          items:
+            type: string
+          description: The bindings that it affects, as `route/binding`.
+        cause:
+          type:
+          - string
+          - "null"
+          description: Why, if possible in the words of the other side.
+        next_attempt:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: When the bridge tries again, if that is known.
+        remedy:
+          type: string
+          description: What an operator can do.
+        replica:
+          type:
+          - string
+          - "null"
+          description: The other replica that has the condition; absent for the replica that answers.
+        routes:
+          type: array
+          items:
+            type: string
+          description: The routes that it affects.
+        runbook:
+          type: string
+          description: The name of the section in the chapter "Alerts" of the book.
+        sessions:
+          type: array
+          items:
+            type: string
+          description: The sessions that it is about.
+        severity:
+          type: string
+          description: "`critical` if messages do not move, `warning` if a person should look, or `info`."
+        since:
+          type: string
+          format: date-time
+          description: When it began.
+        summary:
+          type: string
+          description: What is wrong, in one sentence.
+          example: destination cloud is not connected
+        text:
+          type: string
+          description: >-
+            The summary, the cause and the times in one sentence, as the log and `/readyz`
+            have it.
+        type:
+          type: string
+          description: What kind of thing is wrong. Later versions may have more types.
+          example: destination_down
     ConnectionView:
       type: object
       description: One connection of a session.
@@ -1319,11 +1599,6 @@ components:
         client_id:
           type: string
           description: The MQTT client id, or the consumer group; empty if the connection has neither.
-        outage:
-          oneOf:
-          - type: "null"
-          - $ref: "#/components/schemas/OutageView"
-            description: Why the connection is down or overloaded; absent while it works.
         state:
           type: string
           description: |-
@@ -1670,50 +1945,6 @@ components:
         dead_letter:
           type: string
           description: The id of the dead letter.
-    HeadView:
-      type: object
-      description: "The refusals of the first message of a queue. They are not final: the bridge tries again."
-      required:
-      - reason
-      - since
-      - latest
-      - times
-      properties:
-        code:
-          type:
-          - integer
-          - "null"
-          format: int32
-          description: Its MQTT 5 reason code, if a broker gave it.
-          minimum: 0
-        latest:
-          type: string
-          format: date-time
-          description: When the latest refusal was.
-        next_attempt:
-          type:
-          - string
-          - "null"
-          format: date-time
-          description: When the next attempt begins; absent during an attempt.
-        reason:
-          type: string
-          description: The reason of the latest refusal.
-          example: quota_exceeded
-        reason_string:
-          type:
-          - string
-          - "null"
-          description: The first 200 characters of the text that the broker sent with it.
-        since:
-          type: string
-          format: date-time
-          description: When the first refusal was.
-        times:
-          type: integer
-          format: int32
-          description: How many refusals there were in a row.
-          minimum: 0
     HeldUpView:
       type: object
       description: A binding at which a job cannot continue for now.
@@ -2001,13 +2232,6 @@ components:
               deferred:
                 $ref: "#/components/schemas/QueueSize"
                 description: The deferred messages.
-              head:
-                oneOf:
-                - type: "null"
-                - $ref: "#/components/schemas/HeadView"
-                  description: |-
-                    The refusals of the first message of the queue. Absent if it is not refused, or if the
-                    latest attempt got no answer.
               held_dead_letters:
                 type: integer
                 format: int64
@@ -2020,12 +2244,6 @@ components:
                 format: int64
                 description: Messages that the binding has not settled yet.
                 minimum: 0
-              next_attempt:
-                type:
-                - string
-                - "null"
-                format: date-time
-                description: When the binding or its session tries again, if that is known.
               oldest_seconds:
                 type: integer
                 format: int64
@@ -2057,15 +2275,11 @@ components:
               session:
                 type: string
                 description: The session that it publishes to.
-              since:
-                type:
-                - string
-                - "null"
-                format: date-time
-                description: Since when nothing moves, if that is known.
               state:
                 type: string
-                description: "`live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`."
+                description: |-
+                  `live`, `replaying`, `blocked`, `link_down`, `overloaded`, `recalling` or `paused`. In place of
+                  the first two, the type of a critical condition that affects the binding.
               topic:
                 type: string
                 description: The template for the topic at the destination.
@@ -2074,11 +2288,87 @@ components:
                 - type: "null"
                 - $ref: "#/components/schemas/MessageTotals"
                   description: Messages since the start; absent in the first seconds.
-              why:
+          description: The entries.
+    List_ConditionView:
+      type: object
+      description: A complete list.
+      required:
+      - items
+      properties:
+        items:
+          type: array
+          items:
+            type: object
+            description: Something that is wrong now.
+            required:
+            - type
+            - severity
+            - since
+            - summary
+            - text
+            - remedy
+            - runbook
+            - sessions
+            - routes
+            - bindings
+            properties:
+              bindings:
+                type: array
+                items:
+                  type: string
+                description: The bindings that it affects, as `route/binding`.
+              cause:
                 type:
                 - string
                 - "null"
-                description: Why nothing moves, since when, and what happens next; absent while it moves.
+                description: Why, if possible in the words of the other side.
+              next_attempt:
+                type:
+                - string
+                - "null"
+                format: date-time
+                description: When the bridge tries again, if that is known.
+              remedy:
+                type: string
+                description: What an operator can do.
+              replica:
+                type:
+                - string
+                - "null"
+                description: The other replica that has the condition; absent for the replica that answers.
+              routes:
+                type: array
+                items:
+                  type: string
+                description: The routes that it affects.
+              runbook:
+                type: string
+                description: The name of the section in the chapter "Alerts" of the book.
+              sessions:
+                type: array
+                items:
+                  type: string
+                description: The sessions that it is about.
+              severity:
+                type: string
+                description: "`critical` if messages do not move, `warning` if a person should look, or `info`."
+              since:
+                type: string
+                format: date-time
+                description: When it began.
+              summary:
+                type: string
+                description: What is wrong, in one sentence.
+                example: destination cloud is not connected
+              text:
+                type: string
+                description: >-
+                  The summary, the cause and the times in one sentence, as the log and `/readyz`
+                  have it.
+              type:
+                type: string
+                description: What kind of thing is wrong. Later versions may have more types.
+                example: destination_down
           description: The entries.
     List_EventView:
       type: object
@@ -2250,6 +2540,21 @@ components:
               delivery:
                 type: string
                 description: "`store_and_forward`, `outbox` or `direct_hold`."
+              expect_every_seconds:
+                type:
+                - integer
+                - "null"
+                format: int64
+                description: The longest usual time between two messages, if the configuration has one.
+                minimum: 0
+              last_received:
+                type:
+                - string
+                - "null"
+                format: date-time
+                description: >-
+                  When it has received its latest message; absent if there was none since the
+                  start.
               name:
                 type: string
                 description: Its name.
@@ -2334,16 +2639,25 @@ components:
       type: object
       description: The client that is logged in.
       required:
+      - name
+      - role
       - who
       - read_only
       properties:
+        name:
+          type: string
+          description: The name of the token.
+          example: alice
         read_only:
           type: boolean
           description: Whether the client can only read.
+        role:
+          $ref: "#/components/schemas/AccessRole"
+          description: What the client may do.
         who:
           type: string
-          description: The name of the client in the audit log.
-          example: page session 3 of token 9f86d0
+          description: The name, and how the client has logged in.
+          example: alice (page session 3 of token 9f86d0)
     MessageDetail:
       allOf:
       - $ref: "#/components/schemas/MessageView"
@@ -2411,7 +2725,7 @@ components:
           - string
           - "null"
           format: date-time
-          description: The time of the oldest record in the trail; absent if there are no records.
+          description: When the trail begins; absent if there is none.
     MessageRates:
       type: object
       description: Messages per second.
@@ -2482,8 +2796,6 @@ components:
       description: One message at one binding.
       required:
       - id
-      - route
-      - binding
       - session
       - received
       - topic
@@ -2492,8 +2804,10 @@ components:
       - whereabouts
       properties:
         binding:
-          type: string
-          description: The name of the binding.
+          type:
+          - string
+          - "null"
+          description: The name of the binding; absent together with `route`.
         destination_topic:
           type:
           - string
@@ -2515,6 +2829,11 @@ components:
           type: string
           description: "The id of the message: the same at all of its bindings."
           example: 019ad4a2-5614-7707-8707-070707070707
+        key:
+          type:
+          - string
+          - "null"
+          description: The value that the `trail_key` of its route names.
         payload_b3sum_start:
           type:
           - string
@@ -2523,7 +2842,9 @@ components:
         payload_bytes:
           type: integer
           format: int64
-          description: The length of the payload.
+          description: >-
+            The length of the payload; for a message that was too large to receive, of its
+            packet.
           minimum: 0
         reason:
           type:
@@ -2539,9 +2860,16 @@ components:
           - string
           - "null"
           description: The id that it had as a dead letter, if it was redriven.
+        replica:
+          type:
+          - string
+          - "null"
+          description: The replica at which it waits, if that is not the one that answers.
         route:
-          type: string
-          description: The name of the route.
+          type:
+          - string
+          - "null"
+          description: The name of the route; absent if the message was dropped before a route took it.
         session:
           type: string
           description: The session that received it.
@@ -2562,40 +2890,6 @@ components:
           type: string
           description: Where it is, since when, why, and what happens next.
           example: delivered 2026-11-30T14:03:07.120Z after 0.4 ms
-    OutageView:
-      type: object
-      description: Why a connection is missing.
-      required:
-      - why
-      - since
-      - address
-      - reason
-      properties:
-        address:
-          type: string
-          description: The address that was tried last.
-          example: mqtts://broker.example:8883
-        next_attempt:
-          type:
-          - string
-          - "null"
-          format: date-time
-          description: |-
-            When the next attempt begins; absent during an attempt, and while the session waits for its
-            lease.
-        reason:
-          type: string
-          description: |-
-            Why the latest attempt failed, or the connection ended, in the words of the broker or the
-            system.
-          example: connection refused
-        since:
-          type: string
-          format: date-time
-          description: Since when the connection is missing.
-        why:
-          type: string
-          description: The complete reason in one sentence.
     PauseResponse:
       type: object
       description: Whether a binding is paused.
@@ -2617,35 +2911,6 @@ components:
         route:
           type: string
           description: The name of the route.
-    ReloadPlan:
-      type: object
-      description: What a reload of a configuration file would change.
-      required:
-      - restart
-      - changes
-      - sessions
-      - bindings
-      properties:
-        bindings:
-          type: array
-          items:
-            $ref: "#/components/schemas/PlannedBinding"
-          description: The bindings that change.
-        changes:
-          type: array
-          items:
-            type: string
-          description: Every change in words.
-        restart:
-          type: array
-          items:
-            type: string
-          description: Changed fields that need a restart. If there are any, a reload changes nothing.
-        sessions:
-          type: array
-          items:
-            $ref: "#/components/schemas/PlannedSession"
-          description: The sessions that change.
     PlannedBinding:
       type: object
       description: What would happen to a binding.
@@ -2880,6 +3145,26 @@ components:
           format: int64
           description: The number of messages.
           minimum: 0
+    ReconnectResponse:
+      type: object
+      description: What a session does after a request to reconnect.
+      required:
+      - session
+      - outcome
+      - summary
+      properties:
+        outcome:
+          type: string
+          description: |-
+            `started`: an attempt begins now. `connected`: no connection is missing. `not_waiting`: an
+            attempt is in progress, or the session waits for its lease.
+        session:
+          type: string
+          description: The name of the session.
+        summary:
+          type: string
+          description: The outcome in one sentence.
+          example: session cloud tries to connect now
     RedriveRequest:
       type: object
       description: The dead letters to redrive.
@@ -2977,6 +3262,42 @@ components:
           - string
           - "null"
           description: "With `wait`: where the message is, if it still waits."
+    ReloadPlan:
+      type: object
+      description: What a reload of a configuration file would change.
+      required:
+      - restart
+      - changes
+      - sessions
+      - bindings
+      properties:
+        bindings:
+          type: array
+          items:
+            $ref: "#/components/schemas/PlannedBinding"
+          description: The bindings that change.
+        changes:
+          type: array
+          items:
+            type: string
+          description: Every change in words.
+        restart:
+          type: array
+          items:
+            type: string
+          description: Changed fields that need a restart. If there are any, a reload changes nothing.
+        sessions:
+          type: array
+          items:
+            $ref: "#/components/schemas/PlannedSession"
+          description: The sessions that change.
+        unchecked:
+          type: array
+          items:
+            type: string
+          description: |-
+            The fields whose variable or file was not read, because the running configuration does not
+            have it in this field. The plan assumes that they are right.
     ReloadResponse:
       type: object
       description: What a reload has changed.
@@ -3050,6 +3371,21 @@ components:
         delivery:
           type: string
           description: "`store_and_forward`, `outbox` or `direct_hold`."
+        expect_every_seconds:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: The longest usual time between two messages, if the configuration has one.
+          minimum: 0
+        last_received:
+          type:
+          - string
+          - "null"
+          format: date-time
+          description: >-
+            When it has received its latest message; absent if there was none since the
+            start.
         name:
           type: string
           description: Its name.
@@ -3232,6 +3568,8 @@ tags:
   description: Where messages are, and what became of them
 - name: dead letters
   description: Messages that the bridge has given up
+- name: actions
+  description: Who did what
 - name: jobs
   description: Redrives and deletions of many dead letters
 - name: delivery

@@ -15,6 +15,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     /// The status of the bridge; `None` when it is stopping. It leaves out the sessions that a
     /// replica on standby does not connect.
     fn status(&self) -> Option<RuntimeStatus>;
+    /// Whether the bridge is stopping. This is cheaper than [`Self::status`].
+    fn is_stopping(&self) -> bool {
+        self.status().is_none()
+    }
     /// The current values of all metrics.
     fn metrics(&self) -> Vec<MetricFamily>;
     /// The parts of the bridge: its routes and its sessions.

@@ -118,7 +118,7 @@ async fn authenticate(
     {
         slot.protect();
     }
-    if app.bridge.status().is_none() {
+    if app.bridge.is_stopping() {
         return Problem::stopping().into_response();
     }
     next.run(request).await

@@ -250,7 +250,7 @@ impl BindingWorker<'_> {
                 }
                 Some(LaneEffect::Acknowledge(token)) => token.settled(),
                 Some(LaneEffect::Retained(message, token)) => {
-                    self.retained(&mut lane, &message, token)
+                    self.retained(&mut lane, &message, token);
                 }
                 Some(LaneEffect::Leave(token)) => token.leave(),
             }

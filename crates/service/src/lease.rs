@@ -98,7 +98,7 @@ impl Lease {
         let Role::Standby { holder } = self.keeper().role() else {
             return;
         };
-        facts.standby = self.sessions().clone();
+        facts.standby.clone_from(&self.sessions());
         let cause = match (holder, self.keeper().failure()) {
             (Some(holder), _) if !self.settings.is_overdue(&holder) => return,
             (Some(holder), _) => format!("{} has not renewed the lease", holder.owner.instance()),

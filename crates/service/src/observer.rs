@@ -218,7 +218,11 @@ impl fmt::Debug for Observer {
 
 impl ManagedBridge for Observer {
     fn status(&self) -> Option<RuntimeStatus> {
-        (!self.stopping.load(Ordering::SeqCst)).then(|| self.overview.status())
+        (!self.is_stopping()).then(|| self.overview.status())
+    }
+
+    fn is_stopping(&self) -> bool {
+        self.stopping.load(Ordering::SeqCst)
     }
 
     fn metrics(&self) -> Vec<MetricFamily> {

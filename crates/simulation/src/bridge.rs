@@ -373,6 +373,7 @@ impl Bridge {
                 segment_size: self.journal.segment_bytes,
             },
             trail: None,
+            audit: bridge_trail::AuditSettings::default(),
             sessions: sessions.collect(),
             identities: exclusive.collect(),
             lease: self.pair.then(|| LeaseConfig {

@@ -555,11 +555,9 @@ async fn by_hand(views: &Views) {
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
     let steer = async |verb| {
-        drop(
-            command(&line.bridge, &["bindings", verb, "all/out"])
-                .await
-                .unwrap(),
-        )
+        command(&line.bridge, &["bindings", verb, "all/out"])
+            .await
+            .unwrap();
     };
     steer("pause").await;
     views

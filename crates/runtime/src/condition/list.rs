@@ -157,7 +157,10 @@ impl ListEntry {
             } else {
                 "the first"
             };
-            summary += &format!(", and {which} queue will be full in {}", roughly(time));
+            summary = format!(
+                "{summary}, and {which} queue will be full in {}",
+                roughly(time)
+            );
         }
         let condition = Condition {
             kind: *kind,

@@ -103,10 +103,8 @@ async fn i30_each_message_is_found_where_it_is() {
     fixture.acknowledges(7).await;
 
     let good = places(&fixture, "good").await;
-    assert_eq!(
-        good[0],
-        "queued, the next one to be sent; an operator has paused"
-    );
+    let paused = "queued, the next one to be sent; an operator has paused";
+    assert!(good[0].starts_with(paused), "{good:?}");
     assert!(good[1].starts_with("delivered after "), "{good:?}");
     let denied = places(&fixture, "denied").await;
     assert!(denied[0].starts_with("deferred until"), "{denied:?}");

@@ -24,12 +24,12 @@ async fn a_waiting_message_is_found_shown_tried_and_given_up() {
     let found = site.ask("find --contains GOOD").await;
     let lines: Vec<&str> = found.out.lines().collect();
     assert!(
-        lines[1].contains("queued, the next one to be sent; session cloud"),
+        lines[1].contains("queued, the next one to be sent; destination cloud"),
         "{}",
         found.out
     );
     assert!(
-        lines[2].contains("queued behind 1 other; session cloud"),
+        lines[2].contains("queued behind 1 other; destination cloud"),
         "{}",
         found.out
     );

@@ -118,8 +118,7 @@ impl Views {
         browser.open(&admin_url(bridge).await).await;
         let token = browser.find("//*[@name='token']").await;
         token.type_in(&format!("{TOKEN}{ENTER}")).await;
-        // The page begins a sentence with a capital letter.
-        browser.sees(&summary[1..]).await;
+        browser.sees(summary).await;
         let all_is_well = browser.text().await.contains("All is well");
         assert!(!all_is_well || kind.severity() == Severity::Info, "{kind}");
         self.seen.lock().unwrap().insert(kind);

@@ -194,7 +194,7 @@ impl fmt::Display for MessageLocation {
                         .as_ref()
                         .is_some_and(|one| one.kind == ConditionType::BindingRemoved) =>
                     {
-                        f.write_str("queued")?
+                        f.write_str("queued")?;
                     }
                     _ if *joins => {
                         f.write_str("queued; older messages of its topic are deferred")?;
