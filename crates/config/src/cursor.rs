@@ -14,7 +14,7 @@ use crate::env::{Host, substitute};
 use crate::file::ReadFileError;
 use crate::parse_error::ParseError;
 use crate::references::References;
-use crate::report::{Diagnostic, Report, Severity};
+use crate::report::{Diagnostic, DiagnosticLevel, Report};
 use crate::schema::Schema;
 use crate::secrets;
 use crate::source::SourceFile;
@@ -231,7 +231,7 @@ impl<'a> Cursor<'a> {
     /// Reports an error. `remedy` says what would be right; it may be empty.
     pub fn error(&self, message: impl Display, remedy: &str) {
         self.mark_invalid();
-        self.report(Diagnostic::new(Severity::Error, message, remedy));
+        self.report(Diagnostic::new(DiagnosticLevel::Error, message, remedy));
     }
 
     /// Reports an error, and returns `None`.
@@ -247,14 +247,14 @@ impl<'a> Cursor<'a> {
 
     /// Reports something that may not do what was meant. The configuration can still be used.
     pub fn warn(&self, message: impl Display, remedy: &str) {
-        self.report(Diagnostic::new(Severity::Warning, message, remedy));
+        self.report(Diagnostic::new(DiagnosticLevel::Warning, message, remedy));
     }
 
     /// Reports the field `name` if this section has it, because it would have no effect.
     pub fn no_effect(&self, name: &str, why: &str) {
         if self.has(name) {
             let message = format!("`{name}` has no effect here: {why}");
-            let error = Diagnostic::new(Severity::Error, message, "remove it");
+            let error = Diagnostic::new(DiagnosticLevel::Error, message, "remove it");
             self.key(name).report(error);
         }
     }
@@ -286,8 +286,8 @@ impl<'a> Cursor<'a> {
     pub fn report(&self, diagnostic: Diagnostic) {
         let mut state = self.document.state.borrow_mut();
         let list = match diagnostic.severity {
-            Severity::Error => &mut state.errors,
-            Severity::Warning | Severity::SessionWarning => &mut state.warnings,
+            DiagnosticLevel::Error => &mut state.errors,
+            DiagnosticLevel::Warning | DiagnosticLevel::SessionWarning => &mut state.warnings,
         };
         if list.len() < MAX_DIAGNOSTICS {
             list.push(diagnostic.at(&self.document.source, self.span.clone(), &self.path));

@@ -56,7 +56,7 @@ pub use env::Host;
 pub use machine::{RestrictedHost, SystemHost};
 pub use nonce::{Nonce, NonceSeed};
 pub use references::References;
-pub use report::{ColorMode, ConfigErrors, Diagnostic, Report, Severity, Warning};
+pub use report::{ColorMode, ConfigErrors, Diagnostic, DiagnosticLevel, Report, Warning};
 pub use schema::{Schema, Settings};
 pub use secrets::is_credential_header;
 pub use source::SourceFile;

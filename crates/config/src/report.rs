@@ -18,7 +18,7 @@ const WIDTH: usize = 170;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Diagnostic {
     /// Whether the configuration can still be used.
-    pub severity: Severity,
+    pub severity: DiagnosticLevel,
     /// What is wrong.
     pub message: String,
     /// Details, one sentence each.
@@ -34,7 +34,7 @@ pub struct Diagnostic {
 
 /// How serious a [`Diagnostic`] is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Severity {
+pub enum DiagnosticLevel {
     /// The configuration cannot be used.
     Error,
     /// The configuration may not do what was meant.
@@ -45,7 +45,7 @@ pub enum Severity {
 
 impl Diagnostic {
     /// A diagnostic for [`Cursor::report`](crate::Cursor::report). `remedy` may be empty.
-    pub fn new(severity: Severity, message: impl fmt::Display, remedy: &str) -> Self {
+    pub fn new(severity: DiagnosticLevel, message: impl fmt::Display, remedy: &str) -> Self {
         Self {
             severity,
             message: message.to_string(),
@@ -72,7 +72,7 @@ impl Diagnostic {
     }
 
     fn is_warning(&self) -> bool {
-        self.severity != Severity::Error
+        self.severity != DiagnosticLevel::Error
     }
 
     /// On one line, for a log.
@@ -119,7 +119,7 @@ pub struct Warning {
 impl Warning {
     /// Whether the session logs the same warning for each of its connections.
     pub const fn is_logged_by_session(&self) -> bool {
-        matches!(self.diagnostic.severity, Severity::SessionWarning)
+        matches!(self.diagnostic.severity, DiagnosticLevel::SessionWarning)
     }
 }
 
@@ -208,7 +208,7 @@ impl Report {
     /// A report of one problem.
     pub(crate) fn single(source: SourceFile, span: Range<usize>, error: &ParseError) -> Self {
         let diagnostic =
-            Diagnostic::new(Severity::Error, error, &error.remedy()).at(&source, span, "");
+            Diagnostic::new(DiagnosticLevel::Error, error, &error.remedy()).at(&source, span, "");
         Self::new(source, vec![diagnostic], References::default())
     }
 

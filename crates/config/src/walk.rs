@@ -13,7 +13,7 @@ use bridge_core::Name;
 use serde_json::{Map, Value as Json, json};
 
 use crate::cursor::{Cursor, excerpt};
-use crate::report::{Diagnostic, Severity};
+use crate::report::{Diagnostic, DiagnosticLevel};
 use crate::scalar::describe;
 use crate::schema::{Schema, Settings, as_clause, keyword, properties, texts};
 use crate::secrets::is_credential_header;
@@ -144,7 +144,7 @@ impl Cursor<'_> {
 
     /// Reports an error that makes no value invalid.
     fn key_error(self, message: &str, remedy: &str) {
-        let error = Diagnostic::new(Severity::Error, message, remedy);
+        let error = Diagnostic::new(DiagnosticLevel::Error, message, remedy);
         self.at_key().report(error);
     }
 

@@ -58,8 +58,8 @@ pub trait Source: Send + Sync + fmt::Debug {
         ReconnectOutcome::NotWaiting
     }
 
-    /// The requested filters that the broker does not grant at the moment.
-    fn refused(&self) -> Vec<TopicFilter> {
+    /// The requested filters that the broker does not grant at the moment, each with the reason.
+    fn refused(&self) -> Vec<(TopicFilter, String)> {
         Vec::new()
     }
 

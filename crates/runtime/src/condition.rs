@@ -18,4 +18,4 @@ pub use self::condition_type::{ConditionType, Severity};
 pub use self::list::Condition;
 pub(crate) use self::list::{ConditionChange, ConditionList};
 pub use self::symptom::Symptom;
-pub(crate) use self::trend::BindingTrend;
+pub(crate) use self::trend::{BindingTrend, StallWatch};

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Clock, Name, Sink, Source, Store, StoreError, StoredMessage, process_task,
+    Backoff, BindingKey, Clock, Name, Sink, Source, Store, StoreError, StoredMessage,
 };
 use bridge_trail::Trail;
-use futures_util::future::{FutureExt as _, join_all};
+use futures_util::future::join_all;
 use prometheus::Registry;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
@@ -159,15 +159,6 @@ impl Runtime {
             stop_workers: CancellationToken::new(),
         };
         runtime.change(parts.routes, &parts.sources, parts.sinks)?;
-        let watching = runtime.overview().watch();
-        let watching = runtime
-            .stop_intake
-            .begun
-            .clone()
-            .run_until_cancelled_owned(watching);
-        runtime
-            .workers
-            .spawn(process_task(parts.clock, watching.map(drop)));
         Ok(runtime)
     }
 

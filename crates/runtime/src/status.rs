@@ -15,14 +15,11 @@ use tracing::{error, info, warn};
 use crate::ages::ClockReading;
 use crate::condition::diagnosis::{self, BindingFacts, SourceFacts};
 use crate::condition::{
-    BindingTrend, Condition, ConditionChange, ConditionList, Severity, Symptom,
+    BindingTrend, Condition, ConditionChange, ConditionList, Severity, StallWatch, Symptom,
 };
 use crate::intake::UNSETTLED_KIB;
 use crate::metrics::RuntimeMetrics;
 use crate::topology::{SharedTopology, Topology};
-
-/// How often the conditions are checked if nobody asks for them.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Reads the status of running routes. It may be kept while they change and stop.
 #[derive(Clone)]
@@ -36,7 +33,7 @@ pub struct StatusReader {
     memory: Arc<Mutex<StatusMemory>>,
 }
 
-/// What the program around the routes knows.
+/// What the service knows, and the routes do not.
 #[derive(Debug, Default)]
 pub struct ServiceFacts {
     /// What is wrong with its parts.
@@ -55,8 +52,8 @@ pub struct RuntimeStatus {
     pub conditions: Vec<Condition>,
     /// The source sessions, without those that wait for the lease.
     pub sources: BTreeMap<Name, SourceState>,
-    /// The topic filters of each route that the source refuses, if there are any.
-    pub refused: BTreeMap<Name, Vec<TopicFilter>>,
+    /// The topic filters of each route that the source refuses, each with the reason.
+    pub refused: BTreeMap<Name, Vec<(TopicFilter, String)>>,
     /// The link of each destination session, without those that wait for the lease.
     pub sinks: BTreeMap<Name, LinkState>,
     /// Every binding, sorted by the name of its route.
@@ -93,6 +90,8 @@ pub struct BindingStatus {
 struct StatusMemory {
     conditions: ConditionList,
     trends: BTreeMap<BindingKey, BindingTrend>,
+    /// For how long each destination has given no verdict.
+    answers: BTreeMap<Name, StallWatch>,
 }
 
 impl StatusReader {
@@ -182,12 +181,28 @@ impl StatusReader {
         }
         let bindings: Vec<_> = topology
             .in_order()
-            .map(|(route, spec, binding)| (route, spec, binding, binding.usage()))
+            .map(|(route, spec, binding)| {
+                (route, spec, &binding.key, binding.usage(), binding.status())
+            })
             .collect();
-        let queued_bytes: u64 = bindings.iter().map(|(.., usage)| usage.queue.bytes).sum();
+        let queued_bytes: u64 = bindings
+            .iter()
+            .map(|(.., usage, _)| usage.queue.bytes)
+            .sum();
         let mut symptoms = Vec::new();
-        for (route, spec, binding, usage) in bindings {
-            let (key, lane) = (&binding.key, binding.status());
+        let mut verdicts: BTreeMap<&Name, u64> = BTreeMap::new();
+        for (_, spec, .., lane) in &bindings {
+            *verdicts.entry(&spec.sink).or_default() += lane.activity.verdicts;
+        }
+        memory.answers.retain(|sink, _| verdicts.contains_key(sink));
+        for (sink, verdicts) in verdicts {
+            memory
+                .answers
+                .entry(sink.clone())
+                .or_default()
+                .update(true, verdicts, now.monotonic);
+        }
+        for (route, spec, key, usage, lane) in bindings {
             let source = sources.get_mut(&route.source);
             let trend = memory.trends.entry(key.clone()).or_default();
             trend.update(&lane, usage.queue, source.is_some(), now.monotonic);
@@ -201,6 +216,10 @@ impl StatusReader {
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
                 is_sent_here: self.store.sends(key),
+                session_silent_for: memory
+                    .answers
+                    .get(&spec.sink)
+                    .map_or(Duration::ZERO, |answers| answers.lasts(now.monotonic)),
                 may_send: self.store.may_send(key),
                 // Queues that grow together share the disk as they have so far.
                 free_bytes: service.free_bytes.map_or(u64::MAX, |free| {
@@ -232,14 +251,13 @@ impl StatusReader {
         symptoms
     }
 
-    /// Checks the conditions at regular intervals, and logs their changes. Never ends.
-    pub(crate) async fn watch(self) {
-        loop {
-            tokio::time::sleep(CHECK_INTERVAL).await;
-            self.status();
-            let changes = self.memory().conditions.take_changes(self.now());
-            changes.iter().for_each(log);
-        }
+    /// Like [`Self::status`], and logs the conditions that have begun or ended. Call it once a second:
+    /// only several checks show that messages do not move.
+    pub fn check(&self) -> RuntimeStatus {
+        let status = self.status();
+        let changes = self.memory().conditions.take_changes(self.now());
+        changes.iter().for_each(log);
+        status
     }
 
     /// Counts messages that bindings have got from other replicas, minus those that other replicas
@@ -300,12 +318,13 @@ fn sessions(topology: &Topology, standby: &BTreeSet<Name>) -> RuntimeStatus {
     let refused = topology.routes.iter().filter_map(|route| {
         let refused = by_source.get(&route.source)?;
         let filters = route.subscriptions.iter().map(|asked| &asked.filter);
-        let of_this = filters.filter(|filter| {
-            refused.iter().any(|refused| {
+        let of_this = filters.filter_map(|filter| {
+            let (_, reason) = refused.iter().find(|(refused, _)| {
                 refused.share_group() == filter.share_group() && refused.covers(filter)
-            })
+            })?;
+            Some((filter.clone(), reason.clone()))
         });
-        let of_this: Vec<_> = of_this.cloned().collect();
+        let of_this: Vec<_> = of_this.collect();
         (!of_this.is_empty()).then(|| (route.name.clone(), of_this))
     });
     RuntimeStatus {

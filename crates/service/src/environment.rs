@@ -32,6 +32,9 @@ pub struct Environment {
     pub clock: Option<Arc<dyn Clock>>,
     /// Replaces the store that the configuration names for the lease of the exclusive sessions.
     pub lease_store: Option<Arc<dyn LeaseStore>>,
+    /// Whether the program calls [`Observer::check`](crate::Observer::check) itself. Otherwise the
+    /// service does so once a second.
+    pub checks_conditions: bool,
 }
 
 /// The subscriber that receives the events of `tracing`.

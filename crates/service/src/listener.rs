@@ -1,4 +1,4 @@
-//! The tasks of the admin API and of the monitor.
+//! The tasks of the admin API, of the monitor, and of the check of the conditions.
 
 use std::time::Duration;
 

@@ -138,6 +138,11 @@ impl Observer {
         self.overview.status()
     }
 
+    /// Checks the conditions, and logs those that have begun or ended. `None` during a stop.
+    pub fn check(&self) -> Option<RuntimeStatus> {
+        (!self.is_stopping()).then(|| self.overview.check())
+    }
+
     /// The current values of all metrics, in the order of their names.
     pub fn metrics(&self) -> Vec<MetricFamily> {
         let (mut samples, applied) = (Samples::default(), self.applied());

@@ -12,7 +12,8 @@ use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
 use crate::checkpoints::CheckpointTask;
@@ -30,6 +31,8 @@ use crate::storage::{OpenStore, StoreChange, StoreContext, TRAIL};
 /// The shortest and the longest delay before the next try, for a message that was refused for now
 /// or could not be stored.
 const RETRY: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(30));
+/// How often the conditions are checked if nobody asks for them.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a stop waits for running calls of the admin API.
 const ADMIN_GRACE: Duration = Duration::from_secs(11);
 /// How long a stop waits for running requests to the monitor.
@@ -200,8 +203,26 @@ impl Service {
             files: (recorder, trail_keeper),
         };
         service.listen(config, admin, monitor)?;
+        if !service.environment.checks_conditions {
+            service.watch_conditions();
+        }
         log_start(config);
         Ok(service)
+    }
+
+    fn watch_conditions(&mut self) {
+        let observer = self.observer();
+        let checking = async move {
+            loop {
+                sleep(CHECK_INTERVAL).await;
+                observer.check();
+            }
+        };
+        let watch = async |stop: CancellationToken| {
+            stop.run_until_cancelled(checking).await;
+        };
+        let task = ListenerTask::spawn("conditions", CHECK_INTERVAL, &self.listeners(), watch);
+        self.listeners.push(task);
     }
 
     fn listen(

@@ -9,7 +9,6 @@ use std::time::Duration;
 use bridge_core::{
     BindingKey, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate, process_task,
 };
-use bridge_dlq_admin::ManagedBridge as _;
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
 use bridge_queue::simulation::{CrashPoint, JournalDriver, SimDisk};
@@ -59,6 +58,8 @@ const LIVES: u32 = 1000;
 const MOST_FAILURES: u32 = 5;
 /// A process is killed within this many operations on the disk.
 const MOST_OPERATIONS: u64 = 8;
+/// How often the conditions are checked in a quiet world.
+const QUIET_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 /// How long an orderly stop may take.
 const DRAIN: Duration = Duration::from_secs(10);
 
@@ -86,6 +87,8 @@ pub struct Bridge {
     /// The conditions at each whole second of the world in which a process ran.
     conditions: Arc<Mutex<BTreeMap<Instant, Vec<Condition>>>>,
     created: Instant,
+    /// When the messages and the faults of the plan have ended, and the bridge has had time to recover.
+    quiet_from: Instant,
     /// The writes that [`Self::writes`] does not count.
     earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
@@ -251,6 +254,7 @@ impl Bridge {
             samples: Vec::new(),
             conditions: Arc::default(),
             created: Instant::now(),
+            quiet_from: Instant::now() + plan.end() + 2 * QUIET_CHECK_INTERVAL,
             earlier_writes: 0,
             sessions,
             life: instance * LIVES,
@@ -295,6 +299,7 @@ impl Bridge {
             registry: Registry::default().with_store(Arc::new(store)),
             clock: Some(clock.clone()),
             lease_store: Some(leases),
+            checks_conditions: true,
             ..Environment::default()
         };
         let service = Service::start(self.config(&uplink), environment).await;
@@ -308,20 +313,26 @@ impl Bridge {
         });
     }
 
-    /// Asks once a second, as the operator's page does. A halted process does not answer.
+    /// Checks once a second, as the service would, and less often in the quiet hours after the faults,
+    /// which would take most of the time of a world. A halted process does not answer.
     fn ask_for_conditions(
         &self,
         service: &Service,
         clock: Arc<ProcessClock>,
     ) -> AbortOnDropHandle<()> {
         let (observer, seen) = (Arc::downgrade(&service.observer()), self.conditions.clone());
+        let quiet_from = self.quiet_from;
         let mut at = self.created + Duration::from_secs(self.created.elapsed().as_secs());
         AbortOnDropHandle::new(tokio::spawn(async move {
             loop {
-                at += Duration::from_secs(1);
+                at += if at < quiet_from {
+                    Duration::from_secs(1)
+                } else {
+                    QUIET_CHECK_INTERVAL
+                };
                 sleep_until(at).await;
                 let observer = observer.upgrade().filter(|_| !clock.is_halted());
-                if let Some(status) = observer.and_then(|observer| observer.status()) {
+                if let Some(status) = observer.and_then(|observer| observer.check()) {
                     seen.lock().unwrap().insert(at, status.conditions);
                 }
             }

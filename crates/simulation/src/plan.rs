@@ -276,6 +276,15 @@ impl Plan {
         })
     }
 
+    /// When the last message is published, or the last fault ends.
+    pub fn end(&self) -> Duration {
+        let faults = self.faults.iter().map(|fault| fault.at + fault.lasts);
+        faults
+            .chain(self.messages.last().map(|(at, _)| *at))
+            .max()
+            .unwrap_or_default()
+    }
+
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
         if let Some(bottleneck) = Bottleneck::of(seed) {

@@ -42,7 +42,7 @@ pub(crate) struct InboxState {
     not_before: Option<Instant>,
     pub(crate) draining: bool,
     pub(crate) owned: Vec<TopicFilter>,
-    pub(crate) refused: Vec<TopicFilter>,
+    pub(crate) refused: RefusedFilters,
 }
 
 #[derive(Debug)]
@@ -99,14 +99,13 @@ impl SourceInbox {
     /// The receiver is connected, and reads all filters except the `refused` ones (I27).
     pub fn subscribed(&self, refused: &RefusedFilters) {
         let health = &self.0.health;
-        let filters = refused.iter().map(|(filter, _)| filter.clone()).collect();
-        let before = std::mem::replace(&mut self.state().refused, filters);
+        let before = std::mem::replace(&mut self.state().refused, refused.clone());
         if !health.counts().connected {
             health.connected();
         }
         for (filter, reason) in refused
             .iter()
-            .filter(|(filter, _)| !before.contains(filter))
+            .filter(|(filter, _)| !before.iter().any(|(known, _)| known == filter))
         {
             warn!(event = "subscription_refused", session = %health.settings.name, %filter, reason, "the bridge cannot read this filter; it reads the others, and asks again");
         }

@@ -135,7 +135,7 @@ impl Source for ReceiverSource {
         self.delay.skip()
     }
 
-    fn refused(&self) -> Vec<TopicFilter> {
+    fn refused(&self) -> crate::RefusedFilters {
         self.inbox.state().refused.clone()
     }
 

@@ -271,10 +271,19 @@ impl Source for MqttReader {
         self.shared.acks.line.delay.skip()
     }
 
-    fn refused(&self) -> Vec<TopicFilter> {
+    fn refused(&self) -> Vec<(TopicFilter, String)> {
         let status = self.shared.subscription_status();
         let refused = status.refused.iter();
-        refused.map(|r| r.subscription.filter.clone()).collect()
+        let reason = |refused: &RefusedSubscription| {
+            if refused.by_closing {
+                "the broker closes the connection".to_owned()
+            } else {
+                refused.code.to_string()
+            }
+        };
+        refused
+            .map(|one| (one.subscription.filter.clone(), reason(one)))
+            .collect()
     }
 
     fn redelivers(&self) -> bool {

@@ -17,6 +17,9 @@ use crate::output::{self, Column, Text, format};
 /// How often `--watch` shows the state.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Longer tables push the conditions off the screen, so they are printed after the tables too.
+const MAX_ROWS_ON_SCREEN: usize = 100;
+
 /// The arguments of `mqtt-bridge status`.
 #[derive(Debug, Args)]
 pub(crate) struct StatusArgs {
@@ -89,6 +92,10 @@ async fn print_status(client: &AdminClient, json: bool, clear: &str) -> anyhow::
             replica.name, replica.seen
         ));
         bindings::add_table(&mut text, &client.decode::<Vec<_>>(&replica.bindings)?);
+    }
+    if bindings.len() > MAX_ROWS_ON_SCREEN && !conditions.is_empty() {
+        text.line("");
+        text.conditions(&conditions);
     }
     output::print(text)
 }

@@ -136,7 +136,7 @@ async fn subscription_refused(views: &Views) {
         .show(
             &bridge,
             Type::FilterDenied,
-            "source plant refuses a topic filter of all/out: #",
+            "source plant refuses a topic filter of all/out: not_authorized (#)",
         )
         .await;
     fires(prometheus, port, "BridgeSubscriptionRefused", async || {
@@ -285,7 +285,7 @@ fn may_mount() -> bool {
         .is_ok_and(|status| status.success())
 }
 
-/// Case 81. The data folder is a small disk of its own, if this user may mount one.
+/// The data folder is a small disk of its own, if this user may mount one.
 async fn disk_full(views: &Views) {
     let prometheus = &views.prometheus;
     let source = Mosquitto::builder().persistence(true).start().await;

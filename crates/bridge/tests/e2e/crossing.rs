@@ -129,5 +129,9 @@ async fn case_61_a_backlog_crosses_a_long_line_that_is_cut_ten_times() {
     let again = tally.duplicates();
     assert!(again <= CUTS * WINDOW, "{again} arrived again");
     let log = bridge.output();
-    assert!(!log.contains("ERROR"), "{log}");
+    let mut errors = log.lines().filter(|line| line.contains("ERROR"));
+    assert!(
+        errors.all(|line| line.contains("destination_down")),
+        "{log}"
+    );
 }

@@ -66,8 +66,11 @@ async fn i13_full_dead_letters_keep_the_first_and_count_what_they_discard() {
     let full = [("policy", "dead_letters_full")];
     let metrics = judged.bridge.metrics().await;
     assert_eq!(metrics.whole("bridge_dropped_total", &full), Some(3));
-    let log = judged.bridge.output();
-    assert_eq!(log.matches("the dead letters are full").count(), 1, "{log}");
+    let ready = judged.bridge.get("/readyz").await.unwrap().body;
+    assert!(
+        ready.contains("dropped messages: there was no room for more dead letters"),
+        "{ready}"
+    );
     // Accepted messages are still delivered.
     judged.publish(&["fine"]).await;
     let ledger = until_drained(&judged.bridge, SENT + 1).await;

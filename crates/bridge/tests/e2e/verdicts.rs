@@ -126,9 +126,12 @@ async fn i12_a_refusal_for_now_blocks_says_so_and_loses_nothing() {
         (blocked == 1 && depth == 3).then_some(())
     })
     .await;
-    let answer = judged.bridge.get("/readyz?level=full").await.unwrap();
-    assert_eq!(answer.status, 503);
-    assert!(answer.body.contains("blocked"), "{}", answer.body);
+    let answer = wait_for("it has lasted some seconds", TIMEOUT, async || {
+        let answer = judged.bridge.get("/readyz?level=full").await.unwrap();
+        (answer.status == 503).then_some(answer.body)
+    })
+    .await;
+    assert!(answer.contains("quota_exceeded"), "{answer}");
     assert_eq!(judged.bridge.get("/readyz").await.unwrap().status, 200);
     over_quota.store(false, Ordering::SeqCst);
     let ledger = until_drained(&judged.bridge, 3).await;

@@ -70,12 +70,7 @@ async fn i27_what_a_dead_consumer_left_is_claimed_beside_a_key_that_is_no_stream
         site.api("GET", "routes").await["items"][0]["refused_topics"][0],
         "text"
     );
-    assert!(
-        command(&site, "status")
-            .await
-            .1
-            .contains("cannot read text")
-    );
+    assert!(command(&site, "status").await.1.contains("WRONGTYPE"));
     let next = site.installation.config_path().with_file_name("next.yaml");
     std::fs::write(
         &next,

@@ -206,7 +206,10 @@ pub(crate) async fn routes(
             name: route.name.to_string(),
             session: route.source.to_string(),
             topics: asked.map(|asked| asked.filter.to_string()).collect(),
-            refused_topics: refused.iter().map(ToString::to_string).collect(),
+            refused_topics: refused
+                .iter()
+                .map(|(filter, _)| filter.to_string())
+                .collect(),
             delivery: match route.mode {
                 DeliveryMode::StoreAndForward => "store_and_forward",
                 DeliveryMode::Outbox => "outbox",

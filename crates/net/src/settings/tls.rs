@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bridge_config::types::{FilePath, at_least_one};
-use bridge_config::{Cursor, Diagnostic, Severity};
+use bridge_config::{Cursor, Diagnostic, DiagnosticLevel};
 use bridge_core::{Clock as _, SystemClock, Timestamp};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -64,7 +64,7 @@ impl TlsSettings {
         }
         if self.insecure_skip_verify {
             section.key("insecure_skip_verify").report(Diagnostic::new(
-                Severity::SessionWarning,
+                DiagnosticLevel::SessionWarning,
                 "every certificate is accepted: anyone on the network path can pretend to be the broker",
                 "use `ca_file` instead, with the authority that issued the certificate of the broker",
             ));

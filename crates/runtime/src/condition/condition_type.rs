@@ -7,7 +7,8 @@ use std::fmt;
 pub enum Severity {
     /// Messages do not move.
     Critical,
-    /// Messages move, but a person should look.
+    /// A person should look. Messages move, or wait because of an operator: at a binding that is
+    /// paused or removed, or at a standby.
     Warning,
     /// Messages are late, and nobody has to act.
     Info,
@@ -42,7 +43,7 @@ macro_rules! condition_types {
                 match self { $(Self::$variant => $name,)+ }
             }
 
-            /// The usual severity. A condition is critical in any case if it stops a binding.
+            /// The usual severity. Some warnings become critical when no message moves any more.
             pub const fn severity(self) -> Severity {
                 match self { $(Self::$variant => Severity::$severity,)+ }
             }
@@ -78,7 +79,7 @@ condition_types! {
         "if this lasts, look at the log of the server";
     /// A source refuses topic filters.
     FilterDenied "filter_denied", Critical, "BridgeSubscriptionRefused",
-        "allow the bridge to read these topics at the source; the bridge asks again by itself";
+        "remove the cause at the source, most often an access rule; the bridge asks again by itself";
     /// An operator has paused a binding.
     BindingPaused "binding_paused", Warning, "BridgeBindingPaused",
         "resume it with `mqtt-bridge bindings resume`";
@@ -135,7 +136,7 @@ condition_types! {
         "check the disk; `mqtt-bridge journal verify` says what is damaged";
     /// The trail cannot be written, or records of it were recently lost.
     TrailIncomplete "trail_incomplete", Warning, "BridgeDiskFails",
-        "check the disk or the database with the trail; the messages themselves are not affected";
+        "check the disk or the database with the trail";
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
         "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";

@@ -1,11 +1,12 @@
 //! Finds the symptoms of bindings and sources. These functions only decide.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use bridge_core::quantity::show_duration;
 use bridge_core::{
-    BindingKey, LinkState, Name, Outage, Quantity, SourceState, StoreError, StoreUsage, Timestamp,
-    TopicFilter,
+    BindingKey, LinkState, Name, Outage, Quantity, Reason, SourceState, StoreError, StoreUsage,
+    Timestamp, TopicFilter,
 };
 
 use super::condition_type::ConditionType as Type;
@@ -33,6 +34,8 @@ pub(crate) struct BindingFacts<'a> {
     pub(crate) trend: &'a BindingTrend,
     /// The destination; `None` while it waits for the lease.
     pub(crate) link: Option<(LinkState, Option<&'a Outage>)>,
+    /// For how long the destination has given no verdict to any binding.
+    pub(crate) session_silent_for: Duration,
     /// Whether the stored messages belong to this replica, and whether it may send them now.
     pub(crate) is_sent_here: bool,
     pub(crate) may_send: bool,
@@ -48,7 +51,7 @@ pub(crate) struct SourceFacts<'a> {
     pub(crate) state: SourceState,
     pub(crate) outage: Option<Outage>,
     /// Its routes, each with its filters that the source refuses.
-    pub(crate) routes: Vec<(&'a RouteSpec, &'a [TopicFilter])>,
+    pub(crate) routes: Vec<(&'a RouteSpec, &'a [(TopicFilter, String)])>,
     /// What its bindings say: see [`BindingFacts::holds_source`] and [`BindingFacts::silence`].
     pub(crate) holds: Vec<Symptom>,
     pub(crate) silences: Vec<Symptom>,
@@ -60,8 +63,12 @@ impl BindingFacts<'_> {
     /// What is wrong at the binding. The first symptom is the main one.
     pub(crate) fn symptoms(&self) -> Vec<Symptom> {
         let store = self.store();
-        let full = self.full_queue();
         let mut sending = self.sending(store.is_some());
+        // A queue that is full for a moment, for example with one large message, delays nothing.
+        let overflows = self.trend.overflowing.lasts(self.now.monotonic) >= STUCK_AFTER / 3;
+        let full = self
+            .full_queue()
+            .filter(|_| overflows || sending.is_some() || self.lane.is_slow);
         if full.is_none() {
             // A queue grows because of what delays its binding, so this is one cause.
             sending = sending.or_else(|| self.backlog());
@@ -70,14 +77,17 @@ impl BindingFacts<'_> {
             }
         }
         let main = [store, full, self.held_dead_letters(), sending];
-        let all = main.into_iter().chain(self.leftovers()).flatten();
+        let all = main.into_iter().chain(self.secondary_symptoms()).flatten();
         all.map(|symptom| symptom.at([self.key.clone()])).collect()
     }
 
     /// Says that the binding keeps its source waiting. `symptoms` are those of the binding.
     pub(crate) fn holds_source(&self, symptoms: &[Symptom]) -> Option<Symptom> {
         let waited = self.lane.unacknowledged_for?;
-        if waited < STUCK_AFTER && !self.blocks_on_full_queue() {
+        let blocks = self.lane.waits_for_room
+            && self.spec.queue.on_full == OnFull::Backpressure
+            && symptoms.iter().any(|one| one.kind == Type::QueueFull);
+        if waited < STUCK_AFTER && !blocks {
             return None;
         }
         let main = symptoms
@@ -115,7 +125,15 @@ impl BindingFacts<'_> {
     fn store(&self) -> Option<Symptom> {
         let waited = self.trend.storing.lasts(self.now.monotonic);
         let failing = store_failing();
-        match &self.lane.store_failure {
+        // A full disk may take a write now and then, when the journal has freed some space.
+        let full = self.lane.activity.disk_full.as_ref();
+        let full = full.filter(|(_, at)| self.now.monotonic < *at + 2 * STUCK_AFTER);
+        match self
+            .lane
+            .store_failure
+            .as_ref()
+            .or(full.map(|(failure, _)| failure))
+        {
             Some(failure) => Some(Symptom::of_store(failure)),
             None if waited >= STUCK_AFTER => Some(
                 failing
@@ -150,6 +168,7 @@ impl BindingFacts<'_> {
         };
         let refusals = lane.activity.refusals.as_ref().filter(|refusals| {
             refusals.times >= MIN_REFUSALS
+                && self.usage.deferred.entries + self.usage.dead_letters.entries > 0
                 && self.now.wall.since(refusals.since) >= STUCK_AFTER
                 && self.now.wall.since(refusals.latest) < RECENT
         });
@@ -179,6 +198,9 @@ impl BindingFacts<'_> {
                     .since(held.since)
                     .critical_if(is_stuck)
             },
+            _ if is_stuck && !is_explained && self.session_silent_for < STUCK_AFTER => {
+                blocked().because("it answers the messages of other bindings first")
+            }
             _ if is_stuck && !is_explained => {
                 let cause = if lane.is_probing {
                     "it has closed the connection on some messages, so they are tried one by one"
@@ -193,6 +215,20 @@ impl BindingFacts<'_> {
                 )
                 .because(cause)
                 .since(self.ago(stalled))
+            }
+            // The destination has not seen these messages.
+            (.., Some(refusals))
+                if matches!(
+                    refusals.reason,
+                    Reason::TopicInvalid | Reason::TooManyHops | Reason::ProcessorFailed
+                ) =>
+            {
+                Symptom::new(
+                    Type::DestinationRefusing,
+                    format!("{BINDINGS} cannot send any of its messages"),
+                )
+                .because(refusals)
+                .since(refusals.since)
             }
             (.., Some(refusals)) => about(
                 Type::DestinationRefusing,
@@ -210,8 +246,9 @@ impl BindingFacts<'_> {
     /// Messages are late although the destination takes them.
     fn backlog(&self) -> Option<Symptom> {
         let session = &self.spec.sink;
-        self.link.filter(|_| self.lane.is_slow)?;
-        let symptom = if self.trend.growth().is_some() {
+        let moves = self.session_silent_for < STUCK_AFTER * 2 / 3;
+        self.link.filter(|_| self.lane.is_slow && moves)?;
+        let symptom = if self.trend.growth().is_some_and(|growth| growth.is_recent) {
             let summary = format!("destination {session} is slower than the source of {BINDINGS}");
             Symptom::new(Type::QueueGrowing, summary)
         } else {
@@ -232,10 +269,6 @@ impl BindingFacts<'_> {
             entries: bounds.max_entries.saturating_sub(queue.entries),
             bytes: bytes.min(self.free_bytes),
         })
-    }
-
-    fn blocks_on_full_queue(&self) -> bool {
-        self.lane.waits_for_room && self.spec.queue.on_full == OnFull::Backpressure
     }
 
     fn full_queue(&self) -> Option<Symptom> {
@@ -267,8 +300,8 @@ impl BindingFacts<'_> {
         )
     }
 
-    /// What earlier messages have left behind.
-    fn leftovers(&self) -> [Option<Symptom>; 4] {
+    /// What has become of earlier messages. This does not delay the waiting ones.
+    fn secondary_symptoms(&self) -> [Option<Symptom>; 4] {
         let (activity, session) = (&self.lane.activity, &self.spec.sink);
         let with_cause = |symptom, cause: Option<String>| Symptom { cause, ..symptom };
         let deferred = (self.usage.deferred.entries > 0 && self.link.is_some()).then(|| {
@@ -319,10 +352,10 @@ impl SourceFacts<'_> {
         let of_all =
             |symptom: Symptom| symptom.at(self.routes.iter().flat_map(|(route, _)| route.keys()));
         let refused = self.routes.iter().flat_map(|(route, filters)| {
-            filters.iter().map(|filter| {
+            filters.iter().map(|(filter, reason)| {
                 let summary = format!("source {name} refuses a topic filter of {BINDINGS}");
                 Symptom::new(Type::FilterDenied, summary)
-                    .because(filter)
+                    .because(format!("{reason} ({filter})"))
                     .at(route.keys())
             })
         });
@@ -339,10 +372,9 @@ impl SourceFacts<'_> {
         symptoms.extend(holds.next().map(of_all));
         symptoms.extend(holds);
         // A route is silent as a consequence of these symptoms, and that is no second cause.
-        let is_explained = |silence: &Symptom| {
-            let mut affected = symptoms.iter().flat_map(|symptom| &symptom.bindings);
-            affected.any(|binding| silence.bindings.contains(binding))
-        };
+        let affected: BTreeSet<_> = symptoms.iter().flat_map(|one| &one.bindings).collect();
+        let is_explained =
+            |silence: &Symptom| silence.bindings.iter().any(|key| affected.contains(key));
         let silences: Vec<_> = self
             .silences
             .into_iter()

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use bridge_core::Quantity;
 
-use crate::lane::LaneStatus;
+use crate::lane::{LanePhase, LaneStatus};
 
 /// The length of the queue is noted at most this often.
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(1);
@@ -17,25 +17,29 @@ const GROWTH_SAMPLES: usize = 4;
 /// What one look at a binding cannot tell.
 #[derive(Debug, Default)]
 pub(crate) struct BindingTrend {
-    /// Messages wait, and none of them gets a verdict.
+    /// Messages wait for a destination that is connected, and none of them gets a verdict.
     pub(super) sending: StallWatch,
     /// Requests to the store are open, and none of them gets an answer.
     pub(super) storing: StallWatch,
     /// The route should receive messages, and none arrives.
     pub(super) receiving: StallWatch,
+    /// Messages wait for room in the queue.
+    pub(super) overflowing: StallWatch,
     /// The lengths of the queue since it was last empty.
     lengths: VecDeque<(Duration, Quantity)>,
 }
 
 /// Measures for how long a counter has not changed although it should.
 #[derive(Debug, Default)]
-pub(super) struct StallWatch(Option<(u64, Duration)>);
+pub(crate) struct StallWatch(Option<(u64, Duration)>);
 
 /// By how much a queue has grown in some time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct QueueGrowth {
     by: Quantity,
     time: Duration,
+    /// Whether it has also grown in the last seconds.
+    pub(super) is_recent: bool,
 }
 
 impl BindingTrend {
@@ -48,8 +52,10 @@ impl BindingTrend {
         now: Duration,
     ) {
         let activity = &lane.activity;
+        let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown;
+        self.overflowing.update(lane.waits_for_room, 0, now);
         self.sending
-            .update(lane.has_waiting, activity.verdicts, now);
+            .update(lane.has_waiting && may_send, activity.verdicts, now);
         self.storing
             .update(lane.awaits_store, activity.store_answers, now);
         self.receiving.update(reads, activity.arrivals, now);
@@ -80,17 +86,21 @@ impl BindingTrend {
             bytes: last.bytes.saturating_sub(first.bytes),
         };
         let time = now.saturating_sub(*began);
-        (by.entries > 0 && last.entries >= recent.entries).then_some(QueueGrowth { by, time })
+        (by.entries > 0 && last.entries >= recent.entries).then_some(QueueGrowth {
+            by,
+            time,
+            is_recent: last.entries > recent.entries,
+        })
     }
 }
 
 impl StallWatch {
-    fn update(&mut self, should_change: bool, counter: u64, now: Duration) {
+    pub(crate) fn update(&mut self, should_change: bool, counter: u64, now: Duration) {
         let unchanged = self.0.filter(|(known, _)| *known == counter);
         self.0 = unchanged.or(Some((counter, now))).filter(|_| should_change);
     }
 
-    pub(super) fn lasts(&self, now: Duration) -> Duration {
+    pub(crate) fn lasts(&self, now: Duration) -> Duration {
         self.0
             .map_or(Duration::ZERO, |(_, since)| now.saturating_sub(since))
     }

@@ -73,6 +73,10 @@ pub(crate) struct LaneActivity {
     /// Why the latest write and the latest read have failed, until one succeeds.
     pub(crate) write_failure: Option<StoreError>,
     pub(crate) read_failure: Option<StoreError>,
+    /// The latest write that found the disk full, with the monotonic time.
+    pub(crate) disk_full: Option<(StoreError, Duration)>,
+    /// When the oldest message arrived that was left with the source since the latest delivery.
+    pub(crate) left_since: Option<Duration>,
     /// Why a waiting message was skipped.
     pub(crate) unreadable: Option<StoreError>,
 }
@@ -122,6 +126,10 @@ impl Reporter {
     }
 
     pub(super) fn reconfigure(&mut self, config: Arc<LaneConfig>) {
+        // The new settings may have removed the cause.
+        self.activity
+            .refusals
+            .take_if(|_| self.config.spec != config.spec);
         self.config = config;
     }
 
@@ -164,7 +172,7 @@ impl Reporter {
         time: &AgeTracker,
     ) {
         self.activity.verdicts += 1;
-        self.activity.refusals = None;
+        (self.activity.refusals, self.activity.left_since) = (None, None);
         let metrics = &self.config.metrics;
         metrics.delivered(
             time.age(entry.message.id.created_at()),
@@ -207,6 +215,12 @@ impl Reporter {
         );
         self.watchers
             .notify(entry.message.id, WatchResult::Dropped(policy));
+    }
+
+    /// A message that came at the monotonic time `since` is left with its source.
+    pub(super) fn left(&mut self, since: Duration) {
+        self.config.metrics.left.inc();
+        self.activity.left_since.get_or_insert(since);
     }
 
     pub(super) fn attempt_failed(
@@ -383,7 +397,15 @@ impl Reporter {
     }
 
     /// The store has answered a write. `has_failed` says whether other writes have still to succeed.
-    pub(super) fn write_answered(&mut self, failure: Option<&StoreError>, has_failed: bool) {
+    pub(super) fn write_answered(
+        &mut self,
+        failure: Option<&StoreError>,
+        has_failed: bool,
+        now: Duration,
+    ) {
+        if let Some(full @ StoreError::Full { .. }) = failure {
+            self.activity.disk_full = Some((full.clone(), now));
+        }
         self.activity.store_answers += 1;
         self.config
             .metrics

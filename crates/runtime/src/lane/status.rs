@@ -115,9 +115,16 @@ impl Lane {
         };
         let unacknowledged = entries.clone().filter(|entry| entry.token.is_some());
         let flushing = self.writer.flushing_since();
+        // The source still waits while it delivers these messages again.
+        let left = self
+            .reporter
+            .activity()
+            .left_since
+            .filter(|_| !self.can_send());
         let unacknowledged = unacknowledged
             .map(|entry| entry.since)
             .chain(flushing)
+            .chain(left)
             .min();
         let unwritten = self.entries.first(EntryGroup::Unwritten);
         LaneStatus {

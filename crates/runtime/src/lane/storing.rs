@@ -351,7 +351,7 @@ impl Lane {
             self.effects.push_back(LaneEffect::Resume);
         }
         self.reporter
-            .write_answered(failure, self.writer.has_failed());
+            .write_answered(failure, self.writer.has_failed(), self.now());
     }
 
     /// A message is in the queue now. Its delivery state does not change.
@@ -488,7 +488,8 @@ impl Lane {
     /// Removes a message that is only in memory, without settling it.
     fn leave(&mut self, handle: EntryHandle) -> Option<SettlementToken> {
         self.withdraw(handle);
-        self.config.metrics.left.inc();
-        self.entries.remove(handle)?.token
+        let entry = self.entries.remove(handle)?;
+        self.reporter.left(entry.since);
+        entry.token
     }
 }

@@ -154,6 +154,8 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         || plan.longest_sync > SECOND
         || within(SOON, &|_| true)
         || plan.bottleneck.is_some_and(|one| one != Bottleneck::None);
+    // With a journal for each replica, a standby keeps its queue until it is active again.
+    let is_stranded = plan.pair && !plan.shared && plan.has(restarts);
     match condition.kind {
         Type::DiskFull => within(SOON / 6, &|trouble| *trouble == Trouble::DiskFull),
         // A sync fails when it is made, which may be long after the fault has begun.
@@ -176,18 +178,18 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::DestinationDown
         | Type::DestinationStalled
         | Type::SourceHeldUp
-        | Type::QueueBlocked => any_fault,
+        | Type::QueueBlocked
+        | Type::QueueGrowing
+        | Type::CatchingUp => any_fault,
+        Type::QueueFull => any_fault || is_stranded,
         Type::MessagesDeferred => refusal || plan.bottleneck.is_some(),
         // These are about messages or counters, which other promises check.
-        Type::DestinationRefusing
-        | Type::DeadLetters
-        | Type::MessagesDropped
-        | Type::SourceLoss
-        | Type::QueueFull
-        | Type::QueueGrowing
-        | Type::CatchingUp => true,
+        Type::DeadLetters | Type::MessagesDropped | Type::SourceLoss => true,
+        Type::DestinationRefusing => {
+            refusal || plan.max_packet_size.is_some() || plan.bottleneck.is_some()
+        }
         Type::StoreDamaged => plan.has(|trouble| *trouble == Trouble::PowerCut(true)),
-        Type::QueueUnattended => plan.shared || plan.pair,
+        Type::QueueUnattended => is_stranded || plan.shared && within(SOON, &restarts),
         // No world has a cause for these.
         Type::DestinationOverloaded
         | Type::DeadLettersFull

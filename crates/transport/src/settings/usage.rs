@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use bridge_config::{Cursor, Diagnostic, Severity, listed};
+use bridge_config::{Cursor, Diagnostic, DiagnosticLevel, listed};
 use bridge_core::{Name, QoS};
 use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 use bridge_transport_kit::{
@@ -142,7 +142,7 @@ impl CheckedSession {
                 listed(&names)
             );
             let remedy = "use `protocol: 5` if the broker supports it";
-            let warning = Diagnostic::new(Severity::SessionWarning, message, remedy);
+            let warning = Diagnostic::new(DiagnosticLevel::SessionWarning, message, remedy);
             session
                 .section
                 .key("protocol")
@@ -228,7 +228,7 @@ impl CheckedSession {
 fn warn_of_unportable_id(key: &Cursor<'_>, id: &str) {
     if id.len() > PORTABLE_CLIENT_ID {
         key.report(Diagnostic::new(
-            Severity::SessionWarning,
+            DiagnosticLevel::SessionWarning,
             format_args!(
                 "a client id of {} bytes: in MQTT 3.1.1 a broker does not have to accept more than {PORTABLE_CLIENT_ID}",
                 id.len()

@@ -126,7 +126,11 @@ async fn case_20_a_refused_filter_is_named_while_the_other_runs() {
     let reader = MqttReader::start(config(broker.port(), "r"), filters.to_vec(), clock());
     assert_eq!(take(&reader).await.payload, "x");
     wait_until("it is known", DEADLINE, || !reader.refused().is_empty()).await;
-    let refused: Vec<_> = reader.refused().iter().map(ToString::to_string).collect();
+    let refused: Vec<_> = reader
+        .refused()
+        .iter()
+        .map(|(filter, _)| filter.to_string())
+        .collect();
     assert_eq!(refused, ["closed/#"]);
     assert_eq!(reader.state(), SourceState::Connected);
     within("close", reader.close()).await;

@@ -30,7 +30,7 @@ fn messages(topic: &str, count: usize) -> impl Iterator<Item = RawPublish> {
     (0..count).map(move |n| RawPublish::new(topic, n.to_string()))
 }
 
-/// Case 82: one full queue beside a healthy route of the same source.
+/// One full queue beside a healthy route of the same source.
 async fn full_queue(views: &Views) {
     let (source, mut cloud, near) =
         tokio::join!(Mosquitto::start(), Mosquitto::start(), Mosquitto::start());
@@ -94,7 +94,7 @@ async fn full_queue(views: &Views) {
         .await;
 }
 
-/// Case 84: every message is refused.
+/// Every message is refused.
 async fn refusing(views: &Views) {
     let (source, code) = (Mosquitto::start().await, Arc::new(AtomicU8::new(0x87)));
     let destination = answering(&code).await;
@@ -173,7 +173,7 @@ async fn slow(views: &Views) {
     views.end(&line.bridge, Type::QueueGrowing).await;
 }
 
-/// Case 84: the source withdraws the right to read, and does not say so.
+/// The source withdraws the right to read, and does not say so.
 async fn silent(views: &Views) {
     let source = Mosquitto::builder().acl("topic readwrite #").start().await;
     let every = |config| with_admin(config).route("expect_every: 2s");
