@@ -160,21 +160,20 @@ impl Control {
         // Waiting messages are read first. If one of them is delivered in the meantime, the search
         // then finds it in the trail.
         let waiting = shared.find_waiting(filter, limit, &from.waiting);
-        let (mut waiting, store_problem) = match shared.peers.get() {
-            None => (waiting.await?, None),
-            Some(_) => match timeout(SHARED_STORE_TIMEOUT, waiting).await {
-                Ok(Ok(waiting)) => (waiting, None),
-                Ok(Err(ControlError::Store(error))) => {
-                    (SearchBatch::empty(), Some(error.to_string()))
-                }
-                Ok(Err(error)) => return Err(error),
-                Err(_) => {
-                    let problem = "the database does not answer".to_owned();
-                    (SearchBatch::empty(), Some(problem))
-                }
-            },
-        };
         let mut trail = TrailState::default();
+        let mut waiting = match shared.ask_store(waiting).await? {
+            Ok(waiting) => waiting,
+            Err(problem) => {
+                trail.store_problem = Some(problem);
+                let mut batch = SearchBatch::empty();
+                if let SearchProgress::Start | SearchProgress::After(WaitingPosition::Memory(..)) =
+                    from.waiting
+                {
+                    batch.found = shared.find_in_memory(filter, &from.waiting, &shared.obstacles());
+                }
+                batch
+            }
+        };
         let mut left = shared
             .find_in_trail(filter, half, &from, &mut trail)
             .await?;
@@ -213,7 +212,7 @@ impl Control {
             trail_is_incomplete: trail.is_incomplete || shared.trail.has_unreported_loss(),
             trail_is_late: trail.is_late,
             trail_problem: trail.problem,
-            store_problem,
+            store_problem: trail.store_problem,
             has_unknown_keys: filter.which.key.is_some() && shared.has_unknown_route(filter),
             damaged: waiting.damaged + left.damaged,
         })
@@ -250,6 +249,23 @@ impl<T: Clone> SearchBatch<T> {
 }
 
 impl ControlShared {
+    /// Waits for a request to the store. The inner error says why a shared store has not answered;
+    /// the search then goes on without it.
+    async fn ask_store<T>(
+        &self,
+        request: impl Future<Output = Result<T, impl Into<ControlError>>>,
+    ) -> Result<Result<T, String>, ControlError> {
+        let request = async { request.await.map_err(Into::into) };
+        if self.peers.get().is_none() {
+            return request.await.map(Ok);
+        }
+        match timeout(SHARED_STORE_TIMEOUT, request).await {
+            Ok(Err(ControlError::Store(error))) => Ok(Err(error.to_string())),
+            Ok(answer) => answer.map(Ok),
+            Err(_) => Ok(Err("the database does not answer".to_owned())),
+        }
+    }
+
     /// The topic of a message at the destination, if the configuration has the binding.
     pub(super) fn sent_to(&self, binding: &BindingKey, stored: &StoredMessage) -> Option<Topic> {
         let config = self.topology.current().sending(binding)?.config();

@@ -30,6 +30,8 @@ pub(super) struct TrailState {
     pub(super) end: Option<TrailPosition>,
     /// Why the trail could not be searched.
     pub(super) problem: Option<String>,
+    /// Why a shared store could not be read. It is not asked again for this page.
+    pub(super) store_problem: Option<String>,
 }
 
 impl ControlShared {
@@ -97,7 +99,7 @@ impl ControlShared {
                 .next
                 .map_or(SearchProgress::End, SearchProgress::After);
             for (at, record) in found.records {
-                let message = self.recorded(filter, record).await?;
+                let message = self.recorded(filter, record, trail).await?;
                 batch.found.extend(message.map(|message| (message, at)));
             }
             query.before = found.next;
@@ -145,13 +147,28 @@ impl ControlShared {
         &self,
         filter: &MessageFilter,
         record: TrailRecord,
+        trail: &mut TrailState,
     ) -> Result<Option<FoundMessage>, ControlError> {
         let (entry, mut found) = (record.entry, left(record));
         let Some((seq, binding)) = entry.zip(found.binding.clone()) else {
             return Ok(Some(found));
         };
         let id = EntryId { binding, seq };
-        let dead_letter = self.dead_letter_entry(&id).await?;
+        let answer = match trail.store_problem.take() {
+            Some(problem) => Err(problem),
+            None => self.ask_store(self.dead_letter_entry(&id)).await?,
+        };
+        let dead_letter = match answer {
+            Ok(dead_letter) => dead_letter,
+            Err(problem) => {
+                trail.store_problem = Some(problem);
+                // With its entry, the message would be shown as a dead letter that is gone.
+                if let MessageLocation::Left { dead_letter, .. } = &mut found.place {
+                    *dead_letter = None;
+                }
+                return Ok(Some(found));
+            }
+        };
         if let Some(stored_entry) = dead_letter {
             if let Ok(stored) = &stored_entry.message
                 && self.matches(
