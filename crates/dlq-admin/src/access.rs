@@ -65,12 +65,16 @@ pub(crate) fn hide_http_body(text: &mut String) {
     }
 }
 
-/// Works on a whole response, so that no view can forget it.
+/// Works on a whole response, so that no view can forget it. Only fields with topics are left
+/// alone: they never have the words of a server.
 fn hide_http_bodies(value: &mut Value) {
     match value {
         Value::String(text) => hide_http_body(text),
         Value::Array(items) => items.iter_mut().for_each(hide_http_bodies),
-        Value::Object(fields) => fields.values_mut().for_each(hide_http_bodies),
+        Value::Object(fields) => fields
+            .iter_mut()
+            .filter(|(name, _)| !name.ends_with("topic") && !name.ends_with("topics"))
+            .for_each(|(_, value)| hide_http_bodies(value)),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
@@ -86,11 +90,15 @@ mod tests {
         let mut value = json!({
             "items": [{ "why": "the HTTP session: refused, “HTTP 400 Bad Request: bad \"x\": 7”" }],
             "kept": ["HTTP 503 Service Unavailable", "HTTP ü: no status"],
+            "topic": "logs/HTTP 404: x",
         });
         let kept = value["kept"].clone();
         hide_http_bodies(&mut value);
         let why =
             "the HTTP session: refused, “HTTP 400 Bad Request (the rest needs the role reader)";
-        assert_eq!(value, json!({ "items": [{ "why": why }], "kept": kept }));
+        assert_eq!(
+            value,
+            json!({ "items": [{ "why": why }], "kept": kept, "topic": "logs/HTTP 404: x" })
+        );
     }
 }

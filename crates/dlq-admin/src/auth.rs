@@ -127,7 +127,7 @@ pub(crate) struct NewSession {
 /// Decides who may use the API.
 #[derive(Debug)]
 pub(crate) struct Auth {
-    keys: Mutex<Vec<Arc<Credential>>>,
+    credentials: Mutex<Vec<Arc<Credential>>>,
     clock: Arc<dyn Clock>,
     throttle: Throttle,
 }
@@ -164,15 +164,15 @@ impl Auth {
     /// Accepts these tokens. If two of them are the same, the first one counts.
     pub(crate) fn open(tokens: &[NamedToken], clock: Arc<dyn Clock>) -> Result<Self, FileError> {
         let auth = Self::closed(clock);
-        let keys = tokens.iter().map(Credential::open);
-        *guard(&auth.keys) = keys.collect::<Result<_, _>>()?;
+        let credentials = tokens.iter().map(Credential::open);
+        *guard(&auth.credentials) = credentials.collect::<Result<_, _>>()?;
         Ok(auth)
     }
 
     /// Lets nobody in.
     pub(crate) fn closed(clock: Arc<dyn Clock>) -> Self {
         Self {
-            keys: Mutex::default(),
+            credentials: Mutex::default(),
             clock,
             throttle: Throttle::default(),
         }
@@ -186,19 +186,29 @@ impl Auth {
         peer: Peer,
     ) -> Result<Principal, AuthError> {
         if let Some(value) = headers.get(header::AUTHORIZATION) {
-            let (key, token) = self.check(bearer(value).unwrap_or_default(), peer).await?;
-            return Ok(key.who(format!("token {}", token.fingerprint()), peer));
+            let (credential, token) = self.check(bearer(value).unwrap_or_default(), peer).await?;
+            return Ok(credential.who(format!("token {}", token.fingerprint()), peer));
         }
         let Some(id) = cookie(headers, peer) else {
             return Err(AuthError::Anonymous);
         };
         check_origin(method, headers, peer)?;
         let (now, id) = (self.clock.monotonic(), PageSessionId::of(id));
-        let who = guard(&self.keys).iter().find_map(|key| {
-            let via = guard(&key.sessions).find(&id, &key.token.current(), now)?;
-            Some(key.who(via, peer))
+        let who = guard(&self.credentials).iter().find_map(|credential| {
+            let via = guard(&credential.sessions).find(&id, &credential.token.current(), now)?;
+            Some(credential.who(via, peer))
         });
         who.ok_or(AuthError::NoLogin)
+    }
+
+    /// Whether the token of a client that was identified earlier is still valid, with the same role.
+    pub(crate) fn still_accepts(&self, who: &Principal) -> bool {
+        let is_theirs = |credential: &Arc<Credential>| {
+            let NamedToken { name, role, .. } = &credential.settings;
+            let token = format!("token {}", credential.token.current().fingerprint());
+            *name == who.name && *role == who.role && who.via.ends_with(&token)
+        };
+        who.is_local || guard(&self.credentials).iter().any(is_theirs)
     }
 
     /// Opens a page session for a client that knows a token.
@@ -209,12 +219,12 @@ impl Auth {
         peer: Peer,
     ) -> Result<NewSession, AuthError> {
         same_site(headers, peer)?;
-        let (key, token) = self.check(presented, peer).await?;
+        let (credential, token) = self.check(presented, peer).await?;
         let secret = random_id();
         let now = self.clock.monotonic();
-        let via = guard(&key.sessions).open(PageSessionId::of(&secret), token, now);
+        let via = guard(&credential.sessions).open(PageSessionId::of(&secret), token, now);
         let cookie = set_cookie(&secret, peer, sessions::LIFETIME);
-        let who = key.who(via, peer);
+        let who = credential.who(via, peer);
         Ok(NewSession { cookie, who })
     }
 
@@ -222,8 +232,8 @@ impl Auth {
     /// cookie.
     pub(crate) fn log_out(&self, headers: &HeaderMap, peer: Peer) -> HeaderValue {
         if let Some(id) = cookie(headers, peer) {
-            for key in guard(&self.keys).iter() {
-                guard(&key.sessions).close(&PageSessionId::of(id));
+            for credential in guard(&self.credentials).iter() {
+                guard(&credential.sessions).close(&PageSessionId::of(id));
             }
         }
         set_cookie("", peer, Duration::ZERO)
@@ -232,9 +242,12 @@ impl Auth {
     /// Accepts only these tokens from now on. Page sessions end unless the name, the role and the
     /// origin of their token are unchanged. This blocks, because it reads the files of new tokens.
     pub(crate) fn set_tokens(&self, tokens: &[NamedToken]) {
-        let old = guard(&self.keys).clone();
-        let keys = tokens.iter().filter_map(|token| {
-            let kept = old.iter().find(|key| key.settings == *token).cloned();
+        let old = guard(&self.credentials).clone();
+        let credentials = tokens.iter().filter_map(|token| {
+            let kept = old
+                .iter()
+                .find(|credential| credential.settings == *token)
+                .cloned();
             kept.or_else(|| {
                 let opened = Credential::open(token);
                 let log = |why: &FileError| {
@@ -248,27 +261,27 @@ impl Auth {
                 opened.inspect_err(log).ok()
             })
         });
-        let keys = keys.collect();
-        *guard(&self.keys) = keys;
+        let credentials = credentials.collect();
+        *guard(&self.credentials) = credentials;
     }
 
     /// Checks whether the files of the tokens have changed. This blocks, because a disk may be
     /// slow.
     pub(crate) fn reload_tokens(&self) {
-        let keys = guard(&self.keys).clone();
-        for key in keys {
-            match key.token.reload() {
+        let credentials = guard(&self.credentials).clone();
+        for credential in credentials {
+            match credential.token.reload() {
                 Reload::Unchanged => {}
                 Reload::Renewed => info!(
                     event = "admin_token_renewed",
-                    token = %key.token.current().fingerprint(),
-                    name = key.settings.name,
+                    token = %credential.token.current().fingerprint(),
+                    name = credential.settings.name,
                     "the old token and its page sessions are not valid any more"
                 ),
                 Reload::Unusable(why) => error!(
                     event = "admin_token_unusable",
                     error = %why,
-                    name = key.settings.name,
+                    name = credential.settings.name,
                     "the new token cannot be used, and the old one stays valid: correct the file that the \
                      configuration names under `admin`"
                 ),
@@ -276,16 +289,16 @@ impl Auth {
         }
     }
 
-    /// Returns the key whose token is `presented`.
+    /// Returns the credential whose token is `presented`.
     async fn check(
         &self,
         presented: &str,
         peer: Peer,
     ) -> Result<(Arc<Credential>, Arc<Token>), AuthError> {
         let look = || {
-            guard(&self.keys).iter().find_map(|key| {
-                let token = key.token.current();
-                token.is(presented).then(|| (key.clone(), token))
+            guard(&self.credentials).iter().find_map(|credential| {
+                let token = credential.token.current();
+                token.is(presented).then(|| (credential.clone(), token))
             })
         };
         let (address, now) = (peer.address.ip(), self.clock.monotonic());

@@ -10,6 +10,7 @@ use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+use bridge_core::escape::escape;
 use bridge_net::http::ServerLimits;
 use bridge_runtime::{Condition, ConditionType, Severity};
 use prometheus::{Encoder, TextEncoder};
@@ -18,6 +19,7 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use crate::access::hide_http_body;
 use crate::bridge::{LeaseStatus, ManagedBridge};
 use crate::error::StartError;
 use crate::listener::{bind, serve};
@@ -153,8 +155,9 @@ fn readiness(conditions: &[Condition], level: Level, role: Option<&str>) -> (boo
         .iter()
         .filter(|one| one.severity != Severity::Info)
     {
-        let mut line = condition.to_string().replace(char::is_control, " ");
-        crate::access::hide_http_body(&mut line);
+        let mut shown = condition.clone();
+        shown.cause.iter_mut().for_each(hide_http_body);
+        let line = escape(&shown.to_string());
         let _ = writeln!(text, "{}: {line}", condition.severity.as_str());
     }
     (ready, text)
@@ -210,7 +213,7 @@ mod tests {
             severity: kind.severity(),
             since: Timestamp::default(),
             summary: kind.to_string(),
-            cause: Some("a\nb".to_owned()),
+            cause: Some("a\nHTTP 400: b".to_owned()),
             next_attempt: None,
             sessions: [].into(),
             bindings: [].into(),
@@ -244,7 +247,7 @@ mod tests {
         let conditions = [condition(ConditionType::DiskFull)];
         assert_eq!(
             readiness(&conditions, Level::Full, Some("active")).1,
-            "not ready\nrole: active\ncritical: disk_full: a b; since 1970-01-01T00:00:00.000Z\n"
+            "not ready\nrole: active\ncritical: disk_full: a\\nHTTP 400 (the rest needs the role reader); since 1970-01-01T00:00:00.000Z\n"
         );
     }
 

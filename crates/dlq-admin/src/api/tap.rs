@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::dead_letters::filter::topics;
 use crate::app::AppState;
 use crate::audit::AuditGuard;
-use crate::auth::{AccessRole, Principal};
+use crate::auth::{AccessRole, Auth, Principal};
 use crate::listener::ShutdownToken;
 use crate::problem::{Problem, ProblemDetails};
 use crate::request::{Query, count, name};
@@ -29,13 +29,15 @@ const DEFAULT_RATE: u64 = 20;
 /// If no message is shown for this time, a line says that the tap is still open, and how many
 /// messages were left out.
 const HEARTBEAT: Duration = Duration::from_secs(1);
-/// An answer ends after this time, and the client sends a new request. So a revoked token stops
-/// working.
+/// An answer ends after this time, and the client sends a new request. So a page session that has
+/// ended stops working.
 const MAX_DURATION: Duration = Duration::from_secs(5 * 60);
 
 /// An open tap. When it is dropped, the audit log says so.
 struct Tap {
     passed: TapReceiver,
+    auth: Arc<Auth>,
+    who: Principal,
     payload: bool,
     stops: Option<ShutdownToken>,
     ends: Instant,
@@ -113,6 +115,8 @@ pub(crate) async fn tap(
         ends: Instant::now() + MAX_DURATION,
         act: act.begin().await?,
         shown: 0,
+        auth: app.auth.clone(),
+        who,
     };
     let lines = stream::unfold(tap, |mut tap| async {
         let line = tap.line().await?;
@@ -137,6 +141,9 @@ impl Tap {
             () = sleep_until(self.ends) => return None,
             passed = timeout(HEARTBEAT, self.passed.next()) => passed,
         };
+        if !self.auth.still_accepts(&self.who) {
+            return None;
+        }
         let Ok(passed) = passed else {
             return Some(match self.passed.left_out() {
                 0 => Bytes::from_static(b"\n"),

@@ -5,6 +5,7 @@ use std::time::Instant;
 use bridge_dlq_admin::TokenOrigin;
 use bridge_testkit::http::{self, Response};
 use bridge_testkit::wait_for;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::fixture::{Fixture, Setup, TIMEOUT, TOKEN, audited, json, logged, problem};
 
@@ -149,6 +150,14 @@ async fn a_token_file_that_is_renewed_changes_what_opens() {
     let cookie = [("cookie", cookie.split(';').next().unwrap())];
     let page = async || http::request(fixture.port, "GET", ASK, &cookie, "").await;
     assert_eq!(page().await.unwrap().status, 200);
+    let mut tap = tokio::net::TcpStream::connect(("127.0.0.1", fixture.port))
+        .await
+        .unwrap();
+    let request = "GET /api/v1/tap?payload=true HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\nauthorization: Bearer the-first-token-of-all\r\n\r\n";
+    tap.write_all(request.as_bytes()).await.unwrap();
+    let mut head = [0; 12];
+    tap.read_exact(&mut head).await.unwrap();
+    assert_eq!(&head, b"HTTP/1.1 200");
     let new = path.with_extension("new");
     std::fs::write(&new, "the-second-token-of-all\n").unwrap();
     std::fs::rename(&new, &path).unwrap();
@@ -161,6 +170,8 @@ async fn a_token_file_that_is_renewed_changes_what_opens() {
         },
     )
     .await;
+    let ended = tokio::time::timeout(TIMEOUT, tap.read_to_end(&mut Vec::new())).await;
+    ended.expect("its open tap ends").unwrap();
     let second = with_bearer(fixture.port, "the-second-token-of-all").await;
     assert_eq!(second.status, 200);
     problem(&page().await.unwrap(), 401, "not-logged-in");
