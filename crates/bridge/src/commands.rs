@@ -65,7 +65,7 @@ enum Command {
     /// Show the state of a running bridge: its configuration, sessions and bindings
     #[command(after_help = exit::HELP)]
     Status(status::StatusArgs),
-    /// Find messages by topic, time or id, and say where they are or what became of them
+    /// Find messages by topic, time, id, key or payload, and say what became of them
     #[command(after_help = format!("{}\n\n{}", help::FIND, find::EXIT_HELP))]
     Find(Box<find::FindArgs>),
     /// Show messages as they pass through the bridge: delivered, queued, refused or dropped

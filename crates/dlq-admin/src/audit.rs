@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, MessageId};
-use bridge_trail::{ActionEnd, Actor, EntryGroup, OperatorAction, Trail};
+use bridge_trail::{ActionEnd, ActionEntries, Actor, OperatorAction, Trail};
 use tokio::time::timeout;
 use tracing::{error, info};
 
@@ -98,7 +98,8 @@ impl AuditRecord {
         self.requested = ids.iter().map(ToString::to_string).collect();
         let first = self.requested.get(..FIRST).unwrap_or(&self.requested);
         let more = if ids.len() > FIRST { "…" } else { "" };
-        self.part.what = format!("{} entries: {}{more}", ids.len(), first.join(" "));
+        let noun = if ids.len() == 1 { "entry" } else { "entries" };
+        self.part.what = format!("{} {noun}: {}{more}", ids.len(), first.join(" "));
         self
     }
 
@@ -149,11 +150,11 @@ impl AuditRecord {
 
     fn add_entries(&mut self, outcome: &str, ids: &[String]) {
         let (at, groups) = (self.auditor.clock.wall(), &mut self.part.entries);
-        for (binding, number) in ids.iter().filter_map(|id| EntryGroup::split(id)) {
+        for (binding, number) in ids.iter().filter_map(|id| ActionEntries::split(id)) {
             let mut recent = groups.iter_mut().rev().take_while(|group| group.at == at);
             match recent.find(|group| group.outcome == outcome && group.binding == binding) {
                 Some(group) => group.numbers.push(number),
-                None => groups.push(EntryGroup {
+                None => groups.push(ActionEntries {
                     at,
                     outcome: outcome.to_owned(),
                     binding: binding.to_owned(),
@@ -163,7 +164,8 @@ impl AuditRecord {
         }
     }
 
-    /// Hands the next part to the trail, also if the future is dropped. The trail logs a failure.
+    /// Hands the next part to the trail, also if the future is dropped. If the trail fails, it
+    /// writes the part later, or counts it as lost.
     fn write_part(&mut self) -> impl Future<Output = io::Result<()>> + use<> {
         let written = self.auditor.trail.record_action(self.part.clone());
         self.part.entries.clear();

@@ -1,5 +1,6 @@
 //! Sends signed checkpoints of the trail through a binding.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Message, Name, QoS};
@@ -9,6 +10,8 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::{info, warn};
+
+use crate::observer::Observer;
 
 /// How long a checkpoint waits for its result, so that a refusal is logged.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -33,7 +36,12 @@ enum CheckpointError {
 
 impl CheckpointTask {
     /// Sends one checkpoint now, and one after each interval.
-    pub(crate) fn spawn(bridge: Name, settings: CheckpointSettings, control: Control) -> Self {
+    pub(crate) fn spawn(
+        bridge: Name,
+        settings: CheckpointSettings,
+        control: Control,
+        observer: Arc<Observer>,
+    ) -> Self {
         let stop = CancellationToken::new();
         let stopped = stop.clone();
         let task = tokio::spawn(async move {
@@ -42,6 +50,8 @@ impl CheckpointTask {
             loop {
                 let is_last = stopped.run_until_cancelled(ticks.tick()).await.is_none();
                 let sent = send(&bridge, &settings, &control).await;
+                let problem = |error| format!("binding {}: {error}", settings.binding);
+                observer.set_checkpoint_problem(sent.as_ref().err().map(problem));
                 match (std::mem::replace(&mut fails, sent.is_err()), sent) {
                     (false, Err(error)) => warn!(
                         event = "checkpoint_not_sent",

@@ -14,7 +14,7 @@ use bridge_core::{Clock as _, SystemClock, Timestamp};
 use bridge_dlq_admin::ReloadError;
 use bridge_runtime::{ConditionType, Symptom};
 use tokio::sync::{mpsc, oneshot};
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
 use crate::config::Config;
@@ -23,6 +23,8 @@ use crate::registry::Registry;
 
 /// How often the bridge checks whether the file has changed.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
+/// When a reload is tried again that the trail could not record. Each attempt is logged.
+const RETRY_INTERVAL: Duration = Duration::from_secs(30);
 /// How many requests for a reload can wait in the channel. Further callers wait until there is
 /// room.
 const MAX_REQUESTS: usize = 64;
@@ -65,6 +67,8 @@ struct ConfigStatus {
     since: Timestamp,
     /// Why the current file is not in use, one line for each reason. Empty while it is in use.
     problems: Vec<String>,
+    /// When to try again, if the file was refused for a reason that is not in the file.
+    retry_at: Option<Instant>,
 }
 
 impl ConfigFile {
@@ -74,6 +78,7 @@ impl ConfigFile {
         let status = ConfigStatus {
             since: SystemClock::new().wall(),
             problems: Vec::new(),
+            retry_at: None,
         };
         Self {
             path,
@@ -110,6 +115,7 @@ impl ConfigFile {
     /// Logs and remembers the result of a reload.
     pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
         let mut status = self.lock();
+        status.retry_at = None;
         match &reloaded {
             Ok(changes) => {
                 status.problems.clear();
@@ -139,12 +145,13 @@ impl ConfigFile {
         reloaded
     }
 
-    /// Refuses the present content of the file, so that [`ConfigFile::watch`] does not ask again.
+    /// Refuses the present content of the file for now. [`ConfigFile::watch`] asks again later.
     pub(crate) async fn refuse(&self, why: String) {
         let path = self.path.clone();
         let content = tokio::task::spawn_blocking(move || SourceFile::read_regular(&path)).await;
         *self.content() = content.ok();
         drop(self.record(Err(ReloadError::Invalid(vec![why]))));
+        self.lock().retry_at = Some(Instant::now() + RETRY_INTERVAL);
     }
 
     pub(crate) fn metrics(&self, samples: &mut Samples) {
@@ -234,7 +241,10 @@ impl ConfigFile {
             let path = self.path.clone();
             let now = tokio::task::spawn_blocking(move || Some(SourceFile::read_regular(&path)));
             let Ok(now) = now.await else { return };
-            if now == before && now != *self.content() {
+            let is_due = |at: &mut Instant| *at <= Instant::now();
+            if now == before
+                && (self.lock().retry_at.take_if(is_due).is_some() || now != *self.content())
+            {
                 self.request(ReloadCause::ChangedFile);
             }
             before = now;

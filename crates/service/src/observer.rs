@@ -10,7 +10,7 @@ use bridge_dlq_admin::{
     BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
     SessionSummary,
 };
-use bridge_runtime::{ConditionType, RuntimeStatus, ServiceFacts, StatusReader};
+use bridge_runtime::{ConditionType, RuntimeStatus, ServiceFacts, StatusReader, Symptom};
 use bridge_transport_kit::{SessionReader, SessionWriter};
 use prometheus::proto::MetricFamily;
 
@@ -39,6 +39,8 @@ pub struct Observer {
     /// When the process started, in seconds since 1970.
     start_time: u64,
     stopping: AtomicBool,
+    /// Why the latest checkpoint of the trail was not sent.
+    checkpoint_problem: Mutex<Option<String>>,
     /// Held while the metrics of the routes are updated. Two updates at the same time would count
     /// twice, because each adds the difference to the last value.
     scraping: Mutex<()>,
@@ -85,6 +87,7 @@ impl Observer {
             start_time: process::start_time(clock.wall()),
             clock,
             stopping: AtomicBool::new(false),
+            checkpoint_problem: Mutex::default(),
             scraping: Mutex::new(()),
         });
         let weak = Arc::downgrade(&observer);
@@ -106,6 +109,15 @@ impl Observer {
         }
         let found = &mut facts.symptoms;
         found.extend(self.file.as_ref().and_then(ConfigFile::symptom));
+        let problem = self
+            .checkpoint_problem
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        found.extend(problem.map(|problem| {
+            let summary = "the checkpoints of the trail are not sent";
+            Symptom::new(ConditionType::TrailIncomplete, summary).because(problem)
+        }));
         let readers = applied
             .readers
             .iter()
@@ -126,6 +138,13 @@ impl Observer {
             found.extend(symptoms::certificate(&owner, expiry, self.clock.wall()));
         }
         facts
+    }
+
+    pub(crate) fn set_checkpoint_problem(&self, problem: Option<String>) {
+        *self
+            .checkpoint_problem
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner) = problem;
     }
 
     /// The configuration that is in use.

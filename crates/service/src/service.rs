@@ -187,7 +187,12 @@ impl Service {
             clock.clone(),
         );
         let checkpoints = config.audit.checkpoints.clone().map(|settings| {
-            CheckpointTask::spawn(config.bridge_id.clone(), settings, runtime.control())
+            CheckpointTask::spawn(
+                config.bridge_id.clone(),
+                settings,
+                runtime.control(),
+                observer.clone(),
+            )
         });
         let mut service = Self {
             checkpoints,
@@ -460,6 +465,14 @@ async fn open_trail(
     clock: &Arc<dyn Clock>,
 ) -> Result<(Trail, Option<TrailThread>), ServiceError> {
     let Some(limits) = config.trail else {
+        let folder = TrailFolder::new(config.data_dir.join(TRAIL));
+        if let Err(error) = spawn_blocking(move || folder.mark_off()).await? {
+            warn!(
+                event = "trail_failed",
+                %error,
+                "cannot note in the old trail that it is off: later searches will not name this gap"
+            );
+        }
         return Ok((Trail::default(), None));
     };
     let signing_key = match config.audit.signing_key.clone() {
@@ -478,7 +491,7 @@ async fn open_trail(
     let folder = || Arc::new(TrailFolder::new(config.data_dir.join(TRAIL))) as _;
     let storage = store.trail().unwrap_or_else(folder);
     let (inner, clock) = (storage.clone(), clock.clone());
-    let opened = spawn_blocking(move || Trail::open_with(inner, limits, audit, clock));
+    let opened = spawn_blocking(move || Trail::open(inner, limits, audit, clock));
     match opened.await.map_err(io::Error::other).flatten() {
         Ok((trail, keeper)) => Ok((trail, Some(keeper))),
         Err(error) if is_required => Err(ServiceError::Trail(error)),
@@ -490,7 +503,7 @@ async fn open_trail(
                 "cannot open the trail: the bridge does not record what becomes of messages until \
                  the next start"
             );
-            Ok((Trail::default(), None))
+            Ok((Trail::failed(&error), None))
         }
     }
 }

@@ -64,6 +64,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let mut writer = bridge_trail::testing::TrailWriter::open(
         storage.clone(),
         limits,
+        bridge_trail::AuditOptions::default(),
         Timestamp::from_millis(start),
     )?;
     let mut n = 0;

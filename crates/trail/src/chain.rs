@@ -1,21 +1,34 @@
 //! The digests that link the blocks of a trail.
 
 use std::fmt;
+use std::str::FromStr;
 
 /// The digest of a block and of all blocks before it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct ChainHash(pub(crate) [u8; 32]);
 
-impl ChainHash {
-    /// Reads what `Display` writes.
-    pub(crate) fn parse(text: &str) -> Option<Self> {
+/// A text is not what `Display` of [`ChainHash`] writes.
+#[derive(Debug, thiserror::Error)]
+#[error("a digest has 64 hexadecimal digits: use one that an earlier check has printed")]
+pub struct InvalidChainHash;
+
+impl FromStr for ChainHash {
+    type Err = InvalidChainHash;
+
+    fn from_str(text: &str) -> Result<Self, Self::Err> {
+        if text.len() != 64 || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            return Err(InvalidChainHash);
+        }
         let mut bytes = [0; 32];
         for (at, byte) in bytes.iter_mut().enumerate() {
-            *byte = u8::from_str_radix(text.get(2 * at..2 * at + 2)?, 16).ok()?;
+            let digits = text.get(2 * at..2 * at + 2).unwrap_or_default();
+            *byte = u8::from_str_radix(digits, 16).map_err(|_| InvalidChainHash)?;
         }
-        (text.len() == 64).then_some(Self(bytes))
+        Ok(Self(bytes))
     }
+}
 
+impl ChainHash {
     /// The chain after a block with this body.
     pub(crate) fn extend(self, body: &[u8]) -> Self {
         let mut context = ring::digest::Context::new(&ring::digest::SHA256);

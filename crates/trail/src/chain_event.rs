@@ -34,7 +34,7 @@ pub struct OperatorAction {
     pub what: String,
     /// The entries that it concerned.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub entries: Vec<EntryGroup>,
+    pub entries: Vec<ActionEntries>,
     /// `None` if the action still runs, or if the process died before its end was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended: Option<ActionEnd>,
@@ -70,7 +70,7 @@ pub struct ActionEnd {
 
 /// Entries of one binding with the same outcome.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EntryGroup {
+pub struct ActionEntries {
     /// When the outcome was known.
     #[serde(with = "millis")]
     pub at: Timestamp,
@@ -96,6 +96,10 @@ pub struct RetentionRecord {
     /// When its last block was written.
     #[serde(with = "millis")]
     pub until: Timestamp,
+    /// Whether the bridge has a key that has not signed the segment. Then somebody may have planted
+    /// it, and the record explains nothing to a check with a key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unsigned: bool,
     /// The `keep` that was in use.
     pub keep_seconds: u64,
     /// The `max_bytes` that was in use.
@@ -135,8 +139,8 @@ impl OperatorAction {
     }
 
     /// The groups that contain the entry with this id.
-    pub fn groups_of<'a>(&'a self, entry: &'a str) -> impl Iterator<Item = &'a EntryGroup> {
-        let entry = EntryGroup::split(entry);
+    pub fn groups_of<'a>(&'a self, entry: &'a str) -> impl Iterator<Item = &'a ActionEntries> {
+        let entry = ActionEntries::split(entry);
         self.entries.iter().filter(move |group| {
             entry.is_some_and(|(binding, number)| {
                 group.binding == binding && group.numbers.contains(&number)
@@ -145,7 +149,7 @@ impl OperatorAction {
     }
 }
 
-impl EntryGroup {
+impl ActionEntries {
     /// The binding and the number in the id of an entry.
     pub fn split(entry: &str) -> Option<(&str, u64)> {
         let (binding, number) = entry.rsplit_once('~')?;

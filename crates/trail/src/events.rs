@@ -8,56 +8,56 @@ use crate::block::{BlockContent, TrailBlock};
 use crate::segment::BlockReader;
 use crate::storage::{TrailSegment, TrailStorage};
 
-/// Bytes that were added to the chain with [`Trail::record_event`](crate::Trail::record_event).
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TrailEvent {
-    /// When the event was written.
-    pub written: Timestamp,
-    /// The number of its segment.
-    pub segment: u64,
+/// An event block.
+struct TrailEvent {
+    stamp: u64,
+    segment: u64,
     /// Its position in the segment.
-    pub at: u64,
-    /// Its content.
-    pub bytes: Vec<u8>,
+    at: u64,
+    bytes: Vec<u8>,
 }
 
-/// The intact events of all chains that were written at `since` or later, the oldest first.
+/// The intact events of all chains that were written at `since` or later, the oldest first, and the
+/// number of damaged blocks that may have been such events.
 pub(crate) fn read(
     storage: &dyn TrailStorage,
     since: Option<Timestamp>,
-) -> io::Result<Vec<TrailEvent>> {
+) -> io::Result<(Vec<Vec<u8>>, u64)> {
     let (mut events, since) = (Vec::new(), since.map_or(0, Timestamp::as_millis));
+    let mut damaged = 0;
     for segment in storage.catalog()?.segments {
-        match read_segment(storage, &segment, since) {
+        match read_segment(storage, &segment, since, &mut damaged) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
             found => events.append(&mut found?),
         }
     }
-    events.retain(|(stamp, _)| *stamp >= since);
-    events.sort_by_key(|(stamp, event)| (*stamp, event.segment, event.at));
-    Ok(events.into_iter().map(|(_, event)| event).collect())
+    events.retain(|event| event.stamp >= since);
+    events.sort_by_key(|event| (event.stamp, event.segment, event.at));
+    Ok((events.into_iter().map(|it| it.bytes).collect(), damaged))
 }
 
-/// The events of a segment with their stamps, in any order.
+/// The events of a segment, in any order.
 fn read_segment(
     storage: &dyn TrailStorage,
     segment: &TrailSegment,
     since: u64,
-) -> io::Result<Vec<(u64, TrailEvent)>> {
+    damaged: &mut u64,
+) -> io::Result<Vec<TrailEvent>> {
     let mut events = Vec::new();
-    let summary = segment.summary;
+    // A summary that was made from a damaged segment may not know its last event.
+    let summary = segment.summary.filter(|summary| summary.damaged == 0);
     if summary.is_some_and(|summary| summary.last_event == 0 || summary.stamp < since) {
         return Ok(events);
     }
     let event = |at, block: &TrailBlock<'_>| match block.content {
         BlockContent::Event { previous, bytes } => {
             let event = TrailEvent {
-                written: block.written,
+                stamp: block.stamp,
                 segment: segment.number,
                 at,
                 bytes: bytes.to_vec(),
             };
-            Some((previous, (block.stamp, event)))
+            Some((previous, event))
         }
         _ => None,
     };
@@ -69,14 +69,15 @@ fn read_segment(
         next = found.as_ref().map(|(previous, _)| *previous);
         next = next.filter(|previous| *previous < at);
         events.extend(found.map(|(_, event)| event));
-        if next == Some(0) || events.last().is_some_and(|(stamp, _)| *stamp < since) {
+        if next == Some(0) || events.last().is_some_and(|event| event.stamp < since) {
             return Ok(events);
         }
     }
     events.clear();
-    blocks.scan(|at, block| {
+    let scanned = blocks.scan(|at, block| {
         events.extend(event(at, block).map(|(_, event)| event));
         Ok(())
     })?;
+    *damaged += scanned.damaged;
     Ok(events)
 }

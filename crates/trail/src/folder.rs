@@ -2,7 +2,8 @@
 //!
 //! The catalog is replaced when a segment begins, is finished or is deleted. It has no summary of
 //! the segment that still grows. A file that it does not list belongs to the trail nevertheless, so
-//! a folder without a catalog can be read.
+//! a folder without a catalog can be read. An empty file `NUMBER.off` says that the bridge ran
+//! without a trail after this segment.
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File, OpenOptions};
@@ -14,6 +15,7 @@ use std::{fmt, io};
 use bridge_core::Timestamp;
 use bridge_core::codec::{ByteReader, DecodeError, put_short, put_varint};
 
+use crate::segment::HEADER;
 use crate::storage::{TrailCatalog, TrailSegment, TrailStorage};
 use crate::summary::SegmentSummary;
 
@@ -43,6 +45,24 @@ impl TrailFolder {
     /// The path of a file. Names sort by number.
     pub(crate) fn path(&self, number: u64) -> PathBuf {
         self.0.join(format!("{number:015}.trail"))
+    }
+
+    fn off_marker(&self, number: u64) -> PathBuf {
+        self.path(number).with_extension("off")
+    }
+
+    /// Notes that the bridge now runs without a trail, so that later searches name this gap. Does
+    /// nothing if the trail has no block.
+    ///
+    /// # Errors
+    /// The folder cannot be read or written.
+    pub fn mark_off(&self) -> io::Result<()> {
+        let mut files = self.files()?.into_iter();
+        let Some((last, _)) = files.rfind(|(_, file)| file.len() > HEADER as u64) else {
+            return Ok(());
+        };
+        self.create_file(&self.off_marker(last), OpenOptions::new().create(true))?;
+        File::open(&self.0)?.sync_all()
     }
 
     /// When a file of the trail was last written, if there is one.
@@ -126,6 +146,7 @@ impl TrailStorage for TrailFolder {
             number,
             length: files.get(&number).map_or(0, fs::Metadata::len),
             is_missing: !is_there(&number),
+            precedes_trail_off: self.off_marker(number).exists(),
             summary,
             ..TrailSegment::default()
         };
@@ -179,6 +200,7 @@ impl TrailStorage for TrailFolder {
         };
         let unlisted = unlist();
         existing(fs::remove_file(self.path(number)))?;
+        existing(fs::remove_file(self.off_marker(number)))?;
         // On a full disk, there is room for the catalog only now.
         unlisted.or_else(|_| unlist())
     }

@@ -20,6 +20,8 @@ pub struct TrailGap {
 pub enum GapCause {
     /// The bridge was stopped properly. Records are missing only if it ran without a trail.
     Stopped,
+    /// The bridge ran with `trail: off`.
+    Off,
     /// The bridge was killed, so the records of its last second are missing.
     Killed,
     /// This replica did not stop properly, and has not written since the gap began.
@@ -57,6 +59,10 @@ impl fmt::Display for TrailGap {
                 f,
                 "nothing was recorded {period}: the bridge did not run, had no messages, or its \
                  trail was off"
+            ),
+            GapCause::Off => write!(
+                f,
+                "the bridge ran with `trail: off` {period}: what it did then is missing"
             ),
             GapCause::Killed => write!(
                 f,

@@ -96,6 +96,7 @@ fn recorded(key: &str) -> Option<String> {
 /// the payload, whatever the payload contains.
 pub(crate) fn in_payload(levels: &[String], payload: &[u8]) -> Option<String> {
     let mut json = std::str::from_utf8(payload).ok()?;
+    json = json.strip_prefix('\u{feff}').unwrap_or(json);
     for level in levels {
         let mut reader = serde_json::Deserializer::from_str(json);
         json = reader.deserialize_any(JsonChild(level)).ok()??.get();

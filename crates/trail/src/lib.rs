@@ -46,11 +46,9 @@ use bridge_core::{Clock, Message, Timestamp};
 use tracing::warn;
 
 pub use self::audit::AuditOptions;
-use self::audit::AuditState;
-pub use self::chain::ChainHash;
+pub use self::chain::{ChainHash, InvalidChainHash};
 use self::chain_event::ChainEvent;
-pub use self::chain_event::{ActionEnd, Actor, EntryGroup, OperatorAction, RetentionRecord};
-pub use self::events::TrailEvent;
+pub use self::chain_event::{ActionEnd, ActionEntries, Actor, OperatorAction, RetentionRecord};
 pub use self::folder::TrailFolder;
 pub use self::gap::{GapCause, TrailGap};
 pub use self::key::{InvalidTrailKey, TrailKey};
@@ -65,6 +63,7 @@ pub use self::search::{SearchResult, visit};
 pub use self::settings::{AuditSettings, CheckpointSettings, TrailSection};
 pub use self::signing::{Checkpoint, SigningKey, TrailKeyError, VerifyingKey};
 use self::spool::SpoolWriter;
+pub use self::spool::offline_action_files;
 pub use self::storage::{ReplicaProgress, TrailCatalog, TrailSegment, TrailStorage};
 pub use self::summary::SegmentSummary;
 pub use self::verify::{IntegrityError, IntegrityErrorKind, VerifyOptions, VerifyReport, verify};
@@ -80,12 +79,31 @@ pub struct Trail {
     is_written: bool,
     /// Where the messages that this value records have their key.
     key: Option<TrailKey>,
-    audit: Arc<AuditState>,
+    audit: Arc<AuditOptions>,
     /// Where the actions go if this process does not write the chain.
     spool: Option<Arc<SpoolWriter>>,
+    /// Why the trail could not be opened.
+    open_problem: Option<Arc<str>>,
+}
+
+/// The result of [`Trail::actions`].
+#[derive(Debug, Clone)]
+pub struct RecordedActions {
+    /// The newest first.
+    pub actions: Vec<OperatorAction>,
+    /// Whether damaged blocks or lines were skipped that may have been parts of actions.
+    pub is_damaged: bool,
 }
 
 impl Trail {
+    /// Stands in for a trail that could not be opened. It records nothing, and says why.
+    pub fn failed(error: &io::Error) -> Self {
+        Self {
+            open_problem: Some(format!("it could not be opened at the start: {error}").into()),
+            ..Self::default()
+        }
+    }
+
     /// Opens the trail in `storage` and starts to write. Its chain must have no other writer.
     ///
     /// # Errors
@@ -95,24 +113,10 @@ impl Trail {
     pub fn open(
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
-        clock: Arc<dyn Clock>,
-    ) -> io::Result<(Self, TrailThread)> {
-        Self::open_with(storage, limits, AuditOptions::default(), clock)
-    }
-
-    /// Like [`Trail::open`], with settings for auditors.
-    ///
-    /// # Errors
-    ///
-    /// Those of [`Trail::open`].
-    pub fn open_with(
-        storage: Arc<dyn TrailStorage>,
-        limits: TrailRetention,
         audit: AuditOptions,
         clock: Arc<dyn Clock>,
     ) -> io::Result<(Self, TrailThread)> {
-        let audit = Arc::new(AuditState::new(audit));
-        let writer = TrailWriter::open_with(storage.clone(), limits, audit.clone(), clock.wall())?;
+        let writer = TrailWriter::open(storage.clone(), limits, audit.clone(), clock.wall())?;
         if writer.was_killed {
             warn!(
                 event = "trail_cut_short",
@@ -123,7 +127,7 @@ impl Trail {
         let (recorder, thread) = TrailThread::start(writer, storage.is_shared(), clock)?;
         let trail = Self {
             recorder: Some(recorder),
-            audit,
+            audit: Arc::new(audit),
             ..Self::reading(storage, true)
         };
         Ok((trail, thread))
@@ -143,11 +147,11 @@ impl Trail {
     /// the bridge moves into the chain.
     #[must_use]
     pub fn offline(self, data_dir: &Path, refuses_unrecorded: bool) -> Self {
-        let audit = Arc::new(AuditState::new(AuditOptions {
+        let audit = Arc::new(AuditOptions {
             signing_key: None,
             data_dir: Some(data_dir.to_owned()),
             refuses_unrecorded,
-        }));
+        });
         let spool = Some(Arc::new(SpoolWriter::new(data_dir)));
         Self {
             audit,
@@ -182,7 +186,29 @@ impl Trail {
     /// the result names them.
     pub fn search(&self, query: &TrailQuery, most: usize) -> io::Result<SearchResult> {
         match &self.storage {
-            Some(storage) => search::search(&**storage, query, most, self.is_written),
+            Some(storage) => search::search(&**storage, query, most.max(1), self.is_written),
+            None => Ok(SearchResult::default()),
+        }
+    }
+
+    /// What is missing in this period: the result of a search, without records. This call blocks the
+    /// thread.
+    ///
+    /// # Errors
+    ///
+    /// Fails if the storage cannot be read.
+    pub fn gaps(
+        &self,
+        since: Option<Timestamp>,
+        until: Option<Timestamp>,
+    ) -> io::Result<SearchResult> {
+        let query = TrailQuery {
+            since,
+            until,
+            ..TrailQuery::default()
+        };
+        match &self.storage {
+            Some(storage) => search::search(&**storage, &query, 0, self.is_written),
             None => Ok(SearchResult::default()),
         }
     }
@@ -224,7 +250,7 @@ impl Trail {
     ///
     /// Fails if this process does not write a trail, or if the storage cannot be written. In the
     /// second case the event stays queued, unless too many events wait already.
-    pub fn record_event(&self, bytes: Vec<u8>) -> impl Future<Output = io::Result<()>> + use<> {
+    fn record_event(&self, bytes: Vec<u8>) -> impl Future<Output = io::Result<()>> + use<> {
         let written = self.recorder.as_ref().map(|it| it.flush(Some(bytes)));
         async {
             let off = || io::Error::other("this process does not write a trail");
@@ -232,18 +258,8 @@ impl Trail {
         }
     }
 
-    /// The intact events of all chains that were written at `since` or later, the oldest first. This
-    /// call blocks the thread.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the storage cannot be read.
-    pub fn events(&self, since: Option<Timestamp>) -> io::Result<Vec<TrailEvent>> {
-        let storage = self.storage.as_deref();
-        storage.map_or(Ok(Vec::new()), |storage| events::read(storage, since))
-    }
-
-    /// Records a part of an action, like [`Trail::record_event`]. A trail that is off ignores it.
+    /// Records a part of an action. It is queued by the call, and the future is ready when it is
+    /// durable. A trail that is off ignores it.
     ///
     /// # Errors
     ///
@@ -252,7 +268,9 @@ impl Trail {
         &self,
         part: OperatorAction,
     ) -> impl Future<Output = io::Result<()>> + use<> {
+        let failed = |why: &Arc<str>| Err(io::Error::other(why.to_string()));
         let spooled = self.spool.as_ref().map(|spool| spool.append(&part));
+        let spooled = spooled.or_else(|| self.open_problem.as_ref().map(failed));
         let event = || Some(ChainEvent::Action(part).to_bytes());
         let queued = self.recorder.as_ref().map(|it| it.flush(event()));
         async {
@@ -265,7 +283,7 @@ impl Trail {
 
     /// Whether an action is refused if it cannot be recorded.
     pub fn refuses_unrecorded(&self) -> bool {
-        self.audit.options.refuses_unrecorded
+        self.audit.refuses_unrecorded
     }
 
     /// Why an action of this offline command could not be recorded, if one could not.
@@ -279,16 +297,22 @@ impl Trail {
     /// # Errors
     ///
     /// Fails if the storage or the data folder cannot be read.
-    pub fn actions(&self, since: Option<Timestamp>) -> io::Result<Vec<OperatorAction>> {
+    pub fn actions(&self, since: Option<Timestamp>) -> io::Result<RecordedActions> {
         // These files come first: each is deleted only when the chain has its content.
-        let folder = self.audit.options.data_dir.as_deref();
-        let offline = folder.map_or(Ok(Vec::new()), spool::read_all)?;
-        let events = self.events(since)?.into_iter();
-        let chained = events.filter_map(|event| match ChainEvent::from_bytes(&event.bytes)? {
-            ChainEvent::Action(part) => Some(part),
-            ChainEvent::Retention(_) | ChainEvent::Start {} => None,
-        });
-        Ok(OperatorAction::join(chained.chain(offline)))
+        let folder = self.audit.data_dir.as_deref();
+        let offline = folder.map(spool::read_all).transpose()?.unwrap_or_default();
+        let events = self.storage.as_deref().map(|it| events::read(it, since));
+        let (events, damaged) = events.transpose()?.unwrap_or_default();
+        let chained = events
+            .iter()
+            .filter_map(|event| match ChainEvent::from_bytes(event)? {
+                ChainEvent::Action(part) => Some(part),
+                ChainEvent::Retention(_) | ChainEvent::Start {} => None,
+            });
+        Ok(RecordedActions {
+            actions: OperatorAction::join(chained.chain(offline.parts)),
+            is_damaged: damaged > 0 || offline.is_damaged,
+        })
     }
 
     /// Signs a checkpoint for everything that was recorded so far.
@@ -299,15 +323,18 @@ impl Trail {
     pub async fn checkpoint(&self, bridge: &str) -> io::Result<Checkpoint> {
         // If this fails, the checkpoint is for the blocks that were written.
         let works = self.flush().await;
-        if works && self.audit.checkpoint(bridge).is_none() {
+        let head = || self.recorder.as_ref()?.head();
+        if works && head().is_none() {
             self.record_event(ChainEvent::Start {}.to_bytes()).await?;
         }
         let why = || {
             self.problem()
                 .unwrap_or_else(|| "it is not signed".to_owned())
         };
-        let checkpoint = self.audit.checkpoint(bridge);
-        checkpoint.ok_or_else(|| io::Error::other(why()))
+        let signable = head().zip(self.audit.signing_key.as_ref());
+        let (head, key) = signable.ok_or_else(|| io::Error::other(why()))?;
+        let bridge = bridge.to_owned();
+        Ok(Checkpoint { bridge, ..head }.signed(key))
     }
 
     /// Waits until a search can find everything that this process has recorded so far. Returns
@@ -334,17 +361,22 @@ impl Trail {
 
     /// The number of records that were lost since the start.
     pub fn lost(&self) -> u64 {
-        self.recorder.as_ref().map_or(0, |it| it.lost().1)
+        self.recorder.as_ref().map_or(0, |it| it.lost())
     }
 
     /// Whether records were lost that a search does not report yet.
     pub fn has_unreported_loss(&self) -> bool {
-        self.recorder.as_ref().is_some_and(|it| it.lost().0 > 0)
+        self.recorder
+            .as_ref()
+            .is_some_and(|it| it.has_unreported_loss())
     }
 
-    /// Why the trail cannot be written at the moment.
+    /// Why the trail cannot be written at the moment, or its old records cannot be deleted.
     pub fn problem(&self) -> Option<String> {
-        self.recorder.as_ref()?.problem()
+        match &self.recorder {
+            Some(recorder) => recorder.problem(),
+            None => self.open_problem.as_deref().map(str::to_owned),
+        }
     }
 }
 

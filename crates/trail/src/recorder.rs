@@ -9,11 +9,12 @@ use std::time::{Duration, Instant};
 use bridge_core::Clock;
 use bytes::Bytes;
 use futures_channel::oneshot;
-use tracing::{error, info};
+use tracing::error;
 
 use crate::block::records::MAX_RECORDS;
 use crate::key;
 use crate::record::{PayloadDigest, TrailRecord};
+use crate::signing::Checkpoint;
 use crate::writer::{RETENTION_INTERVAL, TrailWriter};
 
 /// How long records wait in memory. If the bridge is killed, these records are lost.
@@ -22,7 +23,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_BUFFERED_RECORDS: usize = 4 * MAX_RECORDS;
 /// How many bytes of payloads may wait for their digests and keys.
 const MAX_BUFFERED_BYTES: usize = 32 << 20;
-/// How many bytes of events may wait. Further ones are refused.
+/// How many bytes of events may wait. Further ones are lost.
 const MAX_BUFFERED_EVENT_BYTES: usize = 16 << 20;
 
 /// The state that the callers of a [`Trail`](crate::Trail) share with its thread.
@@ -41,6 +42,8 @@ struct RecordBuffer {
     /// The size of their payloads in bytes.
     bytes: usize,
     events: VecDeque<Vec<u8>>,
+    /// Their size in bytes.
+    event_bytes: usize,
     /// How many records were lost since the last block.
     lost: u64,
     /// How many were lost before that.
@@ -49,6 +52,10 @@ struct RecordBuffer {
     flushes: Vec<oneshot::Sender<io::Result<()>>>,
     /// Why the latest attempt to write has failed.
     problem: Option<String>,
+    /// Why old records cannot be deleted.
+    retention_problem: Option<String>,
+    /// A copy of [`TrailWriter::head`].
+    head: Option<Checkpoint>,
     closing: bool,
     /// The thread has ended, so nothing is recorded any more.
     has_ended: bool,
@@ -164,14 +171,18 @@ impl Recorder {
     ) -> impl Future<Output = io::Result<()>> + use<> {
         let (sender, written) = oneshot::channel();
         let mut waiting = self.lock();
-        let events = waiting.events.iter().chain(&event);
-        if event.is_some() && events.map(Vec::len).sum::<usize>() > MAX_BUFFERED_EVENT_BYTES {
+        let size = event.as_ref().map_or(0, Vec::len);
+        if waiting.event_bytes + size > MAX_BUFFERED_EVENT_BYTES {
+            waiting.lost += 1;
             let _ = sender.send(Err(io::Error::other("too many events wait for the trail")));
         } else if !waiting.has_ended {
+            waiting.event_bytes += size;
             waiting.events.extend(event);
             waiting.flushes.retain(|flush| !flush.is_canceled());
             waiting.flushes.push(sender);
-        } else if event.is_none() && waiting.problem.is_none() {
+        } else if event.is_some() {
+            waiting.lost += 1;
+        } else if waiting.problem.is_none() {
             let _ = sender.send(Ok(()));
         }
         drop(waiting);
@@ -182,24 +193,42 @@ impl Recorder {
         }
     }
 
-    /// The number of lost records that no block reports yet, and of all lost records.
-    pub(crate) fn lost(&self) -> (u64, u64) {
+    /// The number of records that were lost since the start.
+    pub(crate) fn lost(&self) -> u64 {
         let waiting = self.lock();
-        (waiting.lost, waiting.lost + waiting.lost_earlier)
+        waiting.lost + waiting.lost_earlier
+    }
+
+    /// Whether records were lost that no block reports yet.
+    pub(crate) fn has_unreported_loss(&self) -> bool {
+        self.lock().lost > 0
+    }
+
+    /// `None` if this process has written no block yet.
+    pub(crate) fn head(&self) -> Option<Checkpoint> {
+        self.lock().head.clone()
     }
 
     pub(crate) fn problem(&self) -> Option<String> {
-        self.lock().problem.clone()
+        let waiting = self.lock();
+        let problem = waiting.problem.as_ref();
+        problem.or(waiting.retention_problem.as_ref()).cloned()
     }
 
     fn run(&self, mut writer: TrailWriter, is_shared: bool, clock: &dyn Clock) {
         loop {
             let mut flushes = Vec::new();
             let written = self.cycle(&mut writer, clock, &mut flushes);
-            self.note(written.as_ref().err());
+            let mut waiting = self.lock();
+            waiting.problem = written.as_ref().err().map(ToString::to_string);
+            waiting
+                .retention_problem
+                .clone_from(&writer.retention_problem);
+            waiting.head.clone_from(&writer.head);
             if written.is_err() {
-                flushes.append(&mut self.lock().flushes);
+                flushes.append(&mut waiting.flushes);
             }
+            drop(waiting);
             for flush in flushes {
                 let result = written.as_ref().map(|_| ());
                 let _ = flush.send(result.map_err(|error| io::Error::other(error.to_string())));
@@ -255,8 +284,11 @@ impl Recorder {
             )?;
         }
         for _ in 0..events {
-            let event = self.lock().events.pop_front();
-            writer.write_event(event.unwrap_or_default(), clock.wall())?;
+            let mut waiting = self.lock();
+            let event = waiting.events.pop_front().unwrap_or_default();
+            waiting.event_bytes -= event.len();
+            drop(waiting);
+            writer.write_event(event, clock.wall())?;
         }
         if closing {
             let lost = std::mem::take(&mut self.lock().lost);
@@ -266,22 +298,6 @@ impl Recorder {
             writer.heartbeat(began.elapsed())?;
         }
         Ok(closing)
-    }
-
-    /// Logs when writing begins to fail, and when it works again.
-    fn note(&self, error: Option<&io::Error>) {
-        let problem = error.map(ToString::to_string);
-        let before = std::mem::replace(&mut self.lock().problem, problem);
-        match (before, error) {
-            (Some(_), None) => info!(event = "trail_recovered", "the trail is written again"),
-            (None, Some(error)) => error!(
-                event = "trail_failed",
-                %error,
-                "cannot write the trail: retrying; until then, records wait in memory, and are lost \
-                 if there are too many or the bridge stops. The messages themselves are not affected"
-            ),
-            _ => {}
-        }
     }
 }
 

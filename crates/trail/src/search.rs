@@ -56,6 +56,7 @@ struct ChainLink<'a> {
 struct TrailSearch<'a> {
     storage: &'a dyn TrailStorage,
     query: &'a TrailQuery,
+    /// 0 if the search is only for the gaps.
     limit: usize,
     /// Whether a bridge is writing the trail.
     is_written: bool,
@@ -66,7 +67,8 @@ struct TrailSearch<'a> {
     scanned: HashMap<u64, SegmentSummary>,
 }
 
-/// Searches for at most `limit` records. `is_written` says whether a bridge is writing the trail.
+/// Searches for at most `limit` records; with 0, only for the gaps. `is_written` says whether a
+/// bridge is writing the trail.
 pub(crate) fn search(
     storage: &dyn TrailStorage,
     query: &TrailQuery,
@@ -77,7 +79,7 @@ pub(crate) fn search(
     let mut search = TrailSearch {
         storage,
         query,
-        limit: limit.max(1),
+        limit,
         is_written,
         found: SearchResult::default(),
         headers: HashMap::new(),
@@ -97,6 +99,7 @@ pub(crate) fn search(
         }
         // The next page must begin before this one, and not before a segment that still grows.
         if has_progress
+            && limit > 0
             && query.ids.is_empty()
             && began.elapsed() >= TIME_BUDGET
             && query
@@ -124,7 +127,8 @@ pub(crate) fn search(
 impl TrailSearch<'_> {
     /// The position of the last record, if the page is full.
     fn last_of_page(&self) -> Option<TrailPosition> {
-        self.found.records.get(self.limit - 1).map(|(at, _)| *at)
+        let last = self.limit.checked_sub(1)?;
+        self.found.records.get(last).map(|(at, _)| *at)
     }
 
     /// Searches one segment: first finds the blocks and the paths, then reads the blocks backwards.
@@ -132,7 +136,8 @@ impl TrailSearch<'_> {
         let (query, segment) = (self.query, link.segment);
         let is_last_file = link.next.is_none() && !self.is_written && segment.writer.is_none();
         let summary = segment.summary;
-        let is_excluded = summary.is_some_and(|summary| excludes(query, &summary));
+        let is_excluded =
+            summary.is_some_and(|summary| self.limit == 0 || excludes(query, &summary));
         // The header says what happened before the segment.
         let is_earlier = query
             .begins()
@@ -279,6 +284,14 @@ impl TrailSearch<'_> {
                 .begins()
                 .is_none_or(|since| since <= summary.end());
             self.found.is_incomplete |= summary.lost > 0 && is_asked;
+        }
+        if segment.precedes_trail_off {
+            let begun = Timestamp::from_millis(segment.number);
+            self.found.gaps.push(TrailGap {
+                from: self.summary_of(segment).map_or(begun, |it| it.end()),
+                to: link.next.map(|next| Timestamp::from_millis(next.number)),
+                cause: GapCause::Off,
+            });
         }
         // The chain also shows a deleted segment that the catalog does not list.
         if let Some(previous) = link.previous.and_then(|it| self.summary_of(it))

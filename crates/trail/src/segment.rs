@@ -116,6 +116,19 @@ pub(crate) struct TrailFileHeader {
     pub(crate) gap: Option<TrailGap>,
 }
 
+/// The end of a segment.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct LastBlock {
+    pub(crate) at: u64,
+    /// The hash before the block.
+    pub(crate) before: ChainHash,
+    /// It covers `written`, so nobody can forge one for the other.
+    pub(crate) hash: ChainHash,
+    pub(crate) written: Timestamp,
+    /// The number of records in the segment up to the block.
+    pub(crate) records: u64,
+}
+
 /// What [`BlockReader::next`] has found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NextBlock {
@@ -267,36 +280,42 @@ impl<'a> BlockReader<'a> {
         before.extend(self.in_window(self.body)) == chain
     }
 
-    /// Whether one of `keys` has signed the block at this position, which follows `before`.
+    /// Whether one of `keys` has signed the block at this position, which follows `before`. `None`
+    /// if the block has no signature.
     pub(crate) fn is_signed(
         &mut self,
         at: u64,
         before: ChainHash,
         keys: &[VerifyingKey],
-    ) -> io::Result<bool> {
+    ) -> io::Result<Option<bool>> {
         let header = self.bytes(0, HEADER)?.to_vec();
         if self.block_at(at)?.is_none() {
-            return Ok(false);
+            return Ok(Some(false));
         }
         let (unsigned, signature) = TrailBlock::split_signature(self.in_window(self.body));
         let statement = statement(&header, before, unsigned);
         let has_signed = |it: &[u8; 64]| keys.iter().any(|key| key.has_signed(&statement, it));
-        Ok(signature.is_some_and(has_signed))
+        Ok(signature.map(has_signed))
     }
 
-    /// The hash of the last block that follows the one before it, when it was written, and the
-    /// number of records up to it. The hash covers the time, so nobody can forge one for the other.
-    pub(crate) fn last_block(&mut self) -> io::Result<Option<(ChainHash, Timestamp, u64)>> {
+    /// The last block that follows the one before it.
+    pub(crate) fn last_block(&mut self) -> io::Result<Option<LastBlock>> {
         let before = self.header.as_ref().map(|header| header.before);
         let (mut summary, mut last) =
             (empty_summary(self.number, before.unwrap_or_default()), None);
         loop {
             match self.next()? {
                 NextBlock::Block { at, chain } => {
-                    if let (true, Ok(block)) = (self.follows(summary.chain, chain), self.block()) {
+                    let before = summary.chain;
+                    if let (true, Ok(block)) = (self.follows(before, chain), self.block()) {
                         summary.add((at, self.at), chain, &block);
-                        let written = block.written.max(Timestamp::from_millis(block.stamp));
-                        last = Some((chain, written, summary.records));
+                        last = Some(LastBlock {
+                            at,
+                            before,
+                            hash: chain,
+                            written: block.written.max(Timestamp::from_millis(block.stamp)),
+                            records: summary.records,
+                        });
                     }
                     summary.chain = chain;
                 }

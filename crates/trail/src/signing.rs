@@ -103,6 +103,10 @@ impl SigningKey {
         )))
     }
 
+    pub(crate) fn public(&self) -> VerifyingKey {
+        VerifyingKey(self.0.public_key().as_ref().to_vec())
+    }
+
     pub(crate) fn sign(&self, message: &[u8]) -> [u8; 64] {
         self.0.sign(message).as_ref().try_into().unwrap_or([0; 64])
     }

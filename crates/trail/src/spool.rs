@@ -5,7 +5,7 @@
 //! moves each file that is not locked into the chain. Until then, readers of actions read these files too.
 
 use std::fs::{self, File, OpenOptions, Permissions};
-use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
+use std::io::{self, Read as _, Write as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -25,6 +25,14 @@ pub(crate) struct SpoolWriter {
     file: Mutex<Option<File>>,
     /// The first error.
     problem: OnceLock<String>,
+}
+
+/// What could be read from one or more files.
+#[derive(Debug, Default)]
+pub(crate) struct SpoolContent {
+    pub(crate) parts: Vec<OperatorAction>,
+    /// Whether more is left out than half a line at the end.
+    pub(crate) is_damaged: bool,
 }
 
 impl SpoolWriter {
@@ -76,8 +84,12 @@ impl SpoolWriter {
     }
 }
 
-/// The files in `folder`, the oldest first. An empty file may not be locked yet, and is left out.
-pub(crate) fn list(folder: &Path) -> io::Result<Vec<PathBuf>> {
+/// The files in the data folder `folder` whose actions are not in the chain yet, the oldest first.
+/// An empty file may not be locked yet, and is left out.
+///
+/// # Errors
+/// The folder cannot be read.
+pub fn offline_action_files(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
@@ -97,20 +109,24 @@ pub(crate) fn list(folder: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// The parts in all files of `folder`.
-pub(crate) fn read_all(folder: &Path) -> io::Result<Vec<OperatorAction>> {
-    let mut parts = Vec::new();
-    for path in list(folder)? {
+pub(crate) fn read_all(folder: &Path) -> io::Result<SpoolContent> {
+    let mut all = SpoolContent::default();
+    for path in offline_action_files(folder)? {
         match File::open(path) {
             // The bridge has just moved it into the chain.
             Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            file => parts.extend(read(&file?)?),
+            file => {
+                let content = read(&file?)?;
+                all.parts.extend(content.parts);
+                all.is_damaged |= content.is_damaged;
+            }
         }
     }
-    Ok(parts)
+    Ok(all)
 }
 
 /// The parts in the file at `path`; `None` while its command runs.
-pub(crate) fn read_finished(path: &Path) -> io::Result<Option<Vec<OperatorAction>>> {
+pub(crate) fn read_finished(path: &Path) -> io::Result<Option<SpoolContent>> {
     let file = File::open(path)?;
     match file.try_lock_shared() {
         Ok(()) => read(&file).map(Some),
@@ -119,15 +135,19 @@ pub(crate) fn read_finished(path: &Path) -> io::Result<Option<Vec<OperatorAction
     }
 }
 
-fn read(file: &File) -> io::Result<Vec<OperatorAction>> {
-    let mut parts = Vec::new();
-    for line in BufReader::new(file.take(MAX_FILE_BYTES)).split(b'\n') {
-        // A command that was killed can leave half a line. Its action then has no end.
-        if let Ok(mut part) = serde_json::from_slice::<OperatorAction>(&line?) {
+fn read(file: &File) -> io::Result<SpoolContent> {
+    let (mut content, mut bytes) = (SpoolContent::default(), Vec::new());
+    content.is_damaged =
+        file.take(MAX_FILE_BYTES).read_to_end(&mut bytes)? as u64 == MAX_FILE_BYTES;
+    for line in bytes.split_inclusive(|byte| *byte == b'\n') {
+        if let Ok(mut part) = serde_json::from_slice::<OperatorAction>(line) {
             // Whoever can write the folder can write such a file, so it never counts as a token.
             (part.actor.offline, part.actor.role, part.actor.peer) = (true, None, None);
-            parts.push(part);
+            content.parts.push(part);
+        } else {
+            // A command that was killed can leave half a line. Its action then has no end.
+            content.is_damaged |= line.ends_with(b"\n");
         }
     }
-    Ok(parts)
+    Ok(content)
 }

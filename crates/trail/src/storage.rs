@@ -102,6 +102,8 @@ pub struct TrailSegment {
     pub length: u64,
     /// Whether somebody other than the retention has deleted it.
     pub is_missing: bool,
+    /// Whether the bridge ran without a trail after it.
+    pub precedes_trail_off: bool,
     /// What it contains, if the catalog knows this.
     pub summary: Option<SegmentSummary>,
     /// The state of its writer, in a storage that replicas share.

@@ -11,6 +11,7 @@ use futures_executor::block_on;
 
 use super::*;
 
+mod actions;
 mod gaps;
 mod keys;
 
@@ -74,7 +75,13 @@ fn record(n: u64, topic: &str, outcome: MessageOutcome) -> TrailRecord {
 /// Writes a trail with these records, a hundred in each block.
 fn write(folder: &Path, records: impl IntoIterator<Item = TrailRecord>, limits: TrailRetention) {
     let records: Vec<TrailRecord> = records.into_iter().collect();
-    let mut writer = TrailWriter::open(storage(folder), limits, records[0].received()).unwrap();
+    let mut writer = TrailWriter::open(
+        storage(folder),
+        limits,
+        AuditOptions::default(),
+        records[0].received(),
+    )
+    .unwrap();
     for block in records.chunks(100) {
         writer
             .write(block.to_vec(), 0, block.last().unwrap().ended)
@@ -102,7 +109,13 @@ fn i30_what_was_recorded_is_found_at_once_and_after_a_restart() {
     let folder = tempfile::tempdir().unwrap();
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
     for n in 0..3 {
-        let (trail, keeper) = Trail::open(storage(folder.path()), LIMITS, clock.clone()).unwrap();
+        let (trail, keeper) = Trail::open(
+            storage(folder.path()),
+            LIMITS,
+            AuditOptions::default(),
+            clock.clone(),
+        )
+        .unwrap();
         trail.record(&message(), || {
             record(n, "sensors/1", MessageOutcome::Delivered)
         });
@@ -193,12 +206,12 @@ fn a_changed_and_a_removed_block_are_named() {
     let sound = fs::read(&path).unwrap();
     let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems.len()), (1_000, 0));
-    let chain = verified.chain.to_string();
+    let chain = verified.chain;
     assert!(
         verify(
             &*storage(folder.path()),
             &VerifyOptions {
-                contains: Some(chain.clone()),
+                contains: Some(chain),
                 ..VerifyOptions::default()
             }
         )
@@ -326,7 +339,8 @@ fn a_failed_write_is_repeated_and_harms_nothing_before_it() {
     let inner = folder.path().join("trail");
     write(&inner, [record(0, "t", MessageOutcome::Delivered)], LIMITS);
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START + 50)));
-    let (trail, keeper) = Trail::open(storage(&inner), LIMITS, clock).unwrap();
+    let (trail, keeper) =
+        Trail::open(storage(&inner), LIMITS, AuditOptions::default(), clock).unwrap();
     let aside = folder.path().join("aside");
     fs::rename(&inner, &aside).unwrap();
     // The current file is deleted, and no other one can be created.
@@ -380,7 +394,13 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     let folder = tempfile::tempdir().unwrap();
     let open = |millis| {
         let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(millis)));
-        Trail::open(storage(folder.path()), LIMITS, clock).unwrap()
+        Trail::open(
+            storage(folder.path()),
+            LIMITS,
+            AuditOptions::default(),
+            clock,
+        )
+        .unwrap()
     };
     let gaps = |is_written, query: &TrailQuery| {
         let found = Trail::reading(storage(folder.path()), is_written).search(query, 10);
@@ -399,7 +419,10 @@ fn a_search_says_when_nothing_was_recorded_and_why() {
     // Dropping a writer leaves the same files as a kill.
     let killed = |millis| {
         let now = Timestamp::from_millis(millis);
-        drop(TrailWriter::open(storage(folder.path()), LIMITS, now).unwrap());
+        drop(
+            TrailWriter::open(storage(folder.path()), LIMITS, AuditOptions::default(), now)
+                .unwrap(),
+        );
     };
     killed(START - 9);
     assert_eq!(gaps(false, &all), [(-9, None, true)]);
@@ -459,7 +482,8 @@ fn a_trail_that_somebody_deletes_goes_on_in_a_new_file() {
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path().join("trail");
     let clock: Arc<dyn Clock> = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
-    let (trail, _keeper) = Trail::open(storage(&folder), LIMITS, clock).unwrap();
+    let (trail, _keeper) =
+        Trail::open(storage(&folder), LIMITS, AuditOptions::default(), clock).unwrap();
     for n in 0..2 {
         trail.record(&message(), || record(n, "t", MessageOutcome::Delivered));
         block_on(trail.flush());

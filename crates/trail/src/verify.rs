@@ -1,13 +1,13 @@
 //! Checks that the trail has not been changed since it was written. The chapter "Who did what" of the
 //! book says what this proves.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::io;
 
 use bridge_core::Timestamp;
 
-use crate::block::BlockContent;
+use crate::block::{BlockContent, TrailBlock};
 use crate::chain::ChainHash;
 use crate::chain_event::{ChainEvent, RetentionRecord};
 use crate::segment::{self, BlockReader, HEADER, NextBlock};
@@ -25,7 +25,7 @@ pub struct VerifyOptions {
     /// The trail must have the blocks that these name, unless the retention has deleted them.
     pub checkpoints: Vec<Checkpoint>,
     /// The hash of a block to look for.
-    pub contains: Option<String>,
+    pub contains: Option<ChainHash>,
 }
 
 /// The result of checking the whole trail.
@@ -53,8 +53,19 @@ pub struct VerifyReport {
     pub begins_unrecorded: bool,
     /// The number of checkpoints whose blocks are there.
     pub checkpoints: u64,
-    /// The time of the newest of them.
-    pub newest_checkpoint: Option<Timestamp>,
+    /// The number of checkpoints that were skipped, because the retention has deleted their blocks.
+    pub expired_checkpoints: u64,
+    /// The number of those that were skipped, because none of the keys has signed them.
+    pub foreign_checkpoints: u64,
+    /// Whether the retention has deleted a segment before its `keep` was over.
+    pub has_expired_early: bool,
+    /// The name of each chain, with the time of the newest of them that belongs to it.
+    pub chains: BTreeMap<String, Option<Timestamp>>,
+    /// The number of segments that are intact, and signed with one of the keys.
+    pub signed_segments: u64,
+    /// If a chain begins with intact segments without signatures, and a signed one follows them: when
+    /// that one began. They were not changed after that.
+    pub signed_since: Option<Timestamp>,
     /// All problems.
     pub problems: Vec<IntegrityError>,
 }
@@ -81,12 +92,16 @@ pub enum IntegrityErrorKind {
     Gap,
     /// The chain had earlier segments, and no record of the retention explains their absence.
     BeginningMissing,
+    /// The retention has deleted the segment before it, which the key of the bridge had not signed.
+    BeginningNotSigned,
     /// The catalog lists a segment that does not exist.
     FileMissing,
     /// The catalog says something else about a segment than its blocks.
     CatalogDiffers,
-    /// None of the keys has signed the segment.
+    /// The segment has no signature.
     NotSigned,
+    /// The segment has a signature that fits none of the keys.
+    WrongSignature,
     /// The trail does not have the block of a checkpoint.
     CheckpointMissing,
     /// None of the keys has signed a checkpoint.
@@ -104,8 +119,13 @@ struct Verifier<'a> {
     wanted: HashMap<ChainHash, bool>,
     /// The first segment of each chain that had earlier ones, with the hash before it.
     beginnings: Vec<(u64, ChainHash)>,
-    /// The last hashes of the segments that the retention has deleted.
-    expired: HashSet<String>,
+    /// The records of the retention, by the last hash of the deleted segment.
+    expired: HashMap<ChainHash, RetentionRecord>,
+    /// The number of the first segment of each chain.
+    first_segments: HashMap<String, u64>,
+    /// Whether all segments of the current chain so far are intact and have no signature; `None`
+    /// before the first one.
+    begins_unsigned: Option<bool>,
 }
 
 impl fmt::Display for IntegrityError {
@@ -123,12 +143,20 @@ impl fmt::Display for IntegrityError {
             Kind::BeginningMissing => {
                 f.write_str("the part of the trail before it was deleted, and not by the retention")
             }
+            Kind::BeginningNotSigned => f.write_str(
+                "the retention has deleted the file before it, which the key of the bridge had not \
+                 signed: it was older than the key, or planted to hide a deletion",
+            ),
             Kind::FileMissing => f.write_str("it was deleted, and not by the retention"),
             Kind::CatalogDiffers => f.write_str(
                 "it is not what the catalog says: one of the two was changed, or its end was removed",
             ),
             Kind::NotSigned => f.write_str(
-                "it is not signed with this key: it was forged, or written with another key or none",
+                "it has no signature: it was written without `trail.signing_key`, or not by the bridge",
+            ),
+            Kind::WrongSignature => f.write_str(
+                "its signature does not fit this key: it is signed with another key, or was changed \
+                 after it was signed",
             ),
             Kind::CheckpointMissing => f.write_str(
                 "the trail does not have this block: it was changed or removed, or this is an older \
@@ -154,19 +182,22 @@ impl fmt::Display for IntegrityError {
 /// them.
 pub fn verify(storage: &dyn TrailStorage, options: &VerifyOptions) -> io::Result<VerifyReport> {
     let attempt = || {
-        let hashes = options.checkpoints.iter().map(|it| &it.hash);
-        let hashes = hashes.chain(&options.contains);
-        let hashes = hashes.filter_map(|text| ChainHash::parse(text));
+        let hashes = options.checkpoints.iter();
+        let hashes = hashes.filter_map(|it| it.hash.parse().ok());
+        let hashes = hashes.chain(options.contains);
         let mut verifier = Verifier {
             storage,
             options,
             report: VerifyReport::default(),
             wanted: hashes.map(|hash| (hash, false)).collect(),
             beginnings: Vec::new(),
-            expired: HashSet::new(),
+            expired: HashMap::new(),
+            first_segments: HashMap::new(),
+            begins_unsigned: None,
         };
         for chain in storage.catalog()?.chains() {
             let mut last = None;
+            verifier.begins_unsigned = None;
             for segment in chain {
                 verifier.check_segment(segment, &mut last)?;
             }
@@ -237,7 +268,7 @@ impl Verifier<'_> {
             match blocks.block() {
                 Ok(block) => {
                     summary.add((at, blocks.at), chain, &block);
-                    retention.extend(self.count(&block.content));
+                    retention.extend(self.count(&block));
                 }
                 Err(_) => self.block_problem(number, at, IntegrityErrorKind::Changed),
             }
@@ -246,21 +277,42 @@ impl Verifier<'_> {
         if is_intact && segment.summary.is_some_and(|listed| listed != summary) {
             self.segment_problem(number, IntegrityErrorKind::CatalogDiffers);
         }
-        if let Some((at, before)) = end
-            && !self.options.keys.is_empty()
-            && !blocks.is_signed(at, before, &self.options.keys)?
-        {
-            self.segment_problem(number, IntegrityErrorKind::NotSigned);
-            // Its records of the retention may be forged.
+        let Some((at, before)) = end else {
             return Ok(());
-        }
-        for record in retention {
-            self.expired.insert(record.hash.clone());
-            if self.deleted_until() <= Some(record.until) {
-                self.report.retention = Some(record);
+        };
+        self.report.chains.entry(segment.chain.clone()).or_default();
+        self.first_segments
+            .entry(segment.chain.clone())
+            .or_insert(number);
+        if !self.options.keys.is_empty() {
+            let is_signed = blocks.is_signed(at, before, &self.options.keys)?;
+            self.note_signature(number, is_signed, is_intact);
+            if is_signed != Some(true) {
+                // Its records of the retention may be forged.
+                return Ok(());
             }
         }
+        let hashed = |record: RetentionRecord| Some((record.hash.parse().ok()?, record));
+        self.expired
+            .extend(retention.into_iter().filter_map(hashed));
         Ok(())
+    }
+
+    /// `is_signed` is `None` for a segment without a signature.
+    fn note_signature(&mut self, number: u64, is_signed: Option<bool>, is_intact: bool) {
+        match is_signed {
+            None => self.segment_problem(number, IntegrityErrorKind::NotSigned),
+            Some(false) => self.segment_problem(number, IntegrityErrorKind::WrongSignature),
+            Some(true) if is_intact => {
+                self.report.signed_segments += 1;
+                if self.begins_unsigned == Some(true) {
+                    self.report.signed_since = Some(Timestamp::from_millis(number));
+                }
+            }
+            Some(true) => {}
+        }
+        let so_far = self.begins_unsigned.unwrap_or(true);
+        self.begins_unsigned = Some(so_far && is_intact && is_signed.is_none());
     }
 
     /// Checks the hash in the header of a segment against the end of the segment before it.
@@ -284,9 +336,10 @@ impl Verifier<'_> {
     }
 
     /// Adds a block to the report. Returns its content if it is a record of the retention.
-    fn count(&mut self, content: &BlockContent<'_>) -> Option<RetentionRecord> {
+    fn count(&mut self, block: &TrailBlock<'_>) -> Option<RetentionRecord> {
         let report = &mut self.report;
-        match content {
+        let written = block.written.max(Timestamp::from_millis(block.stamp));
+        match &block.content {
             BlockContent::Records(block) => {
                 let summary = block.summary;
                 report.records += summary.records as u64;
@@ -297,7 +350,13 @@ impl Verifier<'_> {
             BlockContent::Close { lost, .. } => report.lost = report.lost.saturating_add(*lost),
             BlockContent::Event { bytes, .. } => match ChainEvent::from_bytes(bytes)? {
                 ChainEvent::Action(action) => report.actions += u64::from(action.part == 0),
-                ChainEvent::Retention(record) => return Some(record),
+                // The retention cannot have deleted what was written later.
+                ChainEvent::Retention(record) if record.until > written => {}
+                ChainEvent::Retention(record) => {
+                    let age = written.since(record.until);
+                    report.has_expired_early |= age.as_secs() < record.keep_seconds;
+                    return Some(record);
+                }
                 ChainEvent::Start {} => {}
             },
         }
@@ -306,18 +365,27 @@ impl Verifier<'_> {
 
     fn finish(mut self) -> VerifyReport {
         self.report.begins_unrecorded &= self.expired.is_empty();
+        let has_key = !self.options.keys.is_empty();
+        let is_trusted = |record: &RetentionRecord| !(has_key && record.unsigned);
+        let trusted = self.expired.values().filter(|record| is_trusted(record));
+        self.report.retention = trusted.max_by_key(|record| record.until).cloned();
         for (number, before) in std::mem::take(&mut self.beginnings) {
             // The record may have been in another chain, in a segment that is deleted by now. Then
             // the retention has passed the beginning of this segment.
-            let is_explained = self.expired.contains(&before.to_string())
+            let record = self.expired.get(&before);
+            let is_explained = record.is_some_and(is_trusted)
                 || self.deleted_until() >= Some(Timestamp::from_millis(number))
                 || self.report.begins_unrecorded;
+            let kind = match record {
+                Some(_) => IntegrityErrorKind::BeginningNotSigned,
+                None => IntegrityErrorKind::BeginningMissing,
+            };
             if !is_explained {
-                self.segment_problem(number, IntegrityErrorKind::BeginningMissing);
+                self.segment_problem(number, kind);
             }
         }
         self.check_checkpoints();
-        let contains = self.options.contains.as_ref();
+        let contains = self.options.contains;
         self.report.has_expected_chain = contains.is_some_and(|hash| self.has_block(hash));
         self.report
     }
@@ -328,20 +396,29 @@ impl Verifier<'_> {
             let is_signed = options.keys.iter().any(|key| checkpoint.is_signed_by(key));
             let kind = if !is_signed {
                 IntegrityErrorKind::CheckpointNotSigned
-            } else if self.has_block(&checkpoint.hash) {
+            } else if checkpoint
+                .hash
+                .parse()
+                .is_ok_and(|hash| self.has_block(hash))
+            {
                 let report = &mut self.report;
                 report.checkpoints += 1;
-                report.newest_checkpoint = report.newest_checkpoint.max(Some(checkpoint.at));
+                let newest = report.chains.entry(checkpoint.chain.clone()).or_default();
+                *newest = Some(checkpoint.at).max(*newest);
                 continue;
-            } else if Some(checkpoint.at) <= self.deleted_until() {
+            } else if self.has_expired(checkpoint) {
                 IntegrityErrorKind::CheckpointsTooOld
             } else {
                 IntegrityErrorKind::CheckpointMissing
             };
             failed.push((kind, checkpoint));
         }
+        // Anybody who may publish to the topic can add a checkpoint that is not signed.
         if self.report.checkpoints > 0 {
-            failed.retain(|(kind, _)| *kind != IntegrityErrorKind::CheckpointsTooOld);
+            let mut skip =
+                |skipped| failed.extract_if(.., |(kind, _)| *kind == skipped).count() as u64;
+            self.report.expired_checkpoints = skip(IntegrityErrorKind::CheckpointsTooOld);
+            self.report.foreign_checkpoints = skip(IntegrityErrorKind::CheckpointNotSigned);
         }
         // One problem for each kind: a removed end makes all later checkpoints fail.
         failed.sort_by_key(|(kind, checkpoint)| (*kind, checkpoint.at));
@@ -362,8 +439,16 @@ impl Verifier<'_> {
         self.report.retention.as_ref().map(|record| record.until)
     }
 
-    fn has_block(&self, hash: &str) -> bool {
-        ChainHash::parse(hash).is_some_and(|hash| self.wanted.get(&hash) == Some(&true))
+    /// Whether the retention has deleted the block of `checkpoint`. It deletes the oldest segment of
+    /// a chain first, so it has not while that segment or an earlier one is there.
+    fn has_expired(&self, checkpoint: &Checkpoint) -> bool {
+        let first = self.first_segments.get(&checkpoint.chain);
+        Some(checkpoint.at) <= self.deleted_until()
+            && first.is_none_or(|first| *first > checkpoint.segment)
+    }
+
+    fn has_block(&self, hash: ChainHash) -> bool {
+        self.wanted.get(&hash) == Some(&true)
     }
 
     fn block_problem(&mut self, number: u64, at: u64, kind: IntegrityErrorKind) {

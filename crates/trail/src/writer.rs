@@ -9,7 +9,7 @@ use std::{fs, io};
 use bridge_core::Timestamp;
 use tracing::{error, warn};
 
-use crate::audit::AuditState;
+use crate::audit::AuditOptions;
 use crate::block::records::PathDictionary;
 use crate::block::{BlockEncoder, TrailBlock};
 use crate::chain::ChainHash;
@@ -50,7 +50,9 @@ pub struct TrailRetention {
 pub struct TrailWriter {
     storage: Arc<dyn TrailStorage>,
     limits: TrailRetention,
-    audit: Arc<AuditState>,
+    audit: AuditOptions,
+    /// The newest durable block of this process, without the name of the bridge and the signature.
+    pub(crate) head: Option<Checkpoint>,
     /// The files of offline commands that could not be taken. They are tried again at the next start.
     failed_spools: BTreeSet<PathBuf>,
     current: Option<CurrentSegment>,
@@ -63,8 +65,14 @@ pub struct TrailWriter {
     gap: Option<TrailGap>,
     /// The blocks that are not written yet, because the storage has failed.
     pending: VecDeque<PendingBlock>,
-    /// The retention runs again when this many bytes were written, or an interval after this time.
-    retention: (u64, Timestamp),
+    /// The retention runs again when this many bytes were written.
+    bytes_until_retention: u64,
+    /// It also runs again an interval after this time.
+    last_retention: Timestamp,
+    /// Why the latest run of the retention has failed.
+    pub(crate) retention_problem: Option<String>,
+    /// The segment that the retention could not read at its latest attempt.
+    unreadable: Option<u64>,
     /// Segments for which the catalog has no summary, because an older program wrote them.
     unsummarised: Vec<TrailSegment>,
     /// Whether the previous run was killed.
@@ -176,28 +184,24 @@ impl TrailWriter {
     pub fn open(
         storage: Arc<dyn TrailStorage>,
         limits: TrailRetention,
-        now: Timestamp,
-    ) -> io::Result<Self> {
-        Self::open_with(storage, limits, Arc::default(), now)
-    }
-
-    pub(crate) fn open_with(
-        storage: Arc<dyn TrailStorage>,
-        limits: TrailRetention,
-        audit: Arc<AuditState>,
+        audit: AuditOptions,
         now: Timestamp,
     ) -> io::Result<Self> {
         let mut writer = Self {
             storage,
             limits,
             audit,
+            head: None,
             failed_spools: BTreeSet::new(),
             current: None,
             chain: ChainHash::default(),
             next_number: 0,
             gap: None,
             pending: VecDeque::new(),
-            retention: (0, now),
+            bytes_until_retention: 0,
+            last_retention: now,
+            retention_problem: None,
+            unreadable: None,
             unsummarised: Vec::new(),
             was_killed: false,
         };
@@ -321,7 +325,7 @@ impl TrailWriter {
     /// Writes the blocks that earlier calls could not write.
     pub(crate) fn write_pending(&mut self, now: Timestamp) -> io::Result<()> {
         let written = self.append_pending(now);
-        if self.retention.0 == 0 {
+        if self.bytes_until_retention == 0 {
             self.apply_retention(now);
         }
         written
@@ -349,7 +353,7 @@ impl TrailWriter {
                 appended => appended?,
             }
             let summary = current.summary;
-            self.audit.set_head(Checkpoint {
+            self.head = Some(Checkpoint {
                 bridge: String::new(),
                 chain: self.storage.chain().to_owned(),
                 segment: current.number,
@@ -359,7 +363,9 @@ impl TrailWriter {
             });
             self.chain = summary.chain;
             self.next_number = summary.stamp.saturating_add(1);
-            self.retention.0 = self.retention.0.saturating_sub(summary.length - before);
+            self.bytes_until_retention = self
+                .bytes_until_retention
+                .saturating_sub(summary.length - before);
             self.pending.pop_front();
             if closes {
                 self.current = None;
@@ -402,7 +408,7 @@ impl TrailWriter {
         self.current = Some(CurrentSegment {
             number,
             header,
-            signing_key: self.audit.options.signing_key.clone(),
+            signing_key: self.audit.signing_key.clone(),
             begun: now,
             summary,
             paths: PathDictionary::default(),
@@ -425,7 +431,7 @@ impl TrailWriter {
             self.begin(now)?;
         }
         self.take_offline_actions(now)?;
-        if now < self.retention.1 || now.since(self.retention.1) >= RETENTION_INTERVAL {
+        if now < self.last_retention || now.since(self.last_retention) >= RETENTION_INTERVAL {
             self.apply_retention(now);
         }
         // One at a time, so that new records do not wait long.
@@ -442,10 +448,10 @@ impl TrailWriter {
     /// Moves the actions of offline commands that have ended into the chain. After a crash, a part
     /// can be there twice, which readers notice.
     fn take_offline_actions(&mut self, now: Timestamp) -> io::Result<()> {
-        let Some(folder) = self.audit.options.data_dir.clone() else {
+        let Some(folder) = self.audit.data_dir.clone() else {
             return Ok(());
         };
-        let paths = spool::list(&folder).unwrap_or_else(|error| {
+        let paths = spool::offline_action_files(&folder).unwrap_or_else(|error| {
             self.spool_failed(&folder, &error);
             Vec::new()
         });
@@ -455,11 +461,16 @@ impl TrailWriter {
             }
             let taken = match spool::read_finished(&path) {
                 Ok(None) => continue,
-                Ok(Some(parts)) => {
-                    for part in parts {
+                Ok(Some(content)) => {
+                    for part in content.parts {
                         self.write_event(ChainEvent::Action(part).to_bytes(), now)?;
                     }
-                    fs::remove_file(&path)
+                    if content.is_damaged {
+                        let why = "it is damaged or too large, so only a part is in the trail";
+                        Err(io::Error::other(why))
+                    } else {
+                        fs::remove_file(&path)
+                    }
                 }
                 Err(error) => Err(error),
             };
@@ -504,6 +515,8 @@ impl TrailWriter {
             }
             Ok(catalog)
         });
+        let problem = |error| format!("its old records cannot be deleted: {error}");
+        self.retention_problem = applied.as_ref().err().map(problem);
         let room = match applied {
             // Each replica may fill its share of the room before it looks again.
             Ok(catalog) => {
@@ -521,7 +534,7 @@ impl TrailWriter {
                 self.limits.max_bytes / u64::from(TARGET_SEGMENT_COUNT)
             }
         };
-        self.retention = (room.max(1), now);
+        (self.bytes_until_retention, self.last_retention) = (room.max(1), now);
     }
 
     /// The segment to delete next, with the time of its last record. It is the first of its chain.
@@ -537,6 +550,7 @@ impl TrailWriter {
                 return None;
             }
             // Everything in a segment was written before the next one began.
+            let next = next.copied().or(first.is_missing.then_some(first));
             let next = next.map_or(now, |next| Timestamp::from_millis(next.number));
             Some((first, first.summary.map_or(next, |summary| summary.end())))
         });
@@ -549,31 +563,69 @@ impl TrailWriter {
 
     /// The one place where records are deleted. `end` is the time of the last one. The chain first
     /// gets a record of it, which is made from the segment, because the catalog may be forged. A
-    /// segment that somebody else has deleted gets none, so that `verify` still reports it.
+    /// segment that somebody else has deleted, or that cannot be read, gets none, so that `verify`
+    /// still reports it.
     fn expire(&mut self, segment: &TrailSegment, end: Timestamp, now: Timestamp) -> io::Result<()> {
         // While the storage fails, this returns here, so the records do not pile up.
         self.append_pending(now)?;
-        let last = BlockReader::open(&*self.storage, segment).and_then(|mut it| it.last_block());
-        let last = match last {
+        let failed_before = self.unreadable.take() == Some(segment.number);
+        let record = match self.retention_record(segment, now) {
+            Ok(record) => record,
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            last => last?,
+            // Otherwise one segment would stop the retention for good, and fill the disk.
+            Err(error) if failed_before => {
+                error!(
+                    event = "trail_unreadable",
+                    segment = self.storage.describe(segment.number),
+                    %error,
+                    "the oldest part of the trail cannot be read, and is deleted without a record: \
+                     `trail verify` will say that the beginning is missing"
+                );
+                None
+            }
+            Err(error) => {
+                self.unreadable = Some(segment.number);
+                return Err(error);
+            }
         };
-        if let Some((hash, until, records)) = last {
-            let record = ChainEvent::Retention(RetentionRecord {
-                chain: segment.chain.clone(),
-                segment: segment.number,
-                hash: hash.to_string(),
-                records,
-                until,
-                keep_seconds: self.limits.keep.as_secs(),
-                max_bytes: self.limits.max_bytes,
-            });
-            self.pending
-                .push_back(PendingBlock::Event(record.to_bytes()));
+        if let Some(record) = record {
+            let event = ChainEvent::Retention(record).to_bytes();
+            self.pending.push_back(PendingBlock::Event(event));
             self.append_pending(now)?;
         }
         self.unsummarised.retain(|old| old.number != segment.number);
         self.storage.delete(segment.number, Some(end))
+    }
+
+    /// `None` for a segment without blocks. Somebody else may have written the segment, and the
+    /// record gets our signature, so it says whether the segment has it too.
+    fn retention_record(
+        &self,
+        segment: &TrailSegment,
+        now: Timestamp,
+    ) -> io::Result<Option<RetentionRecord>> {
+        let mut blocks = BlockReader::open(&*self.storage, segment)?;
+        let Some(last) = blocks.last_block()? else {
+            return Ok(None);
+        };
+        let unsigned = match &self.audit.signing_key {
+            // Without its own header, it may be a copy of a newer segment.
+            Some(key) => {
+                blocks.header.is_none()
+                    || blocks.is_signed(last.at, last.before, &[key.public()])? != Some(true)
+            }
+            None => false,
+        };
+        Ok(Some(RetentionRecord {
+            chain: segment.chain.clone(),
+            segment: segment.number,
+            hash: last.hash.to_string(),
+            records: last.records,
+            until: last.written.min(now),
+            unsigned,
+            keep_seconds: self.limits.keep.as_secs(),
+            max_bytes: self.limits.max_bytes,
+        }))
     }
 }
 

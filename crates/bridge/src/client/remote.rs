@@ -118,7 +118,8 @@ fn token(
             Some((path, AdminSecret::Text(text))) => (text, TokenSource::Config(path)),
             None => bail!(
                 "no token for {place}: use --token-file, or set {TOKEN} in the environment. The \
-                 token cannot be an argument, because everyone on the machine can see arguments"
+                 token cannot be an argument, because everyone on the machine can see arguments. \
+                 Commands that only read need no token with --data-dir FOLDER"
             ),
         }
     };

@@ -14,14 +14,32 @@ use crate::args::SourceArgs;
 use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Text};
 
+/// The kinds of actions that the trail has.
+const KINDS: [&str; 14] = [
+    "redrive",
+    "delete",
+    "give-up",
+    "import",
+    "inject",
+    "try",
+    "pause",
+    "resume",
+    "reconnect",
+    "cancel",
+    "reload",
+    "read",
+    "export",
+    "tap with payloads",
+];
+
 /// The arguments of `mqtt-bridge actions`.
 #[derive(Debug, Args)]
 pub(crate) struct ActionsArgs {
     /// Only actions of the token or the user with this name
     #[arg(long, value_name = "NAME")]
     who: Option<String>,
-    /// Only actions of this kind, such as delete, redrive or read
-    #[arg(long, value_name = "KIND")]
+    /// Only actions of this kind
+    #[arg(long, value_name = "KIND", value_parser = KINDS)]
     action: Option<String>,
     /// Only actions on this entry, such as telemetry~cloud~4711
     #[arg(long, value_name = "ENTRY")]

@@ -112,12 +112,15 @@ impl FindArgs {
         Ok(Some(PayloadDigest::of(&payload)))
     }
 
-    /// A hint for a user who knows only a part of the topic: suggests `--contains`.
+    /// A hint for a user who knows only a part of the topic, or has given a key in its place.
     fn contains_hint(&self) -> Option<String> {
         let topic = self.topic.as_ref()?.as_str();
         let last = topic.rsplit('/').find(|level| level.len() > 2)?;
+        let may_be_key = !topic.contains('/') && self.key.is_none();
+        let key = may_be_key.then(|| format!("; if it is a key, use --key {topic}"));
+        let key = key.unwrap_or_default();
         (!topic.contains(['+', '#']))
-            .then(|| format!("--contains {last} finds all topics that contain {last}"))
+            .then(|| format!("--contains {last} finds all topics that contain {last}{key}"))
     }
 }
 

@@ -7,7 +7,7 @@ use std::io::{self, BufWriter, Write as _};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use bridge_core::Topic;
 use bridge_service::TRAIL;
 use bridge_trail::{PayloadDigest, TrailFolder, TrailRecord, TrailStorage, visit};
@@ -16,6 +16,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::args::DataDirArgs;
+use crate::exit::UsageError;
 use crate::output::{self, format};
 
 const VERIFY_HELP: &str = "Exit status: 0 if nothing was changed or removed, 1 if something was, 2 \
@@ -53,24 +54,45 @@ pub(crate) enum ExportFormat {
 /// Runs the command.
 pub(super) fn run(command: &TrailCommand) -> anyhow::Result<ExitCode> {
     match command {
-        TrailCommand::Verify(args) => verify::run(args, &*storage(&args.inspect.folder)?),
+        TrailCommand::Verify(args) => verify::run(
+            args,
+            &*storage(&args.inspect.folder, args.checkpoint.is_some())?,
+        ),
         TrailCommand::Keygen(args) => verify::keygen(args),
-        TrailCommand::Export { folder, format } => export(&*storage(folder)?, *format),
+        TrailCommand::Export { folder, format } => export(&*storage(folder, false)?, *format),
     }
 }
 
 /// The trail that the options name: that of the configuration, which may be in the database of a
-/// shared queue, or that in `--data-dir`.
-fn storage(args: &DataDirArgs) -> anyhow::Result<Arc<dyn TrailStorage>> {
+/// shared queue, or that in `--data-dir`. With `may_be_deleted`, a data folder without a trail has an
+/// empty one.
+fn storage(args: &DataDirArgs, may_be_deleted: bool) -> anyhow::Result<Arc<dyn TrailStorage>> {
     if args.data_dir.is_none()
         && let Some(shared) = bridge_service::shared_trail(&args.config.load()?)?
     {
         return Ok(shared);
     }
-    let folder = args.path()?.join(TRAIL);
+    let data_dir = args.path()?;
+    let (folder, shown) = (data_dir.join(TRAIL), data_dir.display());
     // A wrong folder must not pass as an empty trail.
-    let reading = || format!("reading {}", folder.display());
-    folder.read_dir().with_context(reading)?;
+    data_dir
+        .read_dir()
+        .with_context(|| format!("reading {shown}"))?;
+    if !folder
+        .try_exists()
+        .with_context(|| format!("reading {shown}"))?
+    {
+        if TrailFolder::new(&data_dir).last_written()?.is_some() {
+            let wrong = format!(
+                "{shown} is the trail itself: --data-dir names the folder that has it as `{TRAIL}`"
+            );
+            return Err(UsageError(wrong).into());
+        }
+        ensure!(
+            may_be_deleted,
+            "{shown} has no folder `{TRAIL}`: this is not a data folder, the trail is off, or it was deleted"
+        );
+    }
     Ok(Arc::new(TrailFolder::new(folder)))
 }
 

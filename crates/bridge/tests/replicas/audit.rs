@@ -64,6 +64,11 @@ async fn case_87_any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_c
     let first = "(SELECT min(number) FROM bridge_trail_segment)";
     let delete = format!("DELETE FROM bridge_trail_segment WHERE number = {first}");
     group.database.sql(&delete).await;
+    let (code, said) = command(&verify).await;
+    assert!(code == 1 && said.contains("it was deleted"), "{said}");
+    let listed = "(SELECT number FROM bridge_trail_segment)";
+    let delete = format!("DELETE FROM bridge_trail_block WHERE segment NOT IN {listed}");
+    group.database.sql(&delete).await;
     assert_eq!(command(&verify).await.0, 0);
     let (code, said) = command(&with_checkpoints).await;
     assert!(

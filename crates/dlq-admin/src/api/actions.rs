@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use bridge_core::Timestamp;
-use bridge_trail::{GapCause, OperatorAction, Trail, TrailQuery};
+use bridge_trail::{GapCause, OperatorAction, Trail};
 
 use super::dead_letters::filter::read;
 use super::messages::hints;
@@ -58,7 +58,12 @@ pub(crate) async fn list(
     let is_complete = app.auditor.flush().await;
     let found =
         app.read_trail(move |trail| Ok((trail.actions(since)?, gaps(trail, since, until)?)));
-    let (mut actions, mut gaps) = found.await?;
+    let (recorded, mut gaps) = found.await?;
+    let mut actions = recorded.actions;
+    if recorded.is_damaged {
+        let gap = "actions or their outcomes may be missing, because the trail or a file of an offline command is damaged: `mqtt-bridge trail verify` says more";
+        gaps.push(gap.to_owned());
+    }
     if !is_complete {
         let gap = "the newest actions may not be in the trail yet: the log of the bridge has them";
         gaps.push(gap.to_owned());
@@ -88,17 +93,10 @@ fn gaps(
         let gap = "only the log has the actions, because the trail is off or could not be opened";
         return Ok(vec![gap.to_owned()]);
     }
-    // No message has this key, so the search reads little and goes through all segments.
-    let query = TrailQuery {
-        key: Some("\0".to_owned()),
-        since,
-        until,
-        ..TrailQuery::default()
-    };
-    let found = trail.search(&query, 1)?;
+    let found = trail.gaps(since, until)?;
     let mut gaps = hints::periods(&found.gaps, |cause| *cause != GapCause::Stopped);
-    if found.damaged > 0 {
-        let gap = "actions may be missing, because the trail is damaged: `mqtt-bridge trail verify` says where";
+    if found.is_incomplete || trail.has_unreported_loss() {
+        let gap = "actions may be missing, because some records of the trail could not be written: the log of the bridge has them";
         gaps.push(gap.to_owned());
     }
     Ok(gaps)
@@ -109,7 +107,13 @@ impl ActionQuery {
         let is = |asked: &Option<String>, value: &str| asked.as_ref().is_none_or(|it| it == value);
         let concerns =
             |entry: &String| action.what == *entry || action.groups_of(entry).next().is_some();
-        is(&self.who, &action.actor.name)
+        // The command line and the page show the name with this remark.
+        let offline = self
+            .who
+            .as_ref()
+            .and_then(|who| who.strip_suffix(" (offline)"));
+        (is(&self.who, &action.actor.name)
+            || (action.actor.offline && offline == Some(action.actor.name.as_str())))
             && is(&self.action, &action.action)
             && is(&self.id, &action.id)
             && self.entry.as_ref().is_none_or(concerns)

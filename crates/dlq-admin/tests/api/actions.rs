@@ -26,7 +26,7 @@ fn open(folder: &Path, refuses_unrecorded: bool) -> (Trail, TrailThread) {
         ..AuditOptions::default()
     };
     let storage = Arc::new(TrailFolder::new(folder.join("trail")));
-    Trail::open_with(storage, limits, options, Arc::new(SystemClock::new())).unwrap()
+    Trail::open(storage, limits, options, Arc::new(SystemClock::new())).unwrap()
 }
 
 /// A bridge with this trail, and with `count` dead letters of the topics `t/0`, `t/1` and so on.
@@ -117,7 +117,7 @@ async fn case_87_each_action_is_in_the_trail_and_a_search_names_who_acted() {
     let all = actions(&fixture, "").await;
     let expected = [
         "rita read: shown",
-        "rita export: 3 were written to the end, 0 cannot be read",
+        "rita export: 3 written, 0 unreadable; complete",
         "olga pause: done",
         "olga redrive: 1 of 1 moved",
         "olga give-up: given_up",
@@ -221,6 +221,6 @@ async fn an_action_is_on_disk_before_it_begins_and_has_no_outcome_if_the_process
         Arc::new(TrailFolder::new(folder.path().join("trail"))),
         false,
     );
-    let found = on_disk.actions(None).unwrap();
+    let found = on_disk.actions(None).unwrap().actions;
     assert!(found.len() == 1 && found[0].ended.is_none(), "{found:?}");
 }

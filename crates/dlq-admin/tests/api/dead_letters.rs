@@ -173,7 +173,7 @@ async fn an_export_has_a_line_for_each() {
         .ask("GET", "/api/v1/dead-letters/export?topic=t/7")
         .await;
     assert_eq!(some.body.lines().count(), 1);
-    assert!(!audited("250 were written").is_empty());
+    assert!(!audited("250 written").is_empty());
     fixture.stop().await;
 }
 

@@ -27,9 +27,23 @@ const BYTES_PER_SECOND: usize = 100_000;
 const DELETE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Whether a replica of the bridge `$1` does not write its trail to the database.
-const HAS_OTHER_TRAIL: &str = "EXISTS (SELECT FROM bridge_owner \
-     WHERE bridge = $1 AND name LIKE 'replica-%' AND NOT exclusive \
-       AND name NOT LIKE '%-trail' AND name NOT LIKE '%/%')";
+fn has_other_trail() -> String {
+    format!(
+        "EXISTS (SELECT FROM bridge_owner \
+         WHERE bridge = $1 AND name LIKE 'replica-%' AND NOT exclusive \
+           AND name NOT LIKE '%{TRAIL_WRITER_SUFFIX}' AND name NOT LIKE '%/%')"
+    )
+}
+
+/// The segments of the bridge `$1` that have blocks but no row. It reads one block of each segment.
+const UNLISTED_SEGMENTS: &str = "ARRAY(WITH RECURSIVE found (segment) AS ( \
+         SELECT min(segment) FROM bridge_trail_block WHERE bridge = $1 \
+         UNION ALL \
+         SELECT (SELECT min(segment) FROM bridge_trail_block \
+                  WHERE bridge = $1 AND segment > found.segment) \
+           FROM found WHERE found.segment IS NOT NULL) \
+     SELECT segment FROM found WHERE segment IS NOT NULL \
+     EXCEPT SELECT number FROM bridge_trail_segment WHERE bridge = $1)";
 
 /// The trail of one bridge in the database of its shared queue.
 ///
@@ -117,16 +131,18 @@ impl PostgresTrail {
 
 impl TrailStorage for PostgresTrail {
     fn catalog(&self) -> io::Result<TrailCatalog> {
+        let has_other_trail = has_other_trail();
         let statement = format!(
             "SELECT deleted_until, \
-                    CASE WHEN {HAS_OTHER_TRAIL} THEN now() ELSE local_until END AS local_until, \
+                    CASE WHEN {has_other_trail} THEN now() ELSE local_until END AS local_until, \
                     number, chain, replica, summary, written, state = 'ended' AS has_ended, \
                     extract(epoch FROM clock_timestamp() - written)::float8 AS age, \
                     CASE WHEN chain NOT IN (SELECT name FROM bridge_owner) \
                          THEN greatest(written, alive) + interval '3 s' END AS gone, \
                     (SELECT position + octet_length(bytes) FROM bridge_trail_block \
                       WHERE bridge = $1 AND segment = number \
-                      ORDER BY position DESC LIMIT 1) AS length \
+                      ORDER BY position DESC LIMIT 1) AS length, \
+                    {UNLISTED_SEGMENTS} AS unlisted \
                FROM (SELECT max(deleted_until) AS deleted_until, max(local_until) AS local_until \
                        FROM bridge_trail WHERE bridge IN ($1, '')) AS trail \
                LEFT JOIN bridge_trail_segment ON bridge = $1 \
@@ -241,7 +257,7 @@ impl TrailStorage for PostgresTrail {
                  RETURNING number), \
              blocks AS ( \
                  DELETE FROM bridge_trail_block \
-                  WHERE bridge = $1 AND segment = (SELECT number FROM listed)) \
+                  WHERE bridge = $1 AND segment = coalesce((SELECT number FROM listed), $2)) \
              INSERT INTO bridge_trail AS trail (bridge, deleted_until) \
              SELECT $1, least($3, now()) FROM listed WHERE $3 IS NOT NULL \
                  ON CONFLICT (bridge) DO UPDATE \
@@ -272,7 +288,7 @@ impl TrailStorage for PostgresTrail {
                 .lock()
                 .unwrap_or_else(PoisonError::into_inner)
         };
-        let local = *local_until();
+        let (local, has_other_trail) = (*local_until(), has_other_trail());
         // This also notes what a later search could not see any more: for how long a silent replica
         // still ran, and until when a replica without this trail did.
         let statement = format!(
@@ -285,7 +301,7 @@ impl TrailStorage for PostgresTrail {
              local AS ( \
                  INSERT INTO bridge_trail AS trail (bridge, local_until) \
                  SELECT $1, until \
-                   FROM (SELECT CASE WHEN {HAS_OTHER_TRAIL} THEN now() ELSE $5 END AS until) AS it \
+                   FROM (SELECT CASE WHEN {has_other_trail} THEN now() ELSE $5 END AS until) AS it \
                   WHERE until IS NOT NULL \
                      ON CONFLICT (bridge) DO UPDATE \
                     SET local_until = greatest(trail.local_until, excluded.local_until)) \
@@ -361,6 +377,7 @@ fn read_catalog(rows: &[Row]) -> Result<TrailCatalog, Error> {
             chain: row.try_get("chain")?,
             length: length.map_or(0, unsigned),
             is_missing: length.is_none(),
+            precedes_trail_off: false,
             summary: SegmentSummary::from_bytes(row.try_get("summary")?).ok(),
             writer: Some(ReplicaProgress {
                 replica: row.try_get("replica")?,
@@ -371,5 +388,18 @@ fn read_catalog(rows: &[Row]) -> Result<TrailCatalog, Error> {
             }),
         });
     }
+    let unlisted = rows
+        .first()
+        .map(|row| row.try_get::<_, Vec<i64>>("unlisted"));
+    for number in unlisted.transpose()?.into_iter().flatten() {
+        catalog.segments.push(TrailSegment {
+            number: unsigned(number),
+            // Only the deleted row knew its chain.
+            chain: format!("unknown-{number}"),
+            is_missing: true,
+            ..TrailSegment::default()
+        });
+    }
+    catalog.segments.sort_by_key(|segment| segment.number);
     Ok(catalog)
 }

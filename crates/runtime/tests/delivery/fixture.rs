@@ -191,6 +191,7 @@ impl Setup {
         let (trail, keeper) = Trail::open(
             Arc::new(TrailFolder::new(folder.path())),
             limits,
+            bridge_trail::AuditOptions::default(),
             self.clock.clone(),
         )
         .unwrap();

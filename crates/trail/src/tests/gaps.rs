@@ -7,7 +7,13 @@ const DAY: u64 = 86_400_000;
 /// One run that begins and ends properly, with message `n`.
 fn run(folder: &Path, n: u64) -> TrailRecord {
     let record = record(n, "t", MessageOutcome::Delivered);
-    let mut writer = TrailWriter::open(storage(folder), LIMITS, record.received()).unwrap();
+    let mut writer = TrailWriter::open(
+        storage(folder),
+        LIMITS,
+        AuditOptions::default(),
+        record.received(),
+    )
+    .unwrap();
     writer.write(vec![record.clone()], 0, record.ended).unwrap();
     writer.end(0, record.ended).unwrap();
     record
@@ -126,19 +132,31 @@ fn events_are_durable_in_the_chain_and_read_back_in_order() {
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
     let mut written = Vec::new();
     for _ in 0..2 {
-        let (trail, _thread) = Trail::open(storage(folder.path()), LIMITS, clock.clone()).unwrap();
+        let (trail, _thread) = Trail::open(
+            storage(folder.path()),
+            LIMITS,
+            AuditOptions::default(),
+            clock.clone(),
+        )
+        .unwrap();
         for n in 0..3 {
             clock.advance(Duration::from_secs(1));
             trail.record(&message(), || record(n, "t", MessageOutcome::Delivered));
             written.push(format!("event {}", written.len()).into_bytes());
             block_on(trail.record_event(written.last().unwrap().clone())).unwrap();
-            let events = trail.events(None).unwrap().into_iter();
-            assert_eq!(events.map(|it| it.bytes).collect::<Vec<_>>(), written);
+            let events = events::read(&*storage(folder.path()), None).unwrap();
+            assert_eq!(events, (written.clone(), 0));
         }
     }
     let trail = Trail::reading(storage(folder.path()), false);
     let since = Some(Timestamp::from_millis(START + 3_000));
-    assert_eq!(trail.events(since).unwrap().len(), 4);
+    assert_eq!(
+        events::read(&*storage(folder.path()), since)
+            .unwrap()
+            .0
+            .len(),
+        4
+    );
     assert!(block_on(trail.record_event(Vec::new())).is_err());
     let verified = verify(&*storage(folder.path()), &VerifyOptions::default()).unwrap();
     assert_eq!((verified.records, verified.problems), (6, Vec::new()));
@@ -155,7 +173,13 @@ fn files_of_the_first_format_are_searched_verified_and_continued() {
     assert_eq!(find(folder.path(), "plants/7/t"), [5, DAY + 1, DAY]);
     assert_eq!(search(folder.path(), &since(DAY + 1)).records.len(), 1);
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START + DAY + 500)));
-    let (trail, thread) = Trail::open(storage(folder.path()), LIMITS, clock).unwrap();
+    let (trail, thread) = Trail::open(
+        storage(folder.path()),
+        LIMITS,
+        AuditOptions::default(),
+        clock,
+    )
+    .unwrap();
     trail.record(&message(), || {
         record(DAY + 500, "t", MessageOutcome::Delivered)
     });

@@ -13,7 +13,13 @@ fn by_key(key: &str) -> TrailQuery {
 fn a_message_is_found_by_its_key_and_by_its_payload() {
     let folder = tempfile::tempdir().unwrap();
     let clock = Arc::new(ManualClock::new(Timestamp::from_millis(START)));
-    let (trail, _thread) = Trail::open(storage(folder.path()), LIMITS, clock).unwrap();
+    let (trail, _thread) = Trail::open(
+        storage(folder.path()),
+        LIMITS,
+        AuditOptions::default(),
+        clock,
+    )
+    .unwrap();
     let long = "x".repeat(300);
     let mut message = message();
     message.payload = r#"{"order": {"id": 4711}}"#.into();
@@ -66,4 +72,10 @@ fn a_search_by_key_reads_no_records_of_a_file_without_the_key() {
     fs::write(&path, bytes).unwrap();
     let damaged = |key| search(folder.path(), &by_key(key)).damaged;
     assert_eq!((damaged("ORDER-1"), damaged("ORDER-2999")), (1, 0));
+}
+
+#[test]
+fn a_payload_may_begin_with_a_byte_order_mark() {
+    let key = key::in_payload(&["id".to_owned()], "\u{feff}{\"id\":7}".as_bytes());
+    assert_eq!(key.as_deref(), Some("7"));
 }

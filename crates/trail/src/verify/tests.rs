@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use super::*;
-use crate::audit::{AuditOptions, AuditState};
+use crate::audit::AuditOptions;
 use crate::block::{BlockEncoder, TrailBlock};
 use crate::folder::TrailFolder;
 use crate::signing::SigningKey;
@@ -57,16 +57,16 @@ impl Scene {
     }
 
     fn run(&self, at: u64) -> Option<Checkpoint> {
-        let audit = Arc::new(AuditState::new(AuditOptions {
+        let audit = AuditOptions {
             signing_key: Some(self.key.clone()),
             ..AuditOptions::default()
-        }));
+        };
         let (storage, now) = (Arc::new(self.storage()), Timestamp::from_millis(at));
-        let mut writer = TrailWriter::open_with(storage, LIMITS, audit.clone(), now).unwrap();
+        let mut writer = TrailWriter::open(storage, LIMITS, audit, now).unwrap();
         for text in ["deleted by alice", "paused by bob", "read by eve"] {
             writer.write_event(text.into(), now).unwrap();
         }
-        let checkpoint = audit.checkpoint("plant-7");
+        let checkpoint = writer.head.clone().map(|head| head.signed(&self.key));
         writer.end(0, now).unwrap();
         checkpoint
     }
@@ -144,9 +144,11 @@ fn words(report: &VerifyReport) -> String {
         Kind::Changed => "changed",
         Kind::Gap => "gap",
         Kind::BeginningMissing => "beginning missing",
+        Kind::BeginningNotSigned => "beginning not signed",
         Kind::FileMissing => "file missing",
         Kind::CatalogDiffers => "catalog differs",
         Kind::NotSigned => "not signed",
+        Kind::WrongSignature => "wrong signature",
         Kind::CheckpointMissing => "checkpoint missing",
         Kind::CheckpointNotSigned => "checkpoint not signed",
         Kind::CheckpointsTooOld => "checkpoint too old",
@@ -164,6 +166,21 @@ fn blame_carol(body: &mut [u8]) {
 
 fn cut_tail(scene: &Scene) {
     scene.forge(3, |_, bodies| bodies.truncate(1));
+}
+
+/// Adds an oldest file whose block is from a distant future, and which the catalog calls old.
+fn plant_expired_file(scene: &Scene) {
+    let (storage, start) = (scene.storage(), ChainHash::default());
+    let now = Timestamp::from_millis(1_000_000 * HOUR);
+    let body = BlockEncoder { now, after: 0 }.event(0, b"planted");
+    let block = segment::frame(start, &body).unwrap().0;
+    fs::write(
+        storage.path(1),
+        [segment::header(1, start, None), block].concat(),
+    )
+    .unwrap();
+    let summary = segment::empty_summary(1, start);
+    storage.finish(1, &summary, true).unwrap();
 }
 
 /// The hour at which the retention deletes the first file, and only this one.
@@ -186,6 +203,13 @@ fn manipulate(scene: &mut Scene, change: &str) {
             scene.run(A_DAY_LATER);
             scene.delete(&[2]);
         }
+        "retention deletes a planted copy of the last file, then all files are deleted" => {
+            fs::copy(scene.file(3), scene.storage().path(1)).unwrap();
+            let summary = segment::empty_summary(1, ChainHash::default());
+            scene.storage().finish(1, &summary, true).unwrap();
+            scene.run(25 * HOUR - 1);
+            scene.delete(&[1, 2, 3]);
+        }
         "a middle file is deleted" => scene.delete(&[2]),
         "the last file is deleted, but still in the catalog" => {
             fs::remove_file(scene.file(3)).unwrap();
@@ -195,6 +219,12 @@ fn manipulate(scene: &mut Scene, change: &str) {
         "the last blocks are cut off, and the bridge runs on" => {
             cut_tail(scene);
             scene.run(4 * HOUR);
+        }
+        "the same, and retention deletes a planted file with a late time" => {
+            cut_tail(scene);
+            plant_expired_file(scene);
+            scene.run(25 * HOUR - 1);
+            assert!(!scene.storage().path(1).exists() && scene.file(1).exists());
         }
         "a block is forged, and the chain is computed anew" => scene.forge(2, |hour, bodies| {
             if hour == 2 {
@@ -219,6 +249,7 @@ fn manipulate(scene: &mut Scene, change: &str) {
                 hash: ChainHash(scene.parts(2).0[16..48].try_into().unwrap()).to_string(),
                 records: 0,
                 until: Timestamp::from_millis(HOUR),
+                unsigned: false,
                 keep_seconds: 3_600,
                 max_bytes: 1 << 30,
             });
@@ -275,7 +306,15 @@ fn checkpoints_from_before_the_retention_are_skipped_but_prove_nothing() {
     let scene = Scene::new();
     let (old, new) = (scene.checkpoint.clone(), scene.run(100 * HOUR));
     let (old, new) = (old.unwrap(), new.unwrap());
-    let report = scene.verify(true, vec![old.clone(), new]);
+    let junk = Checkpoint {
+        segment: 1,
+        ..new.clone()
+    };
+    let report = scene.verify(true, vec![old.clone(), new, junk]);
+    assert_eq!(
+        (report.expired_checkpoints, report.foreign_checkpoints),
+        (1, 1)
+    );
     assert_eq!((words(&report).as_str(), report.checkpoints), ("passes", 1));
     assert_eq!(report.retention.unwrap().until.as_millis(), 3 * HOUR);
     assert_eq!(words(&scene.verify(true, vec![old])), "checkpoint too old");
@@ -295,6 +334,56 @@ fn a_forged_catalog_does_not_make_the_retention_vouch_for_a_deleted_file() {
 }
 
 #[test]
+fn a_planted_file_does_not_make_the_retention_vouch_for_a_later_deletion() {
+    let scene = Scene::new();
+    plant_expired_file(&scene);
+    scene.run(25 * HOUR - 1);
+    scene.delete(&[1, 2]);
+    assert_eq!(scene.answers()[1..], ["beginning missing"; 2]);
+}
+
+#[test]
+fn an_unsigned_beginning_is_named_until_the_retention_has_deleted_a_signed_file() {
+    let scene = Scene::new();
+    scene.delete(&[1, 2, 3]);
+    let now = Timestamp::from_millis(HOUR);
+    let mut writer = TrailWriter::open(
+        Arc::new(scene.storage()),
+        LIMITS,
+        AuditOptions::default(),
+        now,
+    )
+    .unwrap();
+    writer.write_event(b"an event".into(), now).unwrap();
+    writer.end(0, now).unwrap();
+    scene.run(2 * HOUR);
+    let report = scene.verify(true, Vec::new());
+    assert_eq!(words(&report), "not signed");
+    assert_eq!(report.signed_since.unwrap().as_millis(), 2 * HOUR);
+    scene.run(A_DAY_LATER);
+    assert_eq!(scene.answers()[..2], ["passes", "beginning not signed"]);
+    scene.run(A_DAY_LATER + HOUR);
+    assert_eq!(words(&scene.verify(true, Vec::new())), "passes");
+}
+
+#[test]
+fn a_segment_that_cannot_be_read_is_a_problem_and_is_deleted_at_the_next_attempt() {
+    let scene = Scene::new();
+    let storage = Arc::new(TwoChainStorage {
+        folder: scene.storage(),
+        chain: "b",
+        chains: Arc::new(Mutex::new([1, 2, 3].map(|hour| (hour * HOUR, "a")).into())),
+        unreadable: Some(HOUR),
+    });
+    let now = Timestamp::from_millis(A_DAY_LATER);
+    let mut writer = TrailWriter::open(storage, LIMITS, AuditOptions::default(), now).unwrap();
+    writer.maintain(now).unwrap();
+    assert!(writer.retention_problem.is_some() && scene.file(1).exists());
+    writer.maintain(now.after(Duration::from_secs(60))).unwrap();
+    assert!(writer.retention_problem.is_none() && !scene.file(1).exists());
+}
+
+#[test]
 fn a_changed_header_is_not_signed() {
     let scene = Scene::new();
     let mut bytes = fs::read(scene.file(2)).unwrap();
@@ -303,24 +392,28 @@ fn a_changed_header_is_not_signed() {
     let sum = crc32c::crc32c(&bytes[..HEADER - 4]);
     bytes[HEADER - 4..HEADER].copy_from_slice(&sum.to_le_bytes());
     fs::write(scene.file(2), bytes).unwrap();
-    assert_eq!(scene.answers(), ["passes", "not signed", "not signed"]);
+    assert_eq!(
+        scene.answers(),
+        ["passes", "wrong signature", "wrong signature"]
+    );
 }
 
 /// A folder that several processes write, each with its own chain, like a database.
 #[derive(Debug, Clone)]
-struct SharedFolder {
+struct TwoChainStorage {
     folder: TrailFolder,
     chain: &'static str,
     chains: Arc<Mutex<HashMap<u64, &'static str>>>,
+    unreadable: Option<u64>,
 }
 
-impl fmt::Display for SharedFolder {
+impl fmt::Display for TwoChainStorage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.folder.fmt(f)
     }
 }
 
-impl TrailStorage for SharedFolder {
+impl TrailStorage for TwoChainStorage {
     fn catalog(&self) -> io::Result<TrailCatalog> {
         let mut catalog = self.folder.catalog()?;
         for segment in &mut catalog.segments {
@@ -329,6 +422,9 @@ impl TrailStorage for SharedFolder {
         Ok(catalog)
     }
     fn read(&self, number: u64, at: u64, length: usize, into: &mut Vec<u8>) -> io::Result<()> {
+        if self.unreadable == Some(number) {
+            return Err(io::ErrorKind::PermissionDenied.into());
+        }
         self.folder.read(number, at, length, into)
     }
     fn create(&self, number: u64, header: &[u8], summary: &SegmentSummary) -> io::Result<()> {
@@ -358,10 +454,11 @@ impl TrailStorage for SharedFolder {
 #[test]
 fn the_retention_of_one_replica_explains_the_beginning_of_the_chain_of_another() {
     let folder = tempfile::tempdir().unwrap();
-    let mut storage = SharedFolder {
+    let mut storage = TwoChainStorage {
         folder: TrailFolder::new(folder.path()),
         chain: "",
         chains: Arc::default(),
+        unreadable: None,
     };
     // The record of b is deleted by c, while a still has the segment that it explains.
     for (chain, hours, segments) in [("a", &[1, 3, 40][..], 3), ("b", &[28], 3), ("c", &[53], 3)] {
@@ -371,7 +468,13 @@ fn the_retention_of_one_replica_explains_the_beginning_of_the_chain_of_another()
             .map(|hour| Timestamp::from_millis(hour * HOUR))
             .peekable();
         let mut now = *times.peek().unwrap();
-        let mut writer = TrailWriter::open(Arc::new(storage.clone()), LIMITS, now).unwrap();
+        let mut writer = TrailWriter::open(
+            Arc::new(storage.clone()),
+            LIMITS,
+            AuditOptions::default(),
+            now,
+        )
+        .unwrap();
         for time in times {
             now = time;
             writer.write_event(b"an event".into(), now).unwrap();

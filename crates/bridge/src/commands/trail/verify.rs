@@ -10,7 +10,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_core::quantity::show_duration;
 use bridge_trail::{
-    Checkpoint, SigningKey, TrailStorage, VerifyOptions, VerifyReport, VerifyingKey, verify,
+    ChainHash, Checkpoint, SigningKey, TrailStorage, VerifyOptions, VerifyReport, VerifyingKey,
+    offline_action_files, verify,
 };
 use clap::Args;
 use serde_json::{Value, json};
@@ -31,11 +32,11 @@ pub(crate) struct VerifyArgs {
     /// Also check that the trail has the blocks of these checkpoints, which the bridge has sent: one
     /// on each line
     #[arg(long, value_name = "FILE", requires = "public_key")]
-    checkpoint: Option<PathBuf>,
+    pub(super) checkpoint: Option<PathBuf>,
     /// Also check that the trail still has the block with this digest, which an earlier check
     /// has printed
-    #[arg(long, value_name = "DIGEST", value_parser = parse_digest)]
-    contains: Option<String>,
+    #[arg(long, value_name = "DIGEST")]
+    contains: Option<ChainHash>,
 }
 
 /// The arguments of `mqtt-bridge trail keygen`.
@@ -47,14 +48,6 @@ pub(crate) struct KeygenArgs {
     /// The new file for the public key, which the auditor gets
     #[arg(value_name = "PUBLIC")]
     public: PathBuf,
-}
-
-fn parse_digest(text: &str) -> Result<String, String> {
-    let is_one = text.len() == 64 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
-    let text = is_one.then(|| text.to_ascii_lowercase());
-    text.ok_or_else(|| {
-        "a digest has 64 hexadecimal digits: use one that an earlier check has printed".to_owned()
-    })
 }
 
 /// Writes a new pair of keys. It never replaces a file.
@@ -94,17 +87,31 @@ pub(super) fn run(args: &VerifyArgs, trail: &dyn TrailStorage) -> anyhow::Result
     let options = VerifyOptions {
         keys: args.public_key.iter().map(key).collect::<Result<_, _>>()?,
         checkpoints: checkpoints.transpose()?.unwrap_or_default(),
-        contains: args.contains.clone(),
+        contains: args.contains,
     };
     let report = verify(trail, &options).with_context(|| format!("reading {trail}"))?;
     let found = args.contains.as_ref().map(|_| report.has_expected_chain);
     let passes = report.problems.is_empty() && found != Some(false);
+    let data_dir = match &args.inspect.folder.data_dir {
+        Some(folder) => folder.clone(),
+        None => args.inspect.folder.config.load()?.data_dir,
+    };
+    let unchecked = offline_action_files(&data_dir);
+    let unchecked = unchecked.with_context(|| format!("reading {}", data_dir.display()))?;
     if args.inspect.json {
-        output::print_json(&to_json(&report, found))?;
+        output::print_json(&to_json(&report, found, &unchecked))?;
     } else {
         let mut text = render(&report, found);
+        if !unchecked.is_empty() {
+            text.line(format!(
+                "not checked: {} of offline commands (*.actions), which the bridge has not moved into the trail; its log names any that it cannot move",
+                format::count(unchecked.len() as u64, "file")
+            ));
+        }
         if passes {
             conclude(&mut text, &report, !options.keys.is_empty());
+        } else {
+            conclude_failure(&mut text, &report, found);
         }
         output::print(text)?;
     }
@@ -154,6 +161,21 @@ fn render(report: &VerifyReport, found: Option<bool>) -> Text {
             format::size(retention.max_bytes)
         ));
     }
+    if report.has_expired_early {
+        out.line("warning: the retention has deleted files before `keep` was over: the trail has reached max_bytes, or somebody has made it look so");
+    }
+    if report.expired_checkpoints > 0 {
+        let count = format::count(report.expired_checkpoints, "checkpoint");
+        out.line(format!(
+            "skipped {count} from the time that the retention has deleted"
+        ));
+    }
+    if report.foreign_checkpoints > 0 {
+        let count = format::count(report.foreign_checkpoints, "checkpoint");
+        out.line(format!(
+            "warning: skipped {count} that this key has not signed"
+        ));
+    }
     if report.begins_unrecorded {
         out.line("older files were deleted; the version that wrote them did not record whether its retention did this");
     }
@@ -179,14 +201,23 @@ fn render(report: &VerifyReport, found: Option<bool>) -> Text {
 
 /// Says what a check without problems has shown, and what it has not.
 fn conclude(out: &mut Text, report: &VerifyReport, has_key: bool) {
-    if report.chain == bridge_trail::ChainHash::default() {
+    if report.chain == ChainHash::default() {
         out.line("the trail has no block, so nothing was checked; only --checkpoint shows whether it was deleted");
-    } else if let Some(newest) = report.newest_checkpoint {
+    } else if report.checkpoints > 0 {
         out.line(format!(
-            "the trail is signed with this key, and has the blocks of {}: nothing was changed, and \
-             nothing before {newest} was removed",
+            "the trail is signed with this key, and has the blocks of {}: nothing was changed",
             format::count(report.checkpoints, "checkpoint")
         ));
+        for (chain, newest) in &report.chains {
+            let name = match chain.as_str() {
+                "" => String::new(),
+                chain => format!("chain {chain}: "),
+            };
+            out.line(match newest {
+                Some(newest) => format!("{name}nothing before {newest} was removed"),
+                None => format!("{name}there is no checkpoint, so its end may have been removed"),
+            });
+        }
     } else if has_key {
         out.line("the trail is signed with this key, and nothing in it was changed; only --checkpoint shows whether its end was removed");
     } else {
@@ -199,7 +230,34 @@ fn conclude(out: &mut Text, report: &VerifyReport, has_key: bool) {
     }
 }
 
-fn to_json(report: &VerifyReport, found: Option<bool>) -> Value {
+/// Says what was good in a check with problems, and that it has failed.
+fn conclude_failure(out: &mut Text, report: &VerifyReport, found: Option<bool>) {
+    if report.signed_segments > 0 {
+        out.line(format!(
+            "intact and signed with this key: {}; found in the trail: {}",
+            format::count(report.signed_segments, "file"),
+            format::count(report.checkpoints, "checkpoint")
+        ));
+    }
+    if let Some(since) = report.signed_since {
+        out.line(format!(
+            "the trail begins with files without a signature, and the signed file from {since} has \
+             their digest: they were not changed after that time, but nothing proves who wrote them. \
+             This is expected only if `trail.signing_key` was set at that time"
+        ));
+    }
+    let problems = report.problems.len() as u64 + u64::from(found == Some(false));
+    out.line(format!(
+        "the check has failed: {}",
+        format::count(problems, "problem")
+    ));
+}
+
+fn to_json(report: &VerifyReport, found: Option<bool>, unchecked: &[PathBuf]) -> Value {
+    let chains = report.chains.iter();
+    let chains = chains.map(
+        |(name, at)| json!({ "name": name, "newest_checkpoint": at.map(|at| at.to_string()) }),
+    );
     let problems: Vec<_> = report.problems.iter().map(ToString::to_string).collect();
     json!({
         "records": report.records,
@@ -212,7 +270,13 @@ fn to_json(report: &VerifyReport, found: Option<bool>) -> Value {
         "digest": report.chain.to_string(),
         "contains": found,
         "checkpoints": report.checkpoints,
-        "newest_checkpoint": report.newest_checkpoint.map(|at| at.to_string()),
+        "newest_checkpoint": report.chains.values().flatten().max().map(ToString::to_string),
+        "expired_checkpoints": report.expired_checkpoints,
+        "foreign_checkpoints": report.foreign_checkpoints,
+        "deleted_early": report.has_expired_early,
+        "chains": chains.collect::<Vec<_>>(),
+        "signed_since": report.signed_since.map(|at| at.to_string()),
+        "unchecked_offline_files": unchecked.len(),
         "problems": problems,
     })
 }

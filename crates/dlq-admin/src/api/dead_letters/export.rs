@@ -77,12 +77,12 @@ pub(crate) async fn export(
         match left.line().await {
             Ok(Some(line)) => Some((Ok(line), Some(left))),
             Ok(None) => {
-                left.log_end("to the end");
+                left.log_end("complete");
                 None
             }
             Err(why) => {
                 error!(event = "call_store_failed", error = %why, "an export was cut off");
-                left.log_end("and cut off, because the store fails or the bridge stops");
+                left.log_end("cut off, because the store fails or the bridge stops");
                 Some((Err(why), None))
             }
         }
@@ -117,7 +117,7 @@ impl ExportStream {
     fn log_end(&mut self, how: &str) {
         let (written, unreadable) = (self.written, self.unreadable);
         self.end(format_args!(
-            "{written} were written {how}, {unreadable} cannot be read"
+            "{written} written, {unreadable} unreadable; {how}"
         ));
     }
 
@@ -130,7 +130,7 @@ impl ExportStream {
 
 impl Drop for ExportStream {
     fn drop(&mut self) {
-        self.log_end("until the client disconnected");
+        self.log_end("cut off, because the client disconnected");
     }
 }
 

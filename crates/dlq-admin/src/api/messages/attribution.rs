@@ -30,7 +30,7 @@ pub(super) async fn whereabouts(
     };
     let since = Timestamp::from_millis(oldest.as_millis().saturating_sub(CLOCK_TOLERANCE_MILLIS));
     let read = app.read_trail(move |trail| {
-        let actions = trail.actions(Some(since))?;
+        let actions = trail.actions(Some(since))?.actions;
         Ok(places.iter().map(|it| describe(it, &actions)).collect())
     });
     timeout(READ_TIMEOUT, read).await.ok()?.ok()

@@ -118,7 +118,11 @@ pub(super) fn hints(
             hints.push(format!("the configuration has no binding {name}"));
         }
         if which.key.is_some() {
-            let without = routes.iter().filter(|route| route.trail_key.is_none());
+            hints.push("a key must match exactly, also in capital and small letters".to_owned());
+            let is_asked = |name| which.route.as_ref().is_none_or(|asked| asked == name);
+            let without = routes
+                .iter()
+                .filter(|route| route.trail_key.is_none() && is_asked(&route.name));
             let without: Vec<_> = without.map(|route| route.name.as_str()).collect();
             hints.push(match without.as_slice() {
                 [] => {
