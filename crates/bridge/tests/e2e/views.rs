@@ -38,6 +38,8 @@ async fn seen(judged: &Judged) -> Seen {
         conditions: (answer.body.lines().skip(1))
             .filter_map(|line| line.split([':', ';', ',']).nth(1))
             .map(|summary| summary.trim().to_owned())
+            // This one depends on the machine.
+            .filter(|summary| !summary.ends_with("nearly full"))
             .collect(),
     }
 }

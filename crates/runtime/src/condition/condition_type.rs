@@ -136,7 +136,7 @@ condition_types! {
         "check the disk; `mqtt-bridge journal verify` says what is damaged";
     /// The trail cannot be written, or records of it were recently lost.
     TrailIncomplete "trail_incomplete", Warning, "BridgeDiskFails",
-        "check the disk or the database with the trail";
+        "check the disk or the database with the trail; for checkpoints, check their binding";
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
         "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";
