@@ -36,11 +36,8 @@ impl Judge<'_> {
         let moves: BTreeSet<Instant> = accepted.flat_map(|one| [one.at, one.answered]).collect();
         // A message waits from its publication until it arrives. One that never arrives has expired,
         // was lost or was given up, and other promises are about those.
-        // A retained one may arrive again with a later subscription.
-        let histories = self
-            .histories
-            .values()
-            .filter(|one| !one.publish.retain || one.sent_once.is_some());
+        // A retained one that was lost may still arrive with a later subscription.
+        let histories = self.histories.values().filter(|one| !one.publish.retain);
         let waits = histories.filter_map(|history| {
             Some((
                 history.published,
