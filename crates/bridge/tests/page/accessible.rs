@@ -121,7 +121,7 @@ async fn every_view_has_names_contrast_and_structure_and_fits_a_narrow_window() 
     desk.sees_condition("destination_down", "historian").await;
     desk.click("button", "2 routes").await;
     desk.click("h2", "Recent events").await;
-    desk.browser.sees("connected to the broker").await;
+    desk.browser.sees("cannot connect to the broker").await;
     checked(&desk, "overview with a critical condition").await;
     desk.go("#/tail").await;
     desk.browser.sees("Listening").await;
