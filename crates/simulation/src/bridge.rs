@@ -60,8 +60,8 @@ const MOST_FAILURES: u32 = 5;
 const MOST_OPERATIONS: u64 = 8;
 /// How often the conditions are checked in a quiet world.
 const QUIET_CHECK_INTERVAL: Duration = Duration::from_secs(60);
-/// How long an orderly stop may take.
-const DRAIN: Duration = Duration::from_secs(10);
+/// How long an orderly stop may take, and how long a kill waits for a write.
+pub const DRAIN: Duration = Duration::from_secs(10);
 
 /// Everything that remains when a bridge process ends, and the running process.
 #[derive(Debug)]

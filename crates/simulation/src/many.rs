@@ -12,8 +12,10 @@ use std::time::{Duration, Instant};
 
 use bridge_simulation::{Without, WorldOutcome};
 
+/// How many seeds are listed for each broken promise.
+const LISTED: usize = 10;
 /// How many failures of each promise are simplified. Further ones are only counted.
-const REDUCED: u64 = 1;
+const REDUCED: usize = 1;
 
 /// The result that a process has printed for its world.
 #[derive(Debug)]
@@ -27,8 +29,8 @@ struct WorldReport {
 struct Sum {
     worlds: u64,
     lasted: Duration,
-    /// For each promise: the number of worlds that broke it, and the first seed.
-    failures: BTreeMap<String, (u64, u64)>,
+    /// For each promise: the seeds of the worlds that broke it.
+    failures: BTreeMap<String, Vec<u64>>,
 }
 
 /// The last line in the output of a process.
@@ -71,8 +73,12 @@ pub(crate) fn run(first: u64, lasts: Duration) -> ExitCode {
     let sum = sum.into_inner().unwrap_or_else(PoisonError::into_inner);
     let hours = sum.lasted.as_secs() / 3600;
     println!("{} worlds, {hours} simulated hours", sum.worlds);
-    for (promise, (count, seed)) in &sum.failures {
-        println!("{promise} was broken in {count} of them; the first one has seed {seed}");
+    for (promise, seeds) in &sum.failures {
+        let first = seeds.get(..LISTED).unwrap_or(seeds);
+        println!(
+            "{promise} was broken in {} of them; the first seeds are {first:?}",
+            seeds.len()
+        );
     }
     if let Err(error) = worked {
         eprintln!("error: cannot run worlds: {error}");
@@ -91,12 +97,9 @@ impl Sum {
         promises.sort_unstable();
         promises.dedup();
         for promise in promises {
-            let (count, _) = self
-                .failures
-                .entry(promise.to_owned())
-                .and_modify(|(count, _)| *count += 1)
-                .or_insert((1, seed));
-            if *count <= REDUCED {
+            let seeds = self.failures.entry(promise.to_owned()).or_default();
+            seeds.push(seed);
+            if seeds.len() <= REDUCED {
                 new.get_or_insert(promise.to_owned());
             }
         }

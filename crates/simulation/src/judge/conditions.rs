@@ -8,7 +8,7 @@ use bridge_runtime::{Condition, ConditionType, Severity};
 use tokio::time::Instant;
 
 use super::{Finding, Judge, SOON, Times, key};
-use crate::bridge::{Bridge, WINDOW};
+use crate::bridge::{Bridge, DRAIN, WINDOW};
 use crate::plan::{Bottleneck, Fault, Plan, SOURCE, Trouble};
 
 /// For how many seconds messages may stand still without a condition.
@@ -201,6 +201,12 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
 
 /// The faults that last at a time of the plan, or have ended at most `slack` before it.
 fn faults_at(plan: &Plan, after: Duration, slack: Duration) -> impl Iterator<Item = &Trouble> {
+    // Each end of a process can delay the following turns of the plan.
+    let ends = plan
+        .faults
+        .iter()
+        .filter(|fault| fault.trouble.ends_the_process());
+    let slack = slack + ends.map(|_| DRAIN).sum::<Duration>();
     let lasting = plan
         .faults
         .iter()
