@@ -445,8 +445,8 @@ pub enum StoreError {
         /// The limit of the store in bytes.
         maximum: u64,
     },
-    /// The disk does not answer.
-    #[error("the disk has not answered for {after:?}")]
+    /// The disk or the database does not answer.
+    #[error("the store has not answered for {after:?}")]
     Unanswered {
         /// How long the store has waited.
         after: Duration,

@@ -75,6 +75,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         417_821_941,
         // I32: dead letters were called full while the store failed.
         417_821_868,
+        // I32: a replica with nothing to write did not report a silent database.
+        439_329_114,
     ];
     keep_the_promises(seeds.into_iter());
 }

@@ -314,8 +314,9 @@ impl OpenStore for Replica {
             facts
                 .symptoms
                 .push(Symptom::of_store(&failure).since(since));
+        } else {
+            facts.symptoms.extend_from_slice(&self.unattended.borrow());
         }
-        facts.symptoms.extend_from_slice(&self.unattended.borrow());
         facts
             .symptoms
             .extend(self.disk.as_ref().and_then(DiskSpace::symptom));

@@ -9,8 +9,11 @@ use bridge_lease::{AcquireError, LeaseClaim, LeaseSettings, LeaseStore, LeaseSto
 use bridge_queue_postgres::SharedStore;
 use bridge_runtime::{ConditionType, Symptom};
 use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tracing::info;
+
+/// A database that has not answered for this long is a condition.
+const MAX_SILENCE: Duration = Duration::from_secs(3);
 
 /// Takes over the queues of replicas that do not return.
 pub(super) struct Adopter {
@@ -31,16 +34,29 @@ pub(super) struct Adopter {
 
 impl Adopter {
     pub(super) async fn run(mut self) {
-        self.own.opened().await;
+        let mut first_failure = None;
         loop {
-            // If the database does not answer for long, nobody can renew a lease. So when it is back,
-            // all of them are observed from the beginning. The store reports the failure.
-            let symptoms = self.look_around().await;
-            if symptoms.is_none() {
-                self.leases.clear();
+            let (asked, was_open) = (Instant::now(), self.own.is_open());
+            let symptoms = match self.look_around().await {
+                Ok(symptoms) => {
+                    first_failure = None;
+                    symptoms
+                }
+                Err(failure) => {
+                    // If the database does not answer for long, nobody can renew a lease. So when it
+                    // is back, all of them are observed from the beginning.
+                    self.leases.clear();
+                    // The store notices the failure only when it has something to write.
+                    let lasts = first_failure.get_or_insert(asked).elapsed() >= MAX_SILENCE;
+                    Vec::from_iter(lasts.then(|| Symptom::of_store(&failure)))
+                }
+            };
+            self.symptoms.send_replace(symptoms);
+            tokio::select! {
+                biased;
+                () = sleep(self.times.renew_interval()) => {}
+                () = self.own.opened(), if !was_open => {}
             }
-            self.symptoms.send_replace(symptoms.unwrap_or_default());
-            sleep(self.times.renew_interval()).await;
         }
     }
 
@@ -50,10 +66,15 @@ impl Adopter {
     }
 
     /// Takes over the queues of all replicas whose leases have ended. Returns the symptoms of queues
-    /// that nobody sends; `None` if the database did not answer.
-    async fn look_around(&mut self) -> Option<Vec<Symptom>> {
-        let others = timeout(self.request_timeout(), self.own.others()).await;
-        let others = others.ok()?.ok()?;
+    /// that nobody sends.
+    async fn look_around(&mut self) -> Result<Vec<Symptom>, StoreError> {
+        let after = self.request_timeout();
+        let unanswered = || StoreError::Unanswered { after };
+        let others = timeout(after, self.own.others()).await;
+        let others = others.unwrap_or_else(|_| Err(unanswered()))?;
+        if !self.own.is_open() {
+            return Ok(Vec::new());
+        }
         self.leases.retain(|name, _| others.contains(name));
         let mut symptoms = Vec::new();
         for name in others {
@@ -65,13 +86,13 @@ impl Adopter {
             } else if self.is_of_the_pair(&name) {
                 None
             } else {
-                self.look_at(name).await?.err()
+                self.look_at(name).await.ok_or_else(unanswered)?.err()
             };
             let summary = "the queue of another replica waits to be taken over";
             let symptom = Symptom::new(ConditionType::QueueUnattended, summary);
             symptoms.extend(problem.map(|cause| symptom.because(cause)));
         }
-        Some(symptoms)
+        Ok(symptoms)
     }
 
     /// Whether this is the owner of the queues of the exclusive sessions. They belong to the holder
