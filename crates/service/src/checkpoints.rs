@@ -15,6 +15,8 @@ use crate::observer::Observer;
 
 /// How long a checkpoint waits for its result, so that a refusal is logged.
 const RESULT_TIMEOUT: Duration = Duration::from_secs(1);
+/// The same after a failure, which ends only with a delivery, also on a slow line.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a stop waits for the last checkpoint.
 const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -49,20 +51,31 @@ impl CheckpointTask {
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 let is_last = stopped.run_until_cancelled(ticks.tick()).await.is_none();
-                let sent = send(&bridge, &settings, &control).await;
-                let problem = |error| format!("binding {}: {error}", settings.binding);
-                observer.set_checkpoint_problem(sent.as_ref().err().map(problem));
-                match (std::mem::replace(&mut fails, sent.is_err()), sent) {
-                    (false, Err(error)) => warn!(
-                        event = "checkpoint_not_sent",
-                        binding = %settings.binding,
-                        %error,
-                        "a checkpoint of the trail was not sent; the next one covers its time too"
-                    ),
-                    (true, Ok(())) => {
+                let wait = if fails && !is_last {
+                    RECOVERY_TIMEOUT
+                } else {
+                    RESULT_TIMEOUT
+                };
+                match send(&bridge, &settings, &control, wait).await {
+                    Err(error) => {
+                        let binding = &settings.binding;
+                        observer
+                            .set_checkpoint_problem(Some(format!("binding {binding}: {error}")));
+                        if !std::mem::replace(&mut fails, true) {
+                            warn!(
+                                event = "checkpoint_not_sent",
+                                %binding,
+                                %error,
+                                "a checkpoint of the trail was not sent; the next one covers its time too"
+                            );
+                        }
+                    }
+                    Ok(true) if fails => {
+                        fails = false;
+                        observer.set_checkpoint_problem(None);
                         info!(event = "checkpoint_sent", "checkpoints are sent again");
                     }
-                    _ => {}
+                    Ok(_) => {}
                 }
                 if is_last {
                     return;
@@ -85,19 +98,24 @@ impl CheckpointTask {
     }
 }
 
+/// Returns whether the checkpoint was delivered. One that still waits may be behind a refused one.
 async fn send(
     bridge: &Name,
     settings: &CheckpointSettings,
     control: &Control,
-) -> Result<(), CheckpointError> {
+    wait: Duration,
+) -> Result<bool, CheckpointError> {
     let checkpoint = control.trail().checkpoint(bridge.as_str()).await?;
     let mut message = Message::new(settings.topic.clone(), checkpoint.to_string());
     message.qos = QoS::AtLeastOnce;
-    let (key, wait) = (&settings.binding, Some(RESULT_TIMEOUT));
+    let key = &settings.binding;
     let target = InjectTarget::Binding(key.binding.clone());
-    let report = control.inject(&key.route, message, target, wait).await?;
+    let report = control
+        .inject(&key.route, message, target, Some(wait))
+        .await?;
     match report.bindings.into_iter().find_map(|(_, verdict)| verdict) {
-        None | Some(RedriveVerdict::Delivered | RedriveVerdict::Queued) => Ok(()),
+        Some(RedriveVerdict::Delivered) => Ok(true),
+        None | Some(RedriveVerdict::Queued) => Ok(false),
         Some(verdict) => Err(CheckpointError::Refused(verdict)),
     }
 }

@@ -61,6 +61,7 @@ async fn case_87_any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_c
     let with_checkpoints = format!("{verify} --checkpoint {}", kept.display());
     let (code, said) = command(&with_checkpoints).await;
     assert!(code == 0 && said.contains("2 checkpoints"), "{said}");
+    assert_eq!(said.matches(": nothing before 20").count(), 2, "{said}");
     let first = "(SELECT min(number) FROM bridge_trail_segment)";
     let delete = format!("DELETE FROM bridge_trail_segment WHERE number = {first}");
     group.database.sql(&delete).await;
@@ -75,4 +76,51 @@ async fn case_87_any_replica_says_who_deleted_and_a_checkpoint_shows_a_deleted_c
         code == 1 && said.contains("does not have this block"),
         "{said}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_refused_checkpoint_and_an_unrecorded_reload_are_conditions_until_they_succeed() {
+    let folder = tempfile::tempdir().unwrap();
+    let key = folder.path().join("key").display().to_string();
+    assert_eq!(command(&format!("trail keygen {key} {key}.pub")).await.0, 0);
+    let mut group = Group::prepare(Reading::Shared).await;
+    group.top = format!(
+        "trail: {{ signing_key: {key}, on_audit_failure: refuse, \
+         checkpoints: {{ binding: all/out, every: 1s }} }}"
+    )
+    .leak();
+    let denied = format!("{ALLOWED}topic deny bridge/checkpoints\n");
+    group.destination.reload(&denied).await;
+    group.add().await;
+    group.first_owner().await;
+    let until = async |group: &Group, words: &str, is_shown: bool| {
+        wait_for(words, TIMEOUT, async || {
+            let conditions = group.ask(0, "GET", "conditions", "").await.to_string();
+            (conditions.contains(words) == is_shown).then_some(())
+        })
+        .await;
+    };
+    let table = "ALTER TABLE bridge_trail_block";
+    let refuse = format!("{table} ADD CONSTRAINT no_blocks CHECK (false) NOT VALID");
+    group.database.sql(&refuse).await;
+    let replica = &group.replicas[0];
+    let path = replica.installation.config_path();
+    let text = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, format!("{text}\ndrain_timeout: 7s\n")).unwrap();
+    let conditions = ["reload_rejected", "checkpoints of the trail are not sent"];
+    for words in conditions {
+        until(&group, words, true).await;
+    }
+    assert!(!replica.bridge.output().contains("config_reloaded"));
+
+    let accept = format!("{table} DROP CONSTRAINT no_blocks");
+    group.database.sql(&accept).await;
+    group.destination.reload(ALLOWED).await;
+    assert!(!replica.bridge.output().contains("checkpoint_sent"));
+    // A new connection retries deferred messages at once.
+    group.destination.restart().await;
+    for words in conditions {
+        until(&group, words, false).await;
+    }
+    assert!(replica.bridge.output().contains("config_change"));
 }

@@ -95,6 +95,9 @@ async fn case_87_actions_have_names_and_a_published_checkpoint_shows_that_they_w
         whoami::username().unwrap()
     );
     assert!(found.out.contains(&by_user), "{}", found.all());
+    let verify = format!("trail verify --data-dir {data} --public-key {public}");
+    let early = command(&verify).await;
+    assert!(early.out.contains("not checked: 1 file"), "{}", early.all());
 
     // The next run takes the offline actions into the chain. Then only the chain has them.
     site.bridge.relaunch();
@@ -108,7 +111,6 @@ async fn case_87_actions_have_names_and_a_published_checkpoint_shows_that_they_w
     assert_eq!(actions(&site.ask("actions --json").await), all);
     site.bridge.sigterm();
     site.bridge.wait().await;
-    let verify = format!("trail verify --data-dir {data} --public-key {public}");
     assert_eq!(
         command(&format!("{verify} --json")).await.json()["actions"],
         4
