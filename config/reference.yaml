@@ -266,6 +266,9 @@ sessions:
       # The authorities that may have issued the certificate of the broker. The default is those that the operating
       # system trusts.
       # ca_file: /etc/bridge/tls/ca.pem
+      # Instead of `ca_file`: the certificate of the broker itself. The bridge accepts only the certificates in this file,
+      # under any name.
+      # pinned_certificate_file: /etc/bridge/tls/broker.pem
       # The client certificate of the bridge and its key. Set both or neither.
       # certificate_file: /etc/bridge/tls/client.pem
       # key_file: /etc/bridge/tls/client.key

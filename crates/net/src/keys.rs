@@ -6,7 +6,7 @@ mod reload;
 mod ring;
 mod settings;
 mod tls;
-mod unverified;
+mod verifier;
 
 use std::path::PathBuf;
 
@@ -17,7 +17,13 @@ pub use files::FileContents;
 pub use reload::{Reload, Reloading};
 pub use ring::KeyRing;
 pub use settings::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
+pub(crate) use tls::certified_key;
 pub use tls::{ServerCertificate, client_config};
+
+/// The keys that the TLS library supports, and how to make one.
+pub(crate) const SUPPORTED_KEYS: &str = "supported are RSA with 2048 to 4096 bits, P-256, P-384 and \
+    Ed25519; `openssl genpkey -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out new.key` makes a \
+    new key, which needs a new certificate";
 
 /// Why the keys cannot be read.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -35,8 +41,8 @@ pub enum KeyError {
     NoCertificate { path: PathBuf },
     #[error("{} contains no private key in PEM form (PKCS #8, SEC 1 or PKCS #1)", path.display())]
     NoKey { path: PathBuf },
-    #[error("the private key in {} cannot be used: {error}", path.display())]
-    Key { path: PathBuf, error: rustls::Error },
+    #[error("the private key in {} has an unsupported type; {SUPPORTED_KEYS}", path.display())]
+    Key { path: PathBuf },
     #[error(
         "the certificate in {} and the private key in {} do not belong together; \
          one may have been renewed and the other not yet",
@@ -44,11 +50,7 @@ pub enum KeyError {
         key.display()
     )]
     KeyMismatch { certificate: PathBuf, key: PathBuf },
-    #[error(
-        "the certificate in {} cannot be used: {}",
-        path.display(),
-        certificate_unusable(.error)
-    )]
+    #[error("the certificate in {} cannot be used: {error}", path.display())]
     Certificate { path: PathBuf, error: rustls::Error },
     #[error(
         "this machine has no trusted certificate authorities{why}; \
@@ -59,18 +61,6 @@ pub enum KeyError {
     Tls(rustls::Error),
     #[error("a defect prevented reading the keys: {0}; please report it")]
     Defect(String),
-}
-
-/// Why a certificate cannot be used. Replaces an unclear text of the TLS library.
-pub fn certificate_unusable(why: &dyn std::fmt::Display) -> String {
-    let why = why.to_string();
-    if why.contains("UnsupportedCertVersion") {
-        "it is of X.509 version 1, but only version 3 is accepted; \
-         `openssl x509 -req` writes version 3 if you give it an -extfile"
-            .to_owned()
-    } else {
-        why
-    }
 }
 
 impl Password {

@@ -224,6 +224,12 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &HttpSettings, roles: Roles)
         "a source with https:// needs a certificate",
         "add `tls` with `certificate_file` and `key_file`",
     );
+    if section.at("tls").has("pinned_certificate_file") {
+        section.at("tls").key("pinned_certificate_file").error(
+            "a source cannot pin the certificates of its clients",
+            "use `ca_file`, with the authority that issues them",
+        );
+    }
     let checks_certificates = tls.is_some_and(|tls| matches!(tls.trust, Trust::File(_)));
     if logins == 0 && !checks_certificates && !settings.url.address.is_loopback() {
         let message = "everybody who can reach this address can send messages";

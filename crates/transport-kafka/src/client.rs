@@ -58,10 +58,14 @@ pub(crate) fn check(section: &Cursor<'_>, settings: &KafkaSettings) {
             .error("a login needs a user name and a password", "write both");
     }
     if settings.tls.as_ref().is_some_and(|tls| {
-        tls.server_name.is_some() || !tls.alpn.is_empty() || tls.minimum != TlsVersion::V1_2
+        tls.server_name.is_some()
+            || !tls.alpn.is_empty()
+            || tls.minimum != TlsVersion::V1_2
+            || matches!(tls.trust, Trust::Pinned(_))
     }) {
         section.key("tls").error(
-            "librdkafka does not support `server_name`, `alpn` and `minimum_version`",
+            "librdkafka does not support `server_name`, `alpn`, `minimum_version` and \
+             `pinned_certificate_file`",
             "remove them",
         );
     }
@@ -136,7 +140,9 @@ pub(crate) async fn config(
     if let Some(tls) = &settings.tls {
         match &tls.trust {
             Trust::System => &mut config,
-            Trust::File(path) => config.set("ssl.ca.location", path.to_string_lossy()),
+            Trust::File(path) | Trust::Pinned(path) => {
+                config.set("ssl.ca.location", path.to_string_lossy())
+            }
             Trust::InsecureSkipVerify => config
                 .set("enable.ssl.certificate.verification", "false")
                 .set("ssl.endpoint.identification.algorithm", "none"),

@@ -45,6 +45,13 @@ pub(crate) const BUILD: &[Requirement] = &[
 /// For running all tests.
 pub(crate) const TESTS: &[Requirement] = &[
     Requirement {
+        name: "openssl",
+        why: "it makes certificates as the tutorials do",
+        origin: Origin::Apt("openssl"),
+        is_met: || has("openssl"),
+        only_for: None,
+    },
+    Requirement {
         name: "cargo-nextest",
         why: "it runs the tests side by side",
         origin: Origin::Crate,

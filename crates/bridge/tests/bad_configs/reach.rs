@@ -3,8 +3,6 @@
 use std::fmt::Write as _;
 use std::path::Path;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD as BASE64;
 use bridge_testkit::CertificateAuthority;
 
 use super::{after, check, check_in, refused, with};
@@ -14,19 +12,6 @@ const SESSION: &str = "    client_id: plant-7-up";
 /// The valid configuration with another URL and `more` fields for its destination.
 fn cloud(url: &str, more: &str) -> String {
     with("mqtt://localhost:1884", url).replace(SESSION, &format!("{SESSION}\n{more}"))
-}
-
-/// Changes the version of a certificate from X.509 version 3 to 1.
-fn version_1(certificate: &[u8]) -> Vec<u8> {
-    let text = std::str::from_utf8(certificate).unwrap();
-    let lines: String = text.lines().filter(|line| !line.contains('-')).collect();
-    let mut der = BASE64.decode(lines).unwrap();
-    let version = der
-        .windows(5)
-        .position(|five| five == b"\xa0\x03\x02\x01\x02");
-    *der.get_mut(version.unwrap() + 4).unwrap() = 0;
-    let base64 = BASE64.encode(der);
-    format!("-----BEGIN CERTIFICATE-----\n{base64}\n-----END CERTIFICATE-----\n").into_bytes()
 }
 
 #[test]
@@ -55,7 +40,6 @@ fn encryption() {
         "encrypted.key",
         b"-----BEGIN ENCRYPTED PRIVATE KEY-----\naHVudGVyMg==\n-----END ENCRYPTED PRIVATE KEY-----\n",
     );
-    write("version-1.pem", &version_1(&read(&client.certificate)));
     write("large.pem", &vec![b'x'; 1_100_000]);
     let mut all = String::new();
     let tls = |fields: &str| cloud("mqtts://broker", &format!("    tls: {{ {fields} }}"));
@@ -83,8 +67,8 @@ fn encryption() {
             tls("certificate_file: client.pem, key_file: other.key"),
         ),
         (
-            "a certificate of X.509 version 1",
-            tls("certificate_file: version-1.pem, key_file: client.key"),
+            "an authority beside a pinned certificate",
+            tls("ca_file: ca.pem, pinned_certificate_file: client.pem"),
         ),
         (
             "a key with a passphrase",

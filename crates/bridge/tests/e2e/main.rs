@@ -13,6 +13,7 @@ mod admin_cli;
 mod alerts;
 mod bounds;
 mod brokers;
+mod certificates;
 mod collision;
 mod compose;
 mod content;

@@ -4,9 +4,13 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use tokio_rustls::rustls::{self, AlertDescription, CertificateError};
+use tokio_rustls::rustls::{self, AlertDescription};
 
-use crate::keys::{KeyError, certificate_unusable};
+use crate::keys::KeyError;
+
+/// The remedy for a certificate that cannot be verified through its authority.
+const PIN: &str = "set tls.pinned_certificate_file to a copy of the certificate; `openssl s_client \
+    -connect HOST:PORT </dev/null | openssl x509 -out server.pem` fetches it";
 
 /// Why a connection attempt failed. The message names no setting: see [`DialError::with_remedy`].
 #[derive(Debug, thiserror::Error)]
@@ -47,8 +51,27 @@ pub enum DialError {
     NotValidYet,
     #[error("the server's certificate is not for this name{}", but_for(names))]
     WrongName { names: Vec<String> },
-    #[error("the server's certificate cannot be used: {}", certificate_unusable(.0))]
-    Certificate(CertificateError),
+    #[error("the server's certificate is not the pinned one")]
+    NotPinned,
+    #[error("the server's certificate is self-signed or that of an authority, and is not trusted")]
+    SelfSigned,
+    #[error(
+        "the server's certificate is of X.509 version 1, and no authority of a CA file has issued \
+         it directly"
+    )]
+    Version1,
+    #[error(
+        "the server's certificate is signed with an unsupported algorithm, such as SHA-1 or P-521"
+    )]
+    UnsupportedSignature,
+    #[error(
+        "a signature of the server or its authority is wrong, or its RSA key has less than 2048 bits"
+    )]
+    BadSignature,
+    #[error("the extendedKeyUsage of the server's certificate lacks serverAuth")]
+    NotForServers,
+    #[error("the server's certificate cannot be used: {0}")]
+    Certificate(String),
     #[error("{name:?} is not a valid server name")]
     ServerName { name: String },
     #[error("the server does not know this server name")]
@@ -101,6 +124,23 @@ impl DialError {
             Self::UnknownIssuer => {
                 "set tls.ca_file to a file with the certificate of that authority"
             }
+            Self::WrongName { names } if names.is_empty() => PIN,
+            Self::SelfSigned
+            | Self::UnsupportedSignature
+            | Self::NotForServers
+            | Self::Certificate(_) => PIN,
+            Self::Version1 => {
+                return format!(
+                    "{self}; set tls.ca_file to the certificate of its issuer, or {PIN}"
+                );
+            }
+            Self::NotPinned => {
+                "if it was renewed, add the new one to the file of tls.pinned_certificate_file"
+            }
+            Self::BadSignature => {
+                "`openssl verify -CAfile ca.pem server.pem` shows whether tls.ca_file has the right \
+                 authority; `openssl genrsa -out new.key 2048` makes a longer key"
+            }
             Self::WrongName { .. } => {
                 "use a name from the certificate in the URL or in tls.server_name"
             }
@@ -111,7 +151,9 @@ impl DialError {
             Self::ClientCertificateWanted => "set tls.certificate_file and tls.key_file",
             Self::HandshakeRefused => {
                 "it may require a client certificate (tls.certificate_file, tls.key_file), \
-                 or support none of our ciphers"
+                 support none of our ciphers, or have a key that the bridge does not support, such as \
+                 P-521; `openssl s_client -connect HOST:PORT` shows its key, and `openssl genpkey \
+                 -algorithm EC -pkeyopt ec_paramgen_curve:P-256 -out new.key` makes a supported one"
             }
             Self::TlsIncompatible(_) => "see tls.minimum_version",
             Self::ProxyCredentialsWanted => "set proxy.username",
@@ -126,7 +168,7 @@ impl DialError {
 fn but_for(names: &[String]) -> String {
     let names: Vec<&str> = names.iter().map(|name| plain(name)).collect();
     if names.is_empty() {
-        return String::new();
+        return ": it has no subjectAltName".to_owned();
     }
     format!(", but for {}", names.join(", "))
 }

@@ -89,7 +89,21 @@ fn certificate_error(error: &CertificateError) -> DialError {
         CertificateError::NotValidForNameContext { presented, .. } => DialError::WrongName {
             names: presented.clone(),
         },
-        error => DialError::Certificate(error.clone()),
+        CertificateError::ApplicationVerificationFailure => DialError::NotPinned,
+        CertificateError::BadSignature => DialError::BadSignature,
+        CertificateError::InvalidPurpose | CertificateError::InvalidPurposeContext { .. } => {
+            DialError::NotForServers
+        }
+        CertificateError::UnsupportedSignatureAlgorithmContext { .. }
+        | CertificateError::UnsupportedSignatureAlgorithmForPublicKeyContext { .. } => {
+            DialError::UnsupportedSignature
+        }
+        CertificateError::Other(other) => match other.0.downcast_ref() {
+            Some(webpki::Error::CaUsedAsEndEntity) => DialError::SelfSigned,
+            Some(webpki::Error::UnsupportedCertVersion) => DialError::Version1,
+            _ => DialError::Certificate(other.to_string()),
+        },
+        error => DialError::Certificate(error.to_string()),
     }
 }
 

@@ -27,7 +27,7 @@ impl Tls {
     /// The files with certificates and keys.
     pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
         let trust = match &self.trust {
-            Trust::File(path) => Some(path),
+            Trust::File(path) | Trust::Pinned(path) => Some(path),
             Trust::System | Trust::InsecureSkipVerify => None,
         };
         let client = self.client.iter();
@@ -42,8 +42,10 @@ pub enum Trust {
     /// The certificates that the operating system trusts.
     #[default]
     System,
-    /// Only the certificates of a PEM file.
+    /// Only the certificates of a PEM file, and those that they have issued.
     File(PathBuf),
+    /// Exactly the certificates of a PEM file, under any name.
+    Pinned(PathBuf),
     /// The certificate is not checked, so anyone on the network path can pose as the server.
     InsecureSkipVerify,
 }

@@ -5,19 +5,20 @@ use std::sync::Arc;
 
 use bridge_core::Timestamp;
 use tokio_rustls::TlsAcceptor;
-use tokio_rustls::rustls::client::WantsClientCert;
+use tokio_rustls::rustls::client::WebPkiServerVerifier;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::server::WebPkiClientVerifier;
+use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{
-    self, ClientConfig, ConfigBuilder, RootCertStore, ServerConfig, SupportedProtocolVersion,
+    self, ClientConfig, InconsistentKeys, RootCertStore, ServerConfig, SupportedProtocolVersion,
 };
 
 use super::expiry;
 use super::files::FileContents;
-use super::unverified::NoVerifier;
+use super::verifier::{Accepted, Verifier, key_of_unusual};
 use super::{ClientCertificate, TlsVersion, Trust};
 use super::{KeyError, Reloading, Tls};
 
@@ -50,15 +51,34 @@ pub fn client_config(
     let builder = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_protocol_versions(versions(tls))
         .map_err(KeyError::Tls)?;
-    let builder: ConfigBuilder<_, WantsClientCert> = match &tls.trust {
-        Trust::System => builder.with_root_certificates(system_roots()?),
-        Trust::File(path) => builder.with_root_certificates(roots(path, contents)?),
-        Trust::InsecureSkipVerify => builder
+    let accepted = match &tls.trust {
+        Trust::System => None,
+        Trust::File(path) => {
+            let roots = roots(path, contents)?.into();
+            let web = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider));
+            let web = web.build();
+            let web = web.map_err(|_| KeyError::NoCertificate { path: path.clone() })?;
+            Some(Accepted::IssuedBy(web, certificates(path, contents)?))
+        }
+        Trust::Pinned(path) => Some(Accepted::Pinned(certificates(path, contents)?)),
+        Trust::InsecureSkipVerify => Some(Accepted::Any),
+    };
+    let builder = match accepted {
+        None => builder.with_root_certificates(system_roots()?),
+        Some(accepted) => builder
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(NoVerifier::new(provider))),
+            .with_custom_certificate_verifier(Arc::new(Verifier {
+                accepted,
+                algorithms: provider.signature_verification_algorithms,
+            })),
     };
     let (mut config, expiry) = match &tls.client {
-        Some(client) => identified(builder, client, contents)?,
+        Some(client) => {
+            let own = key_pair(client, contents)?;
+            let expiry = own.cert.first().and_then(|first| expiry::of(first));
+            let own = Arc::new(SingleCertAndKey::from(own));
+            (builder.with_client_cert_resolver(own), expiry)
+        }
         None => (builder.with_no_client_auth(), None),
     };
     config.alpn_protocols = tls
@@ -76,7 +96,7 @@ fn server_config(tls: &Tls, contents: &FileContents) -> Result<ServerConfig, Key
         .ok_or(KeyError::Tls(rustls::Error::NoCertificatesPresented))?;
     let provider = Arc::new(ring::default_provider());
     let clients = match &tls.trust {
-        Trust::File(path) => WebPkiClientVerifier::builder_with_provider(
+        Trust::File(path) | Trust::Pinned(path) => WebPkiClientVerifier::builder_with_provider(
             roots(path, contents)?.into(),
             Arc::clone(&provider),
         )
@@ -84,13 +104,12 @@ fn server_config(tls: &Tls, contents: &FileContents) -> Result<ServerConfig, Key
         .map_err(|_| KeyError::NoCertificate { path: path.clone() })?,
         Trust::System | Trust::InsecureSkipVerify => WebPkiClientVerifier::no_client_auth(),
     };
-    let (chain, key) = key_pair(own, contents)?;
+    let own = Arc::new(SingleCertAndKey::from(key_pair(own, contents)?));
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_protocol_versions(versions(tls))
         .map_err(KeyError::Tls)?
         .with_client_cert_verifier(clients)
-        .with_single_cert(chain, key)
-        .map_err(|error| pair_error(own, error))?;
+        .with_cert_resolver(own);
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok(config)
 }
@@ -104,28 +123,28 @@ fn versions(tls: &Tls) -> &'static [&'static SupportedProtocolVersion] {
     }
 }
 
-fn identified(
-    builder: ConfigBuilder<ClientConfig, WantsClientCert>,
-    client: &ClientCertificate,
-    contents: &FileContents,
-) -> Result<(ClientConfig, Option<Timestamp>), KeyError> {
-    let (chain, key) = key_pair(client, contents)?;
-    let expiry = chain.first().and_then(|first| expiry::of(first));
-    let config = builder.with_client_auth_cert(chain, key);
-    Ok((config.map_err(|error| pair_error(client, error))?, expiry))
-}
-
-fn key_pair(
-    files: &ClientCertificate,
-    contents: &FileContents,
-) -> Result<(Vec<CertificateDer<'static>>, PrivateKeyDer<'static>), KeyError> {
+fn key_pair(files: &ClientCertificate, contents: &FileContents) -> Result<CertifiedKey, KeyError> {
     let chain = certificates(&files.certificate, contents)?;
     let path = files.key.clone();
     let Ok(key) = PrivateKeyDer::from_pem_slice(contents.of(&path)?) else {
         return Err(KeyError::NoKey { path });
     };
-    ring::sign::any_supported_type(&key).map_err(|error| KeyError::Key { path, error })?;
-    Ok((chain, key))
+    let key = ring::sign::any_supported_type(&key).or(Err(KeyError::Key { path }))?;
+    certified_key(chain, key).map_err(|error| pair_error(files, error))
+}
+
+/// A certificate with its key, if they belong together. The certificate may be of X.509 version 1.
+pub(crate) fn certified_key(
+    chain: Vec<CertificateDer<'static>>,
+    key: Arc<dyn SigningKey>,
+) -> Result<CertifiedKey, rustls::Error> {
+    let pair = CertifiedKey::new(chain, key);
+    match key_of_unusual(pair.end_entity_cert()?) {
+        None => pair.keys_match()?,
+        Some(public) if pair.key.public_key().as_ref() == Some(&public) => {}
+        Some(_) => return Err(InconsistentKeys::KeyMismatch.into()),
+    }
+    Ok(pair)
 }
 
 fn pair_error(files: &ClientCertificate, error: rustls::Error) -> KeyError {

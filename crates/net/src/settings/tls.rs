@@ -10,11 +10,11 @@ use serde::Deserialize;
 use tokio_rustls::rustls::crypto::ring::sign::any_supported_type;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
-use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey};
-use tokio_rustls::rustls::{Error, InconsistentKeys, RootCertStore};
+use tokio_rustls::rustls::sign::SigningKey;
+use tokio_rustls::rustls::{Error, RootCertStore};
 use x509_cert::der::Decode as _;
 
-use crate::keys::{ClientCertificate, Tls, TlsVersion, Trust, certificate_unusable};
+use crate::keys::{ClientCertificate, SUPPORTED_KEYS, Tls, TlsVersion, Trust, certified_key};
 
 /// The largest file of certificates that is read. The list of an operating system has a quarter of
 /// this size.
@@ -29,6 +29,9 @@ pub struct TlsSettings {
     /// A PEM file with the authorities that may have issued the certificate of the server; the
     /// default is those that the operating system trusts.
     ca_file: Option<FilePath>,
+    /// Instead of `ca_file`: a PEM file with the certificate of the server itself; the bridge accepts
+    /// only the certificates in this file, under any name.
+    pinned_certificate_file: Option<FilePath>,
     #[serde(flatten)]
     certificate: CertificateSettings,
     /// The name that the certificate of the server must contain; the default is the host in the URL.
@@ -62,13 +65,21 @@ impl TlsSettings {
             check_authorities(&section.at("ca_file"), &file);
             trust = Trust::File(file.0);
         }
+        if let Some(file) = self.pinned_certificate_file {
+            let field = section.at("pinned_certificate_file");
+            check_validity(&field, &file, "certificate");
+            section.no_effect("ca_file", "only the pinned certificate is accepted");
+            trust = Trust::Pinned(file.0);
+        }
         if self.insecure_skip_verify {
             section.key("insecure_skip_verify").report(Diagnostic::new(
                 DiagnosticLevel::SessionWarning,
                 "every certificate is accepted: anyone on the network path can pretend to be the broker",
-                "use `ca_file` instead, with the authority that issued the certificate of the broker",
+                "use `ca_file` instead, or `pinned_certificate_file` with the certificate of the broker",
             ));
-            section.no_effect("ca_file", "`insecure_skip_verify` accepts any certificate");
+            for field in ["ca_file", "pinned_certificate_file"] {
+                section.no_effect(field, "`insecure_skip_verify` accepts any certificate");
+            }
             trust = Trust::InsecureSkipVerify;
         }
         if let Some(Err(_)) = self.server_name.as_deref().map(ServerName::try_from) {
@@ -126,46 +137,49 @@ impl CertificateSettings {
         let keys_match = if certificate.is_withheld() || key.is_withheld() {
             Ok(())
         } else {
-            CertifiedKey::new(chain?, signing?).keys_match()
+            certified_key(chain?, signing?).map(drop)
         };
         match keys_match {
-            // `Unknown` means that the public half of this kind of key cannot be read. The server
-            // will refuse a wrong key.
-            Ok(()) | Err(Error::InconsistentKeys(InconsistentKeys::Unknown)) => {
-                Some(ClientCertificate {
-                    certificate: certificate.0,
-                    key: key.0,
-                })
-            }
+            Ok(()) => Some(ClientCertificate {
+                certificate: certificate.0,
+                key: key.0,
+            }),
             Err(Error::InconsistentKeys(_)) => key_field.reject(
                 "this key does not belong to the certificate of `certificate_file`",
                 "use the key that belongs to the certificate",
             ),
-            Err(error) => {
-                let why = certificate_unusable(&error);
-                certificate_field.reject_file(format_args!(
-                    "contains no certificate that can be used: {why}"
-                ))
-            }
+            Err(error) => certificate_field.reject_file(format_args!(
+                "contains no certificate that can be used: {error}"
+            )),
         }
     }
 }
 
-/// Checks the file with certificates of authorities that `field` names.
-pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
+/// The certificates of a file. Warns if none is valid now: a file often keeps an old certificate
+/// beside the new one.
+fn check_validity(
+    field: &Cursor<'_>,
+    file: &FilePath,
+    noun: &str,
+) -> Option<Vec<CertificateDer<'static>>> {
     if file.is_withheld() {
-        return Some(());
+        return Some(Vec::new());
     }
-    let authorities = certificates(field, file)?;
-    // A bundle often keeps an old authority beside the new one.
-    let invalid: Option<Vec<_>> = authorities.iter().map(outside_validity).collect();
+    let found = certificates(field, file)?;
+    let invalid: Option<Vec<_>> = found.iter().map(outside_validity).collect();
     if let Some(why) = invalid.as_ref().and_then(|all| all.first()) {
         let message = format!(
-            "no authority in `{}` is valid now: the first one {why}",
+            "no {noun} in `{}` is valid now: the first one {why}",
             field.shown()
         );
         field.warn(message, RENEW);
     }
+    Some(found)
+}
+
+/// Checks the file with certificates of authorities that `field` names.
+pub fn check_authorities(field: &Cursor<'_>, file: &FilePath) -> Option<()> {
+    let authorities = check_validity(field, file, "authority")?;
     let mut store = RootCertStore::empty();
     for (number, certificate) in (1..).zip(authorities) {
         if let Err(error) = store.add(certificate) {
@@ -206,7 +220,11 @@ fn private_key(field: &Cursor<'_>, file: &FilePath) -> Option<Arc<dyn SigningKey
     field.reject_file(match PrivateKeyDer::from_pem_slice(&bytes) {
         Ok(key) => match any_supported_type(&key) {
             Ok(key) => return Some(key),
-            Err(_) => "contains a private key of a type that is not supported",
+            Err(_) => {
+                let what =
+                    format!("contains a private key of an unsupported type; {SUPPORTED_KEYS}");
+                return field.reject_file(what);
+            }
         },
         Err(_) if is_encrypted => {
             "contains an encrypted private key: remove its passphrase with `openssl pkey`"

@@ -1,0 +1,218 @@
+//! Decides whether the certificate of a server is accepted (ADR 36).
+//!
+//! The TLS library follows the rules of the public web. Brokers often have certificates from a
+//! tutorial, which OpenSSL accepts and these rules do not: X.509 version 1, a name only in the
+//! common name (CN), or self-signed and marked as an authority.
+
+use std::sync::Arc;
+
+use tokio_rustls::rustls::client::danger::{
+    HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier,
+};
+use tokio_rustls::rustls::client::{WebPkiServerVerifier, verify_server_name};
+use tokio_rustls::rustls::crypto::{
+    WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
+    verify_tls13_signature_with_raw_key,
+};
+use tokio_rustls::rustls::pki_types::{
+    CertificateDer, ServerName, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, UnixTime,
+};
+use tokio_rustls::rustls::server::ParsedCertificate;
+use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
+use webpki::RawPublicKeyEntity;
+use x509_cert::Certificate;
+use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
+use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME};
+use x509_cert::der::{Decode as _, Encode as _};
+use x509_cert::spki::ObjectIdentifier;
+
+/// The certificates that a client accepts.
+#[derive(Debug)]
+pub(super) enum Accepted {
+    /// Those that the authorities of a file have issued, and those of the file themselves.
+    IssuedBy(Arc<WebPkiServerVerifier>, Vec<CertificateDer<'static>>),
+    /// Exactly these, under any name.
+    Pinned(Vec<CertificateDer<'static>>),
+    /// All of them.
+    Any,
+}
+
+/// Checks the certificate of a server. The signatures of the handshake are always checked, so the
+/// server must have the private key of its certificate.
+#[derive(Debug)]
+pub(super) struct Verifier {
+    pub(super) accepted: Accepted,
+    pub(super) algorithms: WebPkiSupportedAlgorithms,
+}
+
+impl Verifier {
+    /// The rules of OpenSSL for a certificate that the rules of the web reject with `rejection`. They
+    /// apply only if the certificate is one of `trusted`, or if one of these has signed it directly.
+    fn verify_as_openssl(
+        &self,
+        presented: &CertificateDer<'_>,
+        trusted: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        rejection: Error,
+        now: UnixTime,
+    ) -> Result<(), Error> {
+        let Ok(certificate) = Certificate::from_der(presented) else {
+            return Err(rejection);
+        };
+        let has_alt_names = has_extension(&certificate, ID_CE_SUBJECT_ALT_NAME);
+        // The name is checked last, so this rejection means that all extensions were accepted.
+        let only_name_is_wrong = matches!(
+            rejection,
+            Error::InvalidCertificate(CertificateError::NotValidForNameContext { .. })
+        );
+        let is_plain = certificate.tbs_certificate.extensions.is_none()
+            || (only_name_is_wrong && !has_alt_names);
+        let mut issuers = trusted.iter();
+        let is_trusted = trusted.contains(presented)
+            || (is_plain && issuers.any(|issuer| self.has_signed(issuer, &certificate).is_some()));
+        if !is_trusted {
+            return Err(rejection);
+        }
+        check_dates(&certificate, now)?;
+        if has_alt_names {
+            return verify_server_name(&ParsedCertificate::try_from(presented)?, name);
+        }
+        let presented = common_names(&certificate);
+        let is_name = |common: &String| common.eq_ignore_ascii_case(&name.to_str());
+        if presented.iter().any(is_name) {
+            return Ok(());
+        }
+        let expected = name.to_owned();
+        Err(CertificateError::NotValidForNameContext {
+            expected,
+            presented,
+        }
+        .into())
+    }
+
+    /// `Some` if `issuer` has signed the certificate. An authority with name constraints does not
+    /// count, because nothing here applies them to a common name.
+    fn has_signed(&self, issuer: &[u8], certificate: &Certificate) -> Option<()> {
+        let issuer = Certificate::from_der(issuer).ok()?;
+        let signed = &certificate.tbs_certificate;
+        let may_sign = issuer.tbs_certificate.subject == signed.issuer
+            && !has_extension(&issuer, ID_CE_NAME_CONSTRAINTS);
+        let (message, signature) = (signed.to_der().ok()?, certificate.signature.as_bytes()?);
+        let key = public_key(&issuer)?;
+        (may_sign && is_signature(&key, self.algorithms.all, &message, signature)).then_some(())
+    }
+}
+
+impl ServerCertVerifier for Verifier {
+    fn verify_server_cert(
+        &self,
+        presented: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
+        name: &ServerName<'_>,
+        ocsp_response: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, Error> {
+        match &self.accepted {
+            Accepted::IssuedBy(web, trusted) => {
+                let verified =
+                    web.verify_server_cert(presented, intermediates, name, ocsp_response, now);
+                if let Err(rejection) = verified {
+                    self.verify_as_openssl(presented, trusted, name, rejection, now)?;
+                }
+            }
+            Accepted::Pinned(pinned) if pinned.contains(presented) => {
+                let certificate = Certificate::from_der(presented);
+                check_dates(&certificate.or(Err(CertificateError::BadEncoding))?, now)?;
+            }
+            Accepted::Pinned(_) => {
+                return Err(CertificateError::ApplicationVerificationFailure.into());
+            }
+            Accepted::Any => {}
+        }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        let Some(key) = key_of_unusual(certificate) else {
+            return verify_tls12_signature(message, certificate, signed, &self.algorithms);
+        };
+        let mut schemes = self.algorithms.mapping.iter();
+        let is_valid = schemes.any(|(scheme, algorithms)| {
+            *scheme == signed.scheme && is_signature(&key, algorithms, message, signed.signature())
+        });
+        let valid = is_valid.then(HandshakeSignatureValid::assertion);
+        Ok(valid.ok_or(CertificateError::BadSignature)?)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, Error> {
+        match key_of_unusual(certificate) {
+            Some(key) => {
+                verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
+            }
+            None => verify_tls13_signature(message, certificate, signed, &self.algorithms),
+        }
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
+    }
+}
+
+/// The public key of a certificate that the TLS library does not read, such as one of version 1.
+pub(super) fn key_of_unusual(
+    certificate: &CertificateDer<'_>,
+) -> Option<SubjectPublicKeyInfoDer<'static>> {
+    ParsedCertificate::try_from(certificate).err()?;
+    public_key(&Certificate::from_der(certificate).ok()?)
+}
+
+fn public_key(certificate: &Certificate) -> Option<SubjectPublicKeyInfoDer<'static>> {
+    let key = &certificate.tbs_certificate.subject_public_key_info;
+    key.to_der().ok().map(Into::into)
+}
+
+fn is_signature(
+    key: &SubjectPublicKeyInfoDer<'_>,
+    algorithms: &[&dyn SignatureVerificationAlgorithm],
+    message: &[u8],
+    signature: &[u8],
+) -> bool {
+    RawPublicKeyEntity::try_from(key).is_ok_and(|key| {
+        let mut algorithms = algorithms.iter();
+        algorithms.any(|one| key.verify_signature(*one, message, signature).is_ok())
+    })
+}
+
+fn has_extension(certificate: &Certificate, id: ObjectIdentifier) -> bool {
+    let mut extensions = certificate.tbs_certificate.extensions.iter().flatten();
+    extensions.any(|extension| extension.extn_id == id)
+}
+
+fn common_names(certificate: &Certificate) -> Vec<String> {
+    let subject = certificate.tbs_certificate.subject.0.iter();
+    let attributes = subject.flat_map(|part| part.0.iter());
+    let names = attributes.filter(|attribute| attribute.oid == COMMON_NAME);
+    let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
+    names.map(|name| text(name.value.value())).collect()
+}
+
+fn check_dates(certificate: &Certificate, now: UnixTime) -> Result<(), CertificateError> {
+    let validity = certificate.tbs_certificate.validity;
+    if now.as_secs() < validity.not_before.to_unix_duration().as_secs() {
+        Err(CertificateError::NotValidYet)
+    } else if now.as_secs() > validity.not_after.to_unix_duration().as_secs() {
+        Err(CertificateError::Expired)
+    } else {
+        Ok(())
+    }
+}
