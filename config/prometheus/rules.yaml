@@ -46,7 +46,7 @@ groups:
         # The queue also counts as blocked while its destination has no connection. BridgeSessionDown reports that.
         expr: >-
           bridge_queue_blocked == 1 unless on (job, instance)
-          max by (job, instance) (max_over_time(bridge_session_connected{role="writer"}[5m])) == 0
+          max by (job, instance) (max_over_time(bridge_session_connected{role=~"writer|both"}[5m])) == 0
         for: 5m
         labels: { severity: page }
         annotations:

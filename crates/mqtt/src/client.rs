@@ -13,6 +13,7 @@ use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundStat
 use crate::output::OutputBuffer;
 use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck};
 use crate::progress::{ConnectionProgress, Timeouts};
+use crate::unknown_ids::UnknownIds;
 use crate::{AckKind, Connect, Protocol, encode};
 
 /// How long after the CONNACK a published QoS 2 message may be the repetition of a message that an
@@ -39,6 +40,7 @@ pub struct Client<C> {
     /// and the claim.
     unwritten: VecDeque<(u64, Range<u64>, C)>,
     outbound: OutboundState<C>,
+    unknown_ids: UnknownIds,
     /// The configured limit for unanswered messages; the broker may allow fewer.
     window: u16,
     /// When the broker accepted the connection.
@@ -143,6 +145,7 @@ impl<C> Client<C> {
             sequence: 0,
             unwritten: VecDeque::new(),
             outbound: OutboundState::new(),
+            unknown_ids: UnknownIds::default(),
             window,
             connected_at: Duration::ZERO,
             subscribe_requests: BTreeMap::new(),
@@ -227,6 +230,9 @@ impl<C> Client<C> {
         if self.phase != ConnectionPhase::Up || (qos > QoS::AtMostOnce && self.outbound.is_full()) {
             return PublishResult::NotNow(claim);
         }
+        if qos > QoS::AtMostOnce {
+            self.release_leftovers(qos, now);
+        }
         self.sequence += 1;
         let (number, begins) = (self.sequence, self.encoded);
         if qos == QoS::AtMostOnce {
@@ -242,9 +248,6 @@ impl<C> Client<C> {
         }
         let content =
             (qos == QoS::ExactlyOnce).then(|| self.digests.hash_one(MessageIdentity(message)));
-        if now.saturating_sub(self.connected_at) > REPUBLISH_WITHIN {
-            self.outbound.abandon_resends();
-        }
         let left = content.and_then(|content| self.outbound.take_interrupted(content));
         let dup = left.is_some();
         let (packet_id, stage) = match left {
@@ -280,6 +283,35 @@ impl<C> Client<C> {
         };
         self.outbound.put(packet_id, exchange);
         PublishResult::Sent
+    }
+
+    /// Ends the QoS 2 exchanges that nobody will continue, before a message with `qos` is published.
+    /// In a session that the broker keeps, they would stay for ever.
+    fn release_leftovers(&mut self, qos: QoS, now: Duration) {
+        if qos == QoS::ExactlyOnce {
+            for packet_id in self.unknown_ids.release(self.outbound.ids_in_turn()) {
+                self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
+            }
+        }
+        if now.saturating_sub(self.connected_at) > REPUBLISH_WITHIN {
+            for packet_id in self.outbound.abandon_resends() {
+                self.sequence += 1;
+                if let Some(open) = self.outbound.get(packet_id) {
+                    open.stage = ExchangeStage::Released(self.sequence);
+                }
+                self.release(packet_id, now);
+            }
+        }
+    }
+
+    /// Whether the broker has not answered the PUBREL packets for the ids of an earlier process yet.
+    pub const fn is_releasing_unknown(&self) -> bool {
+        self.unknown_ids.is_releasing()
+    }
+
+    /// Whether the broker has read all messages and pings, as far as they have answers.
+    pub fn is_confirmed(&self) -> bool {
+        self.progress.is_confirmed()
     }
 
     /// How many published messages are not answered.
@@ -318,7 +350,18 @@ impl<C> Client<C> {
 
     fn on_ack(&mut self, ack: Ack, now: Duration) -> ClientEvent<C> {
         let packet = ack.kind.name();
-        let Some(open) = self.outbound.get(ack.packet_id) else {
+        let open = self.outbound.get(ack.packet_id);
+        let stage = open.as_ref().map(|open| open.stage);
+        if ack.kind == AckKind::PubComp
+            && !matches!(stage, Some(ExchangeStage::Released(_)))
+            && self.unknown_ids.completed()
+        {
+            return ClientEvent::Nothing;
+        }
+        if stage == Some(ExchangeStage::Published(QoS::ExactlyOnce)) {
+            self.unknown_ids.passed();
+        }
+        let Some(open) = open else {
             return ClientEvent::Unsolicited(packet);
         };
         let request = open.request;
@@ -473,8 +516,8 @@ impl<C> Client<C> {
                 self.release(packet_id, now);
             }
         } else {
-            self.releasing.clear();
-            self.outbound.reset();
+            self.reset_session();
+            self.unknown_ids = UnknownIds::new(connack.session_present);
         }
         if let Some(seconds) = connack.keep_alive {
             self.keep_alive.apply_server_keep_alive(seconds);
@@ -650,6 +693,10 @@ impl<C> Client<C> {
         self.progress = ConnectionProgress::default();
         self.inbound.end();
         let mut all = self.outbound.interrupt();
+        if self.unknown_ids.interrupted(self.protocol) {
+            // These exchanges may have ids that the broker has not released, so they begin anew.
+            self.outbound.reset();
+        }
         let unwritten = self.unwritten.drain(..);
         all.extend(unwritten.map(|(number, place, claim)| (number, place.start, claim)));
         all.sort_unstable_by_key(|(number, ..)| *number);

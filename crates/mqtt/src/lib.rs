@@ -57,6 +57,7 @@ mod packet;
 mod progress;
 mod property;
 mod protocol;
+mod unknown_ids;
 mod violation;
 mod wire;
 

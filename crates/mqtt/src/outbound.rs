@@ -94,12 +94,17 @@ impl<C> OutboundState<C> {
         self.open >= self.limit
     }
 
-    /// The next packet id that is free and not `taken`.
-    pub(crate) fn next_id(&mut self, taken: impl Fn(u16) -> bool) -> Option<u16> {
+    /// The packet ids from 1 to this one are used in turn.
+    pub(crate) fn ids_in_turn(&self) -> u16 {
         // Exchanges that earlier connections left open do not count for the limit, but they use
         // packet ids. So more ids than `limit` are needed.
         let turn = self.limit.saturating_mul(2).max(MIN_ID_REUSE_DISTANCE);
-        let most = turn.min(usize::from(u16::MAX)).max(self.slots.len());
+        u16::try_from(turn).unwrap_or(u16::MAX)
+    }
+
+    /// The next packet id that is free and not `taken`.
+    pub(crate) fn next_id(&mut self, taken: impl Fn(u16) -> bool) -> Option<u16> {
+        let most = usize::from(self.ids_in_turn()).max(self.slots.len());
         let turns = (self.latest..most).chain(0..self.latest);
         let mut turns = turns.chain(most..usize::from(u16::MAX));
         let (next, id) = turns.find_map(|at| {
@@ -184,10 +189,17 @@ impl<C> OutboundState<C> {
         }
     }
 
-    /// Messages of earlier connections will not be published again. Their packet ids stay in use,
-    /// because the broker may still know them.
-    pub(crate) fn abandon_resends(&mut self) {
-        self.interrupted.clear();
+    /// Messages of earlier connections will not be published again. Returns the packet ids that the
+    /// broker may keep until it gets a PUBREL.
+    pub(crate) fn abandon_resends(&mut self) -> Vec<u16> {
+        let abandoned = std::mem::take(&mut self.interrupted).into_iter();
+        let unanswered = abandoned.filter(|(_, answer)| answer.is_none());
+        unanswered
+            .filter_map(|((_, packet_id), _)| {
+                let open = self.get(packet_id)?;
+                matches!(open.stage, ExchangeStage::Published(_)).then_some(packet_id)
+            })
+            .collect()
     }
 
     /// The packet ids for which a PUBREL was sent, in that order: MQTT 5 §4.6.

@@ -225,6 +225,11 @@ impl ConnectionProgress {
         self.answer_timer_start = now;
     }
 
+    /// Whether the broker has read every request.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.in_transit.is_empty()
+    }
+
     // === QoS 0 ===
 
     const fn unconfirmed_qos0_bytes(&self) -> u64 {

@@ -40,6 +40,8 @@ pub struct ServiceFacts {
     pub symptoms: Vec<Symptom>,
     /// The sessions that wait for the lease. They are not expected to be connected.
     pub standby: BTreeSet<Name>,
+    /// The sessions that read and write on one connection.
+    pub two_way: BTreeSet<Name>,
     /// The free space for the queues in bytes, if it is known.
     pub free_bytes: Option<u64>,
 }
@@ -248,6 +250,9 @@ impl StatusReader {
             });
         }
         symptoms.extend(sources.into_values().flat_map(SourceFacts::symptoms));
+        for session in &service.two_way {
+            diagnosis::join_outages(&mut symptoms, session);
+        }
         symptoms
     }
 

@@ -143,7 +143,7 @@ const SESSION_GAUGES: [Metric<SessionStats>; 3] = [
 ];
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 22] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 23] = [
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),
@@ -211,6 +211,11 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 22] = [
         "qos0_dropped_total",
         "Received messages of QoS 0 that were dropped because there was no room.",
         |stats| stats.dropped_qos0,
+    ),
+    (
+        "overflow_dropped_total",
+        "Received messages of QoS 1 and 2 that an ephemeral session dropped to go on publishing.",
+        |stats| stats.dropped_overflow,
     ),
     (
         "redeliveries_recognised_total",

@@ -1,6 +1,6 @@
 //! The state of a service for the admin API, the monitor, and the program that runs it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
@@ -11,7 +11,7 @@ use bridge_dlq_admin::{
     SessionSummary,
 };
 use bridge_runtime::{ConditionType, RuntimeStatus, ServiceFacts, StatusReader, Symptom};
-use bridge_transport_kit::{SessionReader, SessionWriter};
+use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
 use prometheus::proto::MetricFamily;
 
 use crate::config::Config;
@@ -21,7 +21,7 @@ use crate::environment::{Environment, Log};
 use crate::lease::Lease;
 use crate::metrics::{Samples, process};
 use crate::polled::Polled;
-use crate::sessions::{Sessions, roles};
+use crate::sessions::{Sessions, has_one_connection, roles};
 use crate::storage::OpenStore;
 use crate::symptoms;
 
@@ -53,6 +53,8 @@ struct Applied {
     certificates: Option<symptoms::CertificateFiles>,
     readers: BTreeMap<Name, Arc<dyn SessionReader>>,
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
+    /// The sessions whose reader and writer share a connection.
+    two_way: BTreeSet<Name>,
 }
 
 impl Applied {
@@ -63,7 +65,25 @@ impl Applied {
             certificates: symptoms::certificate_files(config),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
+            two_way: (config.sessions.keys())
+                .filter(|name| has_one_connection(config, name))
+                .cloned()
+                .collect(),
         })
+    }
+
+    /// Each connection with its session, its role and its counters.
+    fn connections(&self) -> impl Iterator<Item = (&Name, &'static str, SessionStats)> {
+        let is_shared = |name| self.two_way.contains(name);
+        let readers = self.readers.iter().map(move |(name, reader)| {
+            let role = if is_shared(name) { "both" } else { "reader" };
+            (name, role, reader.stats())
+        });
+        let writers = self
+            .writers
+            .iter()
+            .filter(move |(name, _)| !is_shared(name));
+        readers.chain(writers.map(|(name, writer)| (name, "writer", writer.stats())))
     }
 }
 
@@ -103,6 +123,7 @@ impl Observer {
     /// What the routes cannot know of the conditions.
     fn facts(&self) -> ServiceFacts {
         let (mut facts, applied) = (ServiceFacts::default(), self.applied());
+        facts.two_way.clone_from(&applied.two_way);
         self.storage.add_facts(&mut facts);
         if let Some(lease) = &self.lease {
             lease.add_facts(&mut facts);
@@ -118,15 +139,7 @@ impl Observer {
             let summary = "the checkpoints of the trail are not sent";
             Symptom::new(ConditionType::TrailIncomplete, summary).because(problem)
         }));
-        let readers = applied
-            .readers
-            .iter()
-            .map(|(name, reader)| (name, reader.stats()));
-        let writers = applied
-            .writers
-            .iter()
-            .map(|(name, writer)| (name, writer.stats()));
-        for (session, stats) in readers.chain(writers) {
+        for (session, _, stats) in applied.connections() {
             found.extend(symptoms::losses(session, &stats));
             found.extend(symptoms::collisions(session, &stats));
             let certificate = stats.certificate_expiry.and_then(|expiry| {
@@ -174,11 +187,8 @@ impl Observer {
             self.overview.refresh_metrics(&on_standby);
             samples.extend(self.metrics.gather());
         }
-        for (session, reader) in &applied.readers {
-            samples.session(session, "reader", &reader.stats());
-        }
-        for (session, writer) in &applied.writers {
-            samples.session(session, "writer", &writer.stats());
+        for (session, role, stats) in applied.connections() {
+            samples.session(session, role, &stats);
         }
         samples.process(&applied.config.bridge_id, self.start_time);
         self.storage.metrics(&mut samples);

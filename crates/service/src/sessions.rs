@@ -66,7 +66,11 @@ impl Sessions {
         // Two connections with one client id would take over from each other. So a removed binding
         // loses its session when another session gets that client id, and its messages stay in the
         // queue.
-        let taken = new.sessions.keys().flat_map(|name| client_ids(new, name));
+        // A reader that stays takes no client id: the removed binding may use its connection.
+        let taken = new.sessions.keys().flat_map(|name| {
+            let [reader, writer] = client_ids(new, name);
+            [reader.filter(|_| !self.readers.contains_key(name)), writer]
+        });
         let taken: BTreeSet<String> = taken.flatten().collect();
         let mut replaced = Vec::new();
         self.leaving.retain(|name, (writer, client_id)| {
@@ -100,7 +104,11 @@ impl Sessions {
             }
             if usage.roles.destination && !self.writers.contains_key(name) {
                 let permit = permits(name).or_else(|| publishing.cloned());
-                let writer = session.start_writer(&usage, clock.clone(), permit);
+                let reader = self.readers.get(name);
+                let reader = reader.filter(|_| has_one_connection(config, name));
+                let writer = reader.and_then(|reader| reader.writer(permit.clone()));
+                let writer =
+                    writer.unwrap_or_else(|| session.start_writer(&usage, clock.clone(), permit));
                 self.writers.insert(name.clone(), writer);
             }
         }
@@ -140,6 +148,12 @@ pub(crate) fn roles(config: &Config, name: &Name) -> Roles {
         source: config.routes.iter().any(|route| route.source == *name),
         destination: bindings.any(|binding| binding.sink == *name),
     }
+}
+
+/// Whether one connection of a session both reads and writes.
+pub(crate) fn has_one_connection(config: &Config, name: &Name) -> bool {
+    let session = config.sessions.get(name);
+    session.is_some_and(|session| session.info(roles(config, name)).has_one_connection())
 }
 
 /// What the routes need of a session.

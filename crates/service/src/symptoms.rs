@@ -38,6 +38,10 @@ pub(crate) fn losses(session: &Name, stats: &SessionStats) -> impl Iterator<Item
             stats.dropped_qos0,
             "messages of QoS 0 without room in the bridge",
         ),
+        (
+            stats.dropped_overflow,
+            "messages of an ephemeral session without room in the bridge",
+        ),
     ];
     let occurred = causes.into_iter().filter(|(count, _)| *count > 0);
     occurred.map(move |(count, what)| {

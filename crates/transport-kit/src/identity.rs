@@ -56,6 +56,6 @@ pub struct Identity {
     pub suffix: Option<Suffix>,
     /// The client id of the connection that reads, or of the only connection.
     pub client_id: String,
-    /// The client id of the connection that writes, if the session is also read from.
+    /// The client id of the connection that writes, if the session has two connections.
     pub publisher_client_id: Option<String>,
 }

@@ -27,7 +27,7 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
     ) -> Option<Arc<dyn SessionReader>>;
 
     /// Starts the connection that writes. With a `permit`, it sends only while the permit is
-    /// granted.
+    /// granted. Not called if the session [has one connection](SessionInfo::has_one_connection).
     fn start_writer(
         &self,
         usage: &SessionUse,
@@ -49,6 +49,13 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
 pub trait SessionReader: Source {
     /// The current values of the counters.
     fn stats(&self) -> SessionStats;
+
+    /// A writer on the same connection, if the protocol allows this. The connection stays open until
+    /// the reader and the writer are closed.
+    fn writer(&self, permit: Option<Arc<dyn Permit>>) -> Option<Arc<dyn SessionWriter>> {
+        let _ = permit;
+        None
+    }
 
     /// Changes the subscriptions, and completes when the server has answered or is not connected.
     /// The default is for transports that need a new connection for this: see [`Session::keeps`].
@@ -113,6 +120,13 @@ pub struct SessionInfo {
     /// The PEM file with the certificate of the session, if [`SessionStats`] does not say when it
     /// expires.
     pub certificate_file: Option<PathBuf>,
+}
+
+impl SessionInfo {
+    /// Whether one connection both reads and writes.
+    pub fn has_one_connection(&self) -> bool {
+        self.reader_id.is_some() && self.reader_id == self.writer_id
+    }
 }
 
 impl dyn Session {

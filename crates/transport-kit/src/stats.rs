@@ -49,6 +49,9 @@ pub struct SessionStats {
     pub redeliveries_recognised: u64,
     /// QoS 0 messages dropped because the earlier ones were not taken in time.
     pub dropped_qos0: u64,
+    /// QoS 1 and 2 messages of an ephemeral session that were dropped, because there was no room
+    /// and the answers to published messages were behind them.
+    pub dropped_overflow: u64,
     /// Written QoS 0 messages that no later answer had confirmed when their connection ended.
     pub unconfirmed_qos0: u64,
     /// Acknowledgements that were given after their connection had ended, and were not sent there.

@@ -12,28 +12,26 @@ use futures_util::future::join_all;
 use crate::probe::probe;
 use crate::{MqttReader, MqttWriter, SessionConfig, SessionKind, WriterIdentity};
 
-/// If a session has two connections, only the writing one publishes the status.
-fn reader_config(config: &SessionConfig, roles: Roles) -> SessionConfig {
-    SessionConfig {
-        status: config.status.clone().filter(|_| !roles.destination),
-        ..config.clone()
+impl SessionConfig {
+    /// The client id of the connection that publishes, if the session has two connections.
+    pub(crate) fn second_client_id(&self, roles: Roles) -> Option<&String> {
+        let second = self.publisher_client_id.as_ref();
+        second.filter(|_| roles.source && roles.destination)
     }
 }
 
-const fn writer_identity(roles: Roles) -> WriterIdentity {
-    if roles.source {
-        WriterIdentity::PublisherClientId
-    } else {
-        WriterIdentity::ClientId
+/// If a session has two connections, only the writing one publishes the status.
+fn reader_config(config: &SessionConfig, roles: Roles) -> SessionConfig {
+    let is_alone = config.second_client_id(roles).is_none();
+    SessionConfig {
+        status: config.status.clone().filter(|_| is_alone),
+        ..config.clone()
     }
 }
 
 impl Session for SessionConfig {
     fn info(&self, roles: Roles) -> SessionInfo {
-        let writer_id = match writer_identity(roles) {
-            WriterIdentity::ClientId => &self.client_id,
-            WriterIdentity::PublisherClientId => &self.publisher_client_id,
-        };
+        let writer_id = self.second_client_id(roles).unwrap_or(&self.client_id);
         SessionInfo {
             certificate_file: None,
             transport: "MQTT",
@@ -54,7 +52,7 @@ impl Session for SessionConfig {
         let (roles, new_roles) = (usage.roles, new.1.roles);
         new.0.downcast_ref::<Self>().is_some_and(|new| match side {
             Side::Reader => reader_config(self, roles) == reader_config(new, new_roles),
-            Side::Writer => self == new && writer_identity(roles) == writer_identity(new_roles),
+            Side::Writer => self == new && roles.source == new_roles.source,
         })
     }
 
@@ -77,7 +75,12 @@ impl Session for SessionConfig {
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Arc<dyn SessionWriter> {
-        let (config, identity) = (self.clone(), writer_identity(usage.roles));
+        let config = self.clone();
+        let identity = if usage.roles.source {
+            WriterIdentity::PublisherClientId
+        } else {
+            WriterIdentity::ClientId
+        };
         Arc::new(match permit {
             Some(permit) => MqttWriter::start_with_permit(config, identity, clock, permit),
             None => MqttWriter::start(config, identity, clock),
@@ -100,6 +103,10 @@ impl Session for SessionConfig {
 impl SessionReader for MqttReader {
     fn stats(&self) -> SessionStats {
         Self::stats(self)
+    }
+
+    fn writer(&self, permit: Option<Arc<dyn Permit>>) -> Option<Arc<dyn SessionWriter>> {
+        Some(Arc::new(Self::writer(self, permit)))
     }
 
     fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {

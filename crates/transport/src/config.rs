@@ -29,11 +29,11 @@ pub struct SessionConfig {
     pub network: Network,
     /// The version of MQTT.
     pub protocol: Protocol,
-    /// The client id of the connection that receives. If the session only publishes, the publishing
-    /// connection uses it.
+    /// The client id.
     pub client_id: String,
-    /// The client id of the connection that publishes, if the session also receives.
-    pub publisher_client_id: String,
+    /// If this is set, a session that also receives publishes on a second connection with this
+    /// client id.
+    pub publisher_client_id: Option<String>,
     /// Whether the broker keeps the session of the receiving connection.
     pub kind: SessionKind,
     /// User name and password, if any.
@@ -79,7 +79,6 @@ impl SessionConfig {
     /// A session for MQTT 5 with the documented defaults. If you set another protocol, also set its
     /// [`Protocol::default_window`].
     pub fn new(name: Name, brokers: Brokers, client_id: impl Into<String>) -> Self {
-        let client_id = client_id.into();
         let protocol = Protocol::default();
         let seconds = Duration::from_secs;
         #[expect(
@@ -92,8 +91,8 @@ impl SessionConfig {
             brokers,
             network: Network::System,
             protocol,
-            publisher_client_id: format!("{client_id}-pub"),
-            client_id,
+            client_id: client_id.into(),
+            publisher_client_id: None,
             kind: SessionKind::Persistent {
                 expiry: seconds(24 * 60 * 60),
             },

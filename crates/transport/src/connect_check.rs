@@ -11,6 +11,7 @@ use bridge_transport_kit::BrokerLimits;
 
 use crate::SessionConfig;
 use crate::connection::{ConnectOptions, MessageHandler, MqttConnection, SharedClient};
+use crate::role::ConnectionRole;
 use crate::session::connector::BrokerConnector;
 use crate::stats::Counters;
 
@@ -43,10 +44,14 @@ impl ConnectCheck {
     /// session.
     pub async fn run(config: SessionConfig, clock: Arc<dyn Clock>) -> Self {
         let config = Arc::new(config);
-        let line = Arc::new(SharedClient::writing(&config, Arc::clone(&clock)));
+        let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
         let counters = Arc::new(Counters::default());
-        let mut approach =
-            BrokerConnector::new(Arc::clone(&config), "trial", Arc::clone(&clock), counters);
+        let mut approach = BrokerConnector::new(
+            Arc::clone(&config),
+            ConnectionRole::new(false),
+            Arc::clone(&clock),
+            counters,
+        );
         let opening = ConnectOptions {
             client_id: &config.client_id,
             clean_start: true,

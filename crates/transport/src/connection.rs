@@ -2,8 +2,8 @@
 //!
 //! A connection has no task of its own. Its owner polls [`run`][MqttConnection::run] while it does
 //! other work, and learns from it why the connection has ended. Each step reads and writes many
-//! packets. While there is no room for more messages, nothing is read, but pings are still sent;
-//! the broker then only seems silent.
+//! packets. While the [`MessageHandler`] has no room, nothing is read, but pings are still sent; the
+//! broker then only seems silent.
 //!
 //! ```text
 //!   Stream ── bytes ──► Decoder ────► Client ──► MessageHandler, ResponseSlot (answers)
@@ -167,10 +167,14 @@ pub(crate) struct ConnectionHistory {
     pub(crate) hint: LossHint,
     /// When the broker last refused something, if it has not accepted anything since.
     refused: Option<Instant>,
+    /// The broker has answered a SUBSCRIBE or UNSUBSCRIBE.
+    subscribed: bool,
     /// When the broker last accepted something.
     accepted: Option<Instant>,
     /// The connection ended before the broker had answered the birth message.
     pub(crate) birth_in_flight: bool,
+    /// A SUBSCRIBE or UNSUBSCRIBE was pending at the end, and no message was.
+    pub(crate) only_request: bool,
 }
 
 impl<R: MessageHandler> MqttConnection<R> {
@@ -446,6 +450,13 @@ impl<R: MessageHandler> MqttConnection<R> {
         let client = self.line.lock();
         let open = client.unanswered() + client.requests();
         let busy = open > 1 || client.has_pending_acks();
+        let publishing = client.unanswered() > 0 || client.unconfirmed_qos0() > 0;
+        self.history.only_request = client.requests() > 0 && !publishing;
+        let releasing = client.is_releasing_unknown();
+        if (client.requests() > 0 || releasing) && self.cause == Unanswered::MayHaveBeenSent {
+            // The broker may have closed the connection on a packet that is no message.
+            self.cause = Unanswered::Interrupted;
+        }
         drop(client);
         // On MQTT 3.1.1, Mosquitto with `max_queued_messages 0` acknowledges a message that it
         // denies, and then closes the connection.
@@ -468,10 +479,16 @@ impl<R: MessageHandler> MqttConnection<R> {
                 LossHint::Refusal
             }
             _ if !disconnect_reason.is_unexplained() => LossHint::Nothing,
-            _ if refused || accepted || unheard || open == 1 => LossHint::Refusal,
+            _ if refused || accepted || unheard || releasing || open == 1 => LossHint::Refusal,
             _ if busy && self.history.made_progress => LossHint::Work,
             _ => LossHint::Nothing,
         };
+        // The back-off after refused messages would also keep the received messages out. The
+        // bindings limit how often they try such messages.
+        self.history.made_progress |= R::READS
+            && self.history.hint == LossHint::Refusal
+            && self.history.subscribed
+            && !self.history.only_request;
         // `Drop` reads this: other messages were in flight when the broker closed the connection
         // because of one message.
         self.history.refused = refused.then(Instant::now);

@@ -1,8 +1,9 @@
 //! MQTT sessions: connect, subscribe, publish and report the answers, acknowledge in order.
 //!
 //! A [`MqttReader`] is a [`Source`](bridge_core::Source), a [`MqttWriter`] is a
-//! [`Sink`](bridge_core::Sink). Each has one connection and reconnects whenever it is lost. A
-//! session that both receives and publishes has one of each, with two client ids.
+//! [`Sink`](bridge_core::Sink). They reconnect whenever their connection is lost. A session that
+//! both receives and publishes has one connection: [`MqttReader::writer`] publishes on the
+//! connection of the reader.
 //!
 //! This crate never gives up a message, never counts attempts and never sends a message again by
 //! itself: it only reports the answers of the broker.
@@ -55,6 +56,7 @@ mod keys;
 mod link;
 mod probe;
 mod reader;
+mod role;
 mod session;
 mod settings;
 mod stats;

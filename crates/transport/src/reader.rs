@@ -4,6 +4,9 @@
 //! unacknowledged messages. Messages are acknowledged explicitly, in the order of arrival, and only
 //! on a connection on which they arrived. If the broker repeats a message that is still being
 //! processed or is already settled, the reader recognises it and does not hand it out again.
+//!
+//! The connection of a reader can also publish: see [`MqttReader::writer`]. It stays open until the
+//! reader and its writers are closed (decision 32).
 
 mod ack;
 mod discards;
@@ -15,6 +18,7 @@ mod receiving;
 mod stale;
 mod subscribing;
 
+use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -26,16 +30,19 @@ use bridge_core::{
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::DesiredSubscriptions;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::connection::SharedClient;
 use crate::link::Observable;
-use crate::session::lifecycle::SessionLifecycle;
+use crate::role::ConnectionRole;
+use crate::session::gate::WriterPermit;
+use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
 use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
-use crate::{SessionConfig, SessionKind, SessionStats};
+use crate::writer::{WriterRole, WriterShared};
+use crate::{MqttWriter, SessionConfig, SessionKind, SessionStats};
 
 use ack::AckSender;
 use discards::DiscardQueue;
@@ -51,6 +58,8 @@ pub use subscribing::{DowngradedSubscription, RefusedSubscription};
 const INBOX_MAX_QOS0: usize = 4096;
 /// How many bytes may wait in the inbox. One message may exceed the limit.
 const INBOX_MAX_BYTES: u64 = 32 << 20;
+/// How long a new connection waits for its subscriptions before it publishes.
+const SUBSCRIBE_FIRST: Duration = Duration::from_secs(2);
 
 /// The delays of a reader. The defaults are suitable for a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,6 +89,7 @@ impl Default for ReaderTuning {
 pub struct MqttReader {
     shared: Arc<ReaderShared>,
     task: SessionTask,
+    writer_permit: Arc<WriterPermit>,
 }
 
 #[derive(Debug)]
@@ -105,6 +115,12 @@ struct ReaderShared {
     draining: CancellationToken,
     /// Notified before a planned reconnect, if the broker does not keep the session.
     reconnecting: Notify,
+    /// Notified when a message has found no room, and stays with the broker.
+    overflowed: Notify,
+    /// Cancelled when the reader is closed. The connection may still publish.
+    closed: CancellationToken,
+    /// The publishing side of the connection.
+    writer: Arc<WriterShared>,
 }
 
 impl MqttReader {
@@ -149,11 +165,14 @@ impl MqttReader {
         let config = Arc::new(config);
         let counters = Arc::new(Counters::default());
         let takes_part = Arc::new(AtomicBool::new(wanted.shares()));
-        let line = Arc::new(SharedClient::reading(&config, Arc::clone(&clock)));
+        let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
+        let role = ConnectionRole::new(true);
+        log_protocol(&config, &config.client_id, "reader");
+        let writer_permit = Arc::new(WriterPermit::default());
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
             config.client_id.clone(),
-            "reader",
+            role.clone(),
             Arc::clone(&clock),
             Arc::clone(&counters),
         )
@@ -163,7 +182,13 @@ impl MqttReader {
             lifecycle,
             Arc::clone(&clock),
             Arc::clone(&counters),
-            permit,
+            Some(permit.unwrap_or_else(|| writer_permit.clone())),
+        );
+        let writer = WriterShared::new(
+            Arc::clone(&config),
+            Arc::clone(&counters),
+            Arc::clone(&line),
+            role.clone(),
         );
         let acks = AckSender {
             line,
@@ -187,12 +212,28 @@ impl MqttReader {
             subscription_status: Mutex::default(),
             draining: CancellationToken::new(),
             reconnecting: Notify::new(),
+            overflowed: Notify::new(),
+            closed: CancellationToken::new(),
+            writer,
         });
         let clock = Arc::clone(&shared.clock);
-        let task = SessionTask::spawn(shared.config.name.clone(), "reader", clock, |cancel| {
+        let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
             run(Arc::clone(&shared), session, cancel)
         });
-        Self { shared, task }
+        Self {
+            shared,
+            task,
+            writer_permit,
+        }
+    }
+
+    /// A writer that publishes on the connection of this reader, which is not interrupted.
+    ///
+    /// From now on the connection needs `permit`, unless the reader has its own. Its token has to
+    /// be 0, as for every session that is not exclusive.
+    pub fn writer(&self, permit: Option<Arc<dyn Permit>>) -> MqttWriter {
+        self.writer_permit.set(permit);
+        MqttWriter::attach(Arc::clone(&self.shared.writer), self.task.share())
     }
 
     /// Changes the subscriptions without a reconnect: subscribes to new filters, and unsubscribes
@@ -256,7 +297,9 @@ impl Source for MqttReader {
 
     fn state(&self) -> SourceState {
         let state = self.shared.state.get();
-        if self.shared.is_wanted(&self.shared.answered.borrow()) {
+        if self.shared.closed.is_cancelled() {
+            SourceState::Down
+        } else if self.shared.is_wanted(&self.shared.answered.borrow()) {
             state
         } else {
             state.min(SourceState::Connected)
@@ -300,11 +343,30 @@ impl Source for MqttReader {
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.task.close())
+        Box::pin(async {
+            self.task.close().await;
+            self.shared.close();
+        })
+    }
+}
+
+impl Drop for MqttReader {
+    fn drop(&mut self) {
+        self.shared.close();
     }
 }
 
 impl ReaderShared {
+    /// Ends the reading side.
+    fn close(&self) {
+        self.closed.cancel();
+        self.inbox.close();
+        if self.session_expiry().is_some() {
+            // The broker keeps these messages and sends them again.
+            self.inbox.forget_acknowledgeable();
+        }
+    }
+
     /// How many seconds the broker keeps the session; `None` if it does not.
     fn session_expiry(&self) -> Option<u32> {
         match self.config.kind {
@@ -332,10 +394,26 @@ async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: Cancellati
     let _over = InboxCloseGuard(Arc::clone(&shared));
     let held = KnownFilters::open(shared.config.filters_file.clone()).await;
     let side = ReaderRole {
-        shared,
+        shared: Arc::clone(&shared),
         known_filters: tokio::sync::Mutex::new(held),
+        writer: WriterRole(Arc::clone(&shared.writer)),
     };
-    session.run(side, cancel).await;
+    // The messages that the broker had for a lost connection are lost with it. So the drain is over,
+    // even if the session connects again to publish.
+    let drain_cut_off = async {
+        shared.draining.cancelled().await;
+        let mut state = shared.state.get();
+        while state != SourceState::Down {
+            state = shared.state.changed(state).await;
+        }
+        shared.close();
+        pending().await
+    };
+    tokio::select! {
+        biased;
+        () = session.run(side, cancel) => {}
+        () = drain_cut_off => {}
+    }
 }
 
 /// Closes the inbox when the session is over, even if its task panics.
@@ -345,12 +423,7 @@ impl Drop for InboxCloseGuard {
     fn drop(&mut self) {
         let Self(shared) = self;
         shared.state.set(SourceState::Down);
-        if shared.session_expiry().is_some() {
-            // The broker keeps these messages and sends them again. Acknowledgements would be too
-            // late now.
-            shared.inbox.forget_acknowledgeable();
-        }
-        shared.inbox.close();
+        shared.close();
     }
 }
 
@@ -359,39 +432,21 @@ struct ReaderRole {
     shared: Arc<ReaderShared>,
     /// The filters that the brokers keep for the session. Only one connection uses this at a time.
     known_filters: tokio::sync::Mutex<KnownFilters>,
+    writer: WriterRole,
 }
 
-impl SessionRole for ReaderRole {
-    type Receive = DeliveryHandler;
-
-    fn session_expiry(&self, _: bool) -> (u32, bool) {
-        let keep = self.shared.session_expiry();
-        (keep.unwrap_or_default(), keep.is_some())
-    }
-
-    fn receive(&self) -> DeliveryHandler {
-        DeliveryHandler::new(Arc::clone(&self.shared))
-    }
-
-    /// Also completes when the session winds down: a new connection would subscribe again, and the
-    /// messages that the broker had for the old connection are lost with it.
-    async fn finished(&self, cancel: &CancellationToken) {
-        tokio::select! {
-            () = cancel.cancelled() => {}
-            () = self.shared.draining.cancelled() => {}
-        }
-    }
-
-    async fn ready(&self) {
-        let room = usize::from(self.shared.config.receive_maximum.get());
-        self.shared.inbox.wait_until_at_most(room).await;
-    }
-
-    async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
+impl ReaderRole {
+    /// Subscribes, and completes when the connection has to be closed.
+    async fn read(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let shared = &self.shared;
         let now = shared.clock.monotonic();
         shared.planner(|planner| {
-            planner.connected(broker.endpoint, broker.after_refusal, now, rand::random());
+            planner.connected(
+                broker.endpoint,
+                broker.closed_on_request,
+                now,
+                rand::random(),
+            );
         });
         let mut held = self.known_filters.lock().await;
         let mut stale = StaleSubscriptions::new(&mut held, broker);
@@ -407,14 +462,25 @@ impl SessionRole for ReaderRole {
             }
             drain::drain_session(shared, broker.connack, Duration::MAX).await;
             shared.inbox.close();
-            std::future::pending().await
+            pending().await
+        };
+        let not_before = Instant::now() + shared.tuning.leave_pacing;
+        let overflowed = async {
+            shared.overflowed.notified().await;
+            // The next connection brings these messages again, so there has to be room for them.
+            shared.inbox.wait_until_at_most(0).await;
+            shared
+                .acks
+                .line
+                .fully_acknowledged(shared.config.answer_timeout)
+                .await;
+            sleep_until(not_before).await;
         };
         let left = async {
-            let not_before = Instant::now() + shared.tuning.leave_pacing;
             shared.acks.left.notified().await;
             if shared.session_expiry().is_none() {
                 // The broker does not keep the session, so it would not send the message again.
-                std::future::pending::<()>().await;
+                pending::<()>().await;
             }
             shared.leaving.store(true, Ordering::Relaxed);
             shared.inbox.forget_acknowledgeable();
@@ -423,17 +489,85 @@ impl SessionRole for ReaderRole {
         tokio::select! {
             close_reason = subscribed => close_reason,
             () = left => CloseReason::Reconnect,
+            () = overflowed => CloseReason::Reconnect,
+        }
+    }
+}
+
+impl SessionRole for ReaderRole {
+    type Receive = DeliveryHandler;
+
+    fn session_expiry(&self, _: bool) -> (u32, bool) {
+        let keep = self.shared.session_expiry();
+        (keep.unwrap_or_default(), keep.is_some())
+    }
+
+    fn receive(&self) -> DeliveryHandler {
+        DeliveryHandler::new(Arc::clone(&self.shared), self.writer.receive())
+    }
+
+    /// Also completes when the session winds down and does not publish: the messages that the broker
+    /// had for the old connection are lost with it.
+    async fn finished(&self, cancel: &CancellationToken) {
+        let drained = async {
+            self.shared.draining.cancelled().await;
+            self.shared.writer.role.until_publishes(false).await;
+        };
+        tokio::select! {
+            () = cancel.cancelled() => {}
+            () = drained => {}
+        }
+    }
+
+    /// A full inbox delays the next connection, unless that connection is needed to publish.
+    async fn ready(&self) {
+        let room = usize::from(self.shared.config.receive_maximum.get());
+        tokio::select! {
+            biased;
+            () = self.shared.inbox.wait_until_at_most(room) => {}
+            () = self.shared.writer.role.until_publishes(true) => {}
+        }
+    }
+
+    async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
+        let mut answered = self.shared.answered.subscribe();
+        let reading = async {
+            match self
+                .shared
+                .closed
+                .run_until_cancelled(self.read(broker))
+                .await
+            {
+                Some(close_reason) => close_reason,
+                None => pending().await,
+            }
+        };
+        let publishing = async {
+            // Subscribe first, so that the responses to the first published messages are received.
+            let first = timeout(SUBSCRIBE_FIRST, answered.changed());
+            self.shared.closed.run_until_cancelled(first).await;
+            self.writer.work(broker).await
+        };
+        tokio::select! {
+            biased;
+            close_reason = reading => close_reason,
+            close_reason = publishing => close_reason,
         }
     }
 
     async fn before_reconnect(&self, connack: &ConnAck) {
-        if self.shared.session_expiry().is_none() {
+        if self.shared.session_expiry().is_none() && !self.shared.closed.is_cancelled() {
             drain::before_reconnect(&self.shared, connack).await;
         }
     }
 
     fn retire(&self) {
         self.shared.state.set(SourceState::Down);
+        self.writer.retire();
+    }
+
+    async fn settled(&self) {
+        self.writer.settled().await;
     }
 
     /// Another client may have used the session. Waiting QoS 1 and 2 messages are dropped, because

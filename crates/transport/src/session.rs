@@ -1,5 +1,4 @@
-//! One side of a session over time: it connects, uses the connection until it ends, and connects
-//! again.
+//! One client id over time: it connects, uses the connection until it ends, and connects again.
 //!
 //! ```text
 //! ┌─► PermitGate ─► BrokerConnector ─► MqttConnection ─► run_connection ─► ReconnectPolicy ─┐
@@ -7,7 +6,8 @@
 //! └─────────────────────────────────────────────────────────────────────────────────────────┘
 //! ```
 //!
-//! A [`SessionRole`] contains the differences between receiving and publishing.
+//! A [`SessionRole`] says what the connection is used for. The role of a reader contains that of a
+//! writer, so one connection can carry both directions.
 
 pub(crate) mod connector;
 mod failover;
@@ -109,6 +109,9 @@ pub(crate) struct ConnectedBroker<'a> {
     pub(crate) epoch: u64,
     /// The broker closed the last connection because it refused something.
     pub(crate) after_refusal: bool,
+    /// The broker closed the last connection, and only a pending SUBSCRIBE or UNSUBSCRIBE explains
+    /// this.
+    pub(crate) closed_on_request: bool,
 }
 
 /// Why the session closes an open connection.
@@ -125,7 +128,7 @@ pub(crate) enum CloseReason {
     Closing,
 }
 
-/// One side of a session, with the state that outlives its connections.
+/// One client of a broker, with the state that outlives its connections.
 #[derive(Debug)]
 pub(crate) struct MqttSession {
     config: Arc<SessionConfig>,
@@ -136,7 +139,8 @@ pub(crate) struct MqttSession {
     /// The broker of the last connection, as long as no other client can have used the session
     /// since.
     last_broker: Option<Endpoint>,
-    after_refusal: bool,
+    /// The history of the last connection, unless an attempt to connect has failed since.
+    last_history: ConnectionHistory,
 }
 
 impl MqttSession {
@@ -147,17 +151,22 @@ impl MqttSession {
         counters: Arc<Counters>,
         permit: Option<Arc<dyn Permit>>,
     ) -> Self {
-        let (config, role) = (Arc::clone(lifecycle.config()), lifecycle.role());
+        let (config, role) = (Arc::clone(lifecycle.config()), lifecycle.role().clone());
         let exclusive = permit.as_ref().is_some_and(|permit| permit.is_exclusive());
         let lifecycle = lifecycle.exclusive(exclusive);
         Self {
-            gate: PermitGate::new(config.name.clone(), role, permit, Arc::clone(&clock)),
+            gate: PermitGate::new(
+                config.name.clone(),
+                role.clone(),
+                permit,
+                Arc::clone(&clock),
+            ),
             connector: BrokerConnector::new(Arc::clone(&config), role, clock, counters),
             config,
             line,
             lifecycle,
             last_broker: None,
-            after_refusal: false,
+            last_history: ConnectionHistory::default(),
         }
     }
 
@@ -192,7 +201,7 @@ impl MqttSession {
                 }
                 Err(disconnect_reason) => {
                     // The broker is not available, and may behave differently when it returns.
-                    self.after_refusal = false;
+                    self.last_history = ConnectionHistory::default();
                     let all = self.connector.failed();
                     self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }
@@ -242,7 +251,7 @@ impl MqttSession {
             line,
             lifecycle,
             connector,
-            after_refusal,
+            last_history,
             ..
         } = self;
         let pass = connector.pass().clone();
@@ -256,7 +265,8 @@ impl MqttSession {
             limits,
             window_permits: &window_permits,
             epoch: lifecycle.epoch(),
-            after_refusal: *after_refusal,
+            after_refusal: last_history.hint == LossHint::Refusal,
+            closed_on_request: last_history.hint == LossHint::Refusal && last_history.only_request,
         };
         let born = AtomicBool::new(birth.is_none());
         let working = async {
@@ -365,7 +375,7 @@ impl MqttSession {
         let uptime = self.lifecycle.uptime();
         self.connector
             .ended(disconnect_reason, history.hint, uptime);
-        self.after_refusal = history.hint == LossHint::Refusal;
+        self.last_history = history;
         let delay = self.lifecycle.ended(broker, disconnect_reason, history);
         let ours = !self.lifecycle.was_replaced() && !stepped_down;
         self.last_broker = ours.then(|| broker.clone());

@@ -129,6 +129,7 @@ counters!(
     redelivered,
     redeliveries_recognised,
     dropped_qos0,
+    dropped_overflow,
     unconfirmed_qos0,
     late_acknowledgements,
     left,
@@ -153,7 +154,7 @@ impl Counter {
         self.0.store(value, Ordering::Relaxed);
     }
 
-    fn get(&self) -> u64 {
+    pub(crate) fn get(&self) -> u64 {
         self.0.load(Ordering::Relaxed)
     }
 }

@@ -11,6 +11,7 @@ mod packet;
 mod publish_handle;
 
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, AnswerFuture, BoxFuture, Clock, LinkState, Outage, Outgoing, Permit,
@@ -18,10 +19,13 @@ use bridge_core::{
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use std::task::Context;
+use tokio::sync::OwnedSemaphorePermit;
+use tokio::time::timeout;
 
 use crate::connection::{MessageHandler, SharedClient};
 use crate::link::LinkWatch;
-use crate::session::lifecycle::SessionLifecycle;
+use crate::role::{ConnectionRole, WriterGuard};
+use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
 use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
@@ -32,14 +36,16 @@ use publish_handle::PublishHandle;
 /// How many seconds a broker keeps a session that publishes, so that QoS 2 exchanges can be
 /// finished.
 const SESSION_EXPIRY: u32 = 300;
+/// How long a SUBSCRIBE waits for the answers to published messages.
+const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The client id with which a writer connects.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum WriterIdentity {
     /// [`SessionConfig::client_id`]: the session only publishes.
     ClientId,
-    /// [`SessionConfig::publisher_client_id`]: a [`MqttReader`](crate::MqttReader) uses the other
-    /// client id.
+    /// [`SessionConfig::publisher_client_id`], if it is set: a [`MqttReader`](crate::MqttReader)
+    /// uses the other client id.
     PublisherClientId,
 }
 
@@ -50,10 +56,14 @@ pub enum WriterIdentity {
 pub struct MqttWriter {
     shared: Arc<WriterShared>,
     task: SessionTask,
+    /// `None` when the writer is closed.
+    open: Mutex<Option<WriterGuard>>,
 }
 
+/// The publishing side of a connection.
 #[derive(Debug)]
-struct WriterShared {
+pub(crate) struct WriterShared {
+    pub(crate) role: ConnectionRole,
     config: Arc<SessionConfig>,
     counters: Arc<Counters>,
     line: Arc<SharedClient>,
@@ -87,15 +97,15 @@ impl MqttWriter {
     ) -> Self {
         let config = Arc::new(config);
         let counters = Arc::new(Counters::default());
-        let client_id = match identity {
-            WriterIdentity::ClientId => config.client_id.clone(),
-            WriterIdentity::PublisherClientId => config.publisher_client_id.clone(),
-        };
-        let line = Arc::new(SharedClient::writing(&config, Arc::clone(&clock)));
+        let second = config.publisher_client_id.clone();
+        let second = second.filter(|_| identity == WriterIdentity::PublisherClientId);
+        let client_id = second.unwrap_or_else(|| config.client_id.clone());
+        let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
+        let role = ConnectionRole::new(false);
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
             client_id,
-            "writer",
+            role.clone(),
             Arc::clone(&clock),
             Arc::clone(&counters),
         );
@@ -106,18 +116,19 @@ impl MqttWriter {
             Arc::clone(&counters),
             permit,
         );
-        let shared = Arc::new(WriterShared {
-            config,
-            counters,
-            line,
-            link: LinkWatch::new(LinkState::Down),
-            publish_handle: Mutex::default(),
-        });
+        let shared = WriterShared::new(config, counters, line, role.clone());
         let side = WriterRole(Arc::clone(&shared));
-        let task = SessionTask::spawn(shared.config.name.clone(), "writer", clock, |cancel| {
+        let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
             session.run(side, cancel)
         });
-        Self { shared, task }
+        Self::attach(shared, task)
+    }
+
+    /// A writer on the connections of `task`.
+    pub(crate) fn attach(shared: Arc<WriterShared>, task: SessionTask) -> Self {
+        log_protocol(&shared.config, &shared.counters.client_id(), "writer");
+        let open = Mutex::new(Some(shared.role.add_writer()));
+        Self { shared, task, open }
     }
 
     /// The client id of the connection: the configured one, or the one that the broker assigned if
@@ -162,11 +173,43 @@ impl Sink for MqttWriter {
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
-        Box::pin(self.task.close())
+        Box::pin(async {
+            self.task.close().await;
+            *self.open.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        })
     }
 }
 
 impl WriterShared {
+    pub(crate) fn new(
+        config: Arc<SessionConfig>,
+        counters: Arc<Counters>,
+        line: Arc<SharedClient>,
+        role: ConnectionRole,
+    ) -> Arc<Self> {
+        Arc::new(Self {
+            role,
+            config,
+            counters,
+            line,
+            link: LinkWatch::new(LinkState::Down),
+            publish_handle: Mutex::default(),
+        })
+    }
+
+    /// Waits until the broker has answered all published messages and has kept the connection open.
+    /// Nothing is published while the result exists. So if the broker closes the connection on the
+    /// next packet, no message is suspected, and no filter is suspected because of a message.
+    pub(crate) async fn pause(&self) -> Option<OwnedSemaphorePermit> {
+        let publish_handle = self.publish_handle().filter(|_| self.role.publishes())?;
+        let paused = async {
+            let window = publish_handle.whole_window().await;
+            self.line.round_trip().await;
+            window
+        };
+        timeout(PAUSE_TIMEOUT, paused).await.ok().flatten()
+    }
+
     fn publish_handle(&self) -> Option<Arc<PublishHandle>> {
         let publish_handle = self.publish_handle.lock();
         publish_handle
@@ -183,7 +226,7 @@ impl WriterShared {
 // === the session's side ===
 
 #[derive(Debug)]
-struct WriterRole(Arc<WriterShared>);
+pub(crate) struct WriterRole(pub(crate) Arc<WriterShared>);
 
 impl SessionRole for WriterRole {
     type Receive = WriterHandler;
@@ -234,7 +277,7 @@ impl SessionRole for WriterRole {
 }
 
 /// The receiver of a connection that publishes. It is dropped when the connection has ended.
-struct WriterHandler(Arc<WriterShared>);
+pub(crate) struct WriterHandler(Arc<WriterShared>);
 
 impl MessageHandler for WriterHandler {
     const READS: bool = false;

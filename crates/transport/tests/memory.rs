@@ -8,9 +8,7 @@ use bridge_core::{
     Clock, Name, QoS, Sink, Source, SourceState, Subscription, SystemClock, TopicFilter,
 };
 use bridge_testkit::{Mosquitto, resident_kib, wait_until};
-use bridge_transport::{
-    Address, Brokers, Endpoint, MqttReader, MqttWriter, SessionConfig, WriterIdentity,
-};
+use bridge_transport::{Address, Brokers, Endpoint, MqttReader, SessionConfig};
 
 const SESSIONS: u64 = 50;
 /// The memory limit for each session. Reserved room for 65,535 answers would need 18 MiB.
@@ -36,11 +34,7 @@ async fn fifty_sessions_that_wait_cost_less_than_a_mebibyte_each() {
             no_local: false,
         };
         let reader = MqttReader::start(config.clone(), vec![subscription], Arc::clone(&clock));
-        let writer = MqttWriter::start(
-            config,
-            WriterIdentity::PublisherClientId,
-            Arc::clone(&clock),
-        );
+        let writer = reader.writer(None);
         sessions.push((reader, writer));
     }
     wait_until("all are there", Duration::from_secs(30), || {

@@ -385,6 +385,20 @@ impl SourceFacts<'_> {
     }
 }
 
+/// Makes one condition of the outage of a session that reads and writes on one connection.
+pub(crate) fn join_outages(symptoms: &mut [Symptom], session: &Name) {
+    let is = |symptom: &Symptom, kind| symptom.kind == kind && symptom.sessions.contains(session);
+    if !symptoms.iter().any(|one| is(one, Type::SourceDown)) {
+        return;
+    }
+    for symptom in symptoms {
+        if is(symptom, Type::SourceDown) || is(symptom, Type::DestinationDown) {
+            symptom.kind = Type::SourceDown;
+            symptom.summary = format!("source and destination {session} is not connected");
+        }
+    }
+}
+
 /// The symptoms of a binding that is in the store, but not in the configuration.
 pub(crate) fn removed_binding(
     key: &BindingKey,

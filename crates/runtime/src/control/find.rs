@@ -23,7 +23,7 @@ use self::cursor::{LateRecords, SearchProgress, StorePosition, WaitingPosition};
 pub use self::location::{MessageLocation, MessageState};
 use self::trail::TrailState;
 use super::{Control, ControlError, ControlShared, EntryId};
-use crate::{Condition, Severity};
+use crate::{Condition, ConditionType, Severity};
 
 /// How long one page may read waiting messages, and how long it may look for more messages that
 /// have left.
@@ -336,12 +336,18 @@ impl ControlShared {
         let mut obstacles = BTreeMap::new();
         let conditions = self.delivering.then(|| self.status.status().conditions);
         let conditions = conditions.into_iter().flatten().rev();
-        for condition in conditions
-            .filter(|one| one.kind.delays_messages())
-            .map(Arc::new)
-        {
-            let bindings = condition.bindings.iter();
-            obstacles.extend(bindings.map(|binding| (binding.clone(), condition.clone())));
+        let topology = self.status.topology.current();
+        for condition in conditions.map(Arc::new) {
+            // A session with one connection is down as a source and as a destination.
+            let is_own_destination = |key| {
+                let binding = topology.bindings.get(key);
+                binding.is_some_and(|one| condition.sessions.contains(&one.config().spec.sink))
+            };
+            let delayed = condition.bindings.iter().filter(|key| {
+                condition.kind.delays_messages()
+                    || (condition.kind == ConditionType::SourceDown && is_own_destination(*key))
+            });
+            obstacles.extend(delayed.map(|binding| (binding.clone(), condition.clone())));
         }
         obstacles
     }

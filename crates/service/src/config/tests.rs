@@ -105,7 +105,7 @@ fn the_minimal_sample_becomes_what_it_says() {
         }))
     );
     assert_eq!(plant.client_id, "plant-7");
-    assert_eq!(plant.publisher_client_id, "plant-7-pub");
+    assert_eq!(plant.publisher_client_id, None);
     let week = Duration::from_secs(7 * 86_400);
     assert_eq!(plant.kind, SessionKind::Persistent { expiry: week });
     assert_eq!(plant.credentials, None);
@@ -185,7 +185,7 @@ routes:
     let a = mqtt(&config, "a");
     assert_eq!(a.brokers.to_string(), "mqtt://[fe80::1%eth0]:1884");
     assert_eq!(a.client_id, "a-edge-1");
-    assert_eq!(a.publisher_client_id, "a-writes-edge-1");
+    assert_eq!(a.publisher_client_id.as_deref(), Some("a-writes-edge-1"));
     let expiry = Duration::from_secs(7_200);
     assert_eq!(a.kind, SessionKind::Persistent { expiry });
     let credentials = a.credentials.as_ref().unwrap();
@@ -203,7 +203,7 @@ routes:
     assert_eq!(a.max_packet_size, 1_024);
     let b = mqtt(&config, "b");
     assert_eq!(b.client_id, "b-0badcafe");
-    assert_eq!(b.publisher_client_id, "b-0badcafe-pub");
+    assert_eq!(b.publisher_client_id, None);
     assert_eq!(b.kind, SessionKind::Ephemeral);
     let [r, s] = config.routes.as_slice() else {
         panic!("two routes");

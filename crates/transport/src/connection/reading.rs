@@ -169,6 +169,7 @@ impl<R: MessageHandler> MqttConnection<R> {
                 claim.complete(answer_of(ack), counters);
             }
             ClientEvent::Granted(ResponseSlot::Request(waiting), answer) => {
+                self.history.subscribed = true;
                 let received_count = self.line.received_count.load(Ordering::Acquire);
                 // The receiver may have stopped waiting.
                 let _ = waiting.send(SubscribeResponse {

@@ -15,10 +15,7 @@ use tokio::time::timeout;
 use crate::SessionConfig;
 use crate::stats::Counters;
 
-/// The window of a connection that receives: it only publishes its status.
-const READER_WINDOW: u16 = 16;
-
-/// The client of one side of a session, over all of its connections.
+/// One client of a broker, over all of its connections.
 #[derive(Debug)]
 pub(crate) struct SharedClient {
     client: Mutex<Client<ResponseSlot>>,
@@ -68,17 +65,8 @@ pub(crate) enum SubscribeError {
 }
 
 impl SharedClient {
-    /// For a connection that publishes.
-    pub(crate) fn writing(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
-        Self::new(config, clock, config.max_in_flight.get())
-    }
-
-    /// For a connection that receives.
-    pub(crate) fn reading(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
-        Self::new(config, clock, READER_WINDOW)
-    }
-
-    fn new(config: &SessionConfig, clock: Arc<dyn Clock>, window: u16) -> Self {
+    pub(crate) fn new(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
+        let window = config.max_in_flight.get();
         let client = Client::new(config.protocol, window, config.receive_maximum.get())
             .with_timeouts(Timeouts {
                 answer: config.answer_timeout,
@@ -179,6 +167,19 @@ impl SharedClient {
     /// See [`Client::is_congested`].
     pub(crate) fn is_congested(&self) -> bool {
         self.lock().is_congested()
+    }
+
+    /// Whether a publisher or a request waits for a packet of the broker.
+    pub(crate) fn awaits_answer(&self) -> bool {
+        let client = self.lock();
+        client.unanswered() + client.requests() > 0 || client.is_congested()
+    }
+
+    /// Completes when the broker has answered a ping behind everything that was sent, or when the
+    /// connection has ended.
+    pub(crate) async fn round_trip(&self) {
+        self.with_client(Client::ping);
+        self.until(Client::is_confirmed).await;
     }
 
     /// Completes when the broker has confirmed all written QoS 0 messages, or when the connection

@@ -138,7 +138,7 @@ async fn i18_the_fence_is_below_tls_and_websocket() {
         let session = Name::parse("s").unwrap();
         let gate = PermitGate::new(
             session,
-            "w",
+            crate::role::ConnectionRole::new(false),
             Some(permit.clone()),
             Arc::new(SystemClock::new()),
         );

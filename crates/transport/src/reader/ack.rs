@@ -23,6 +23,13 @@ pub(super) struct AckSender {
 }
 
 impl AckSender {
+    /// Leaves a message with the broker, without asking for a reconnect.
+    pub(super) fn skip(&self, ticket: AckTicket) {
+        self.line
+            .with_client(|client, now| client.settle(ticket, AckDecision::Left, now));
+        self.counters.left.add(1);
+    }
+
     fn settle(&self, ticket: AckTicket, given: AckDecision) {
         let concern = self
             .line

@@ -78,6 +78,15 @@ impl Inbox {
         }
     }
 
+    /// Since when there has been no room; `None` while there is room.
+    pub(super) fn full_since(&self) -> Option<Duration> {
+        self.with(|waiting| waiting.full)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.with(|waiting| waiting.deliveries.is_empty())
+    }
+
     /// Adds a delivery. Returns false if it was dropped: a QoS 0 message, when too many of them
     /// have waited for too long.
     pub(super) fn push(&self, delivery: Delivery) -> bool {

@@ -1,33 +1,106 @@
-//! Turns received messages into deliveries.
+//! Turns received messages into deliveries, and decides whether the connection is read.
+//!
+//! A source is held back by withholding acknowledgements. If the broker fills the inbox anyway, the
+//! connection is not read. But the answers to published messages arrive between the messages of the
+//! broker. So when an answer is late, the connection is read without room: QoS 0 messages are dropped,
+//! and the others stay with the broker, which sends them again on the next connection.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::task::Context;
+use std::time::Duration;
 
 use bridge_core::{Acknowledge as _, Delivery, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
+use tokio::time::{Sleep, sleep};
 use tracing::{error, warn};
 
 use super::ReaderShared;
 use super::ack::AckHandle;
 use crate::connection::MessageHandler;
+use crate::writer::WriterHandler;
+
+/// How long a full inbox may delay the answer to a published message.
+const ANSWER_DELAY: Duration = Duration::from_secs(1);
 
 /// The receiver of one connection. It is dropped when the connection has ended.
 pub(super) struct DeliveryHandler {
     shared: Arc<ReaderShared>,
+    _writer: WriterHandler,
+    /// Runs while a full inbox delays an answer, with the number of answers at its start.
+    answer_delay: Option<(Pin<Box<Sleep>>, u64)>,
+    /// The bytes of the latest read have no room in the inbox.
+    overflows: bool,
+    /// A QoS 1 or 2 message of this connection has found no room.
+    has_overflowed: bool,
     logged_invalid_topic: bool,
     logged_invalid_properties: bool,
     logged_too_large: bool,
 }
 
 impl DeliveryHandler {
-    pub(super) const fn new(shared: Arc<ReaderShared>) -> Self {
+    pub(super) const fn new(shared: Arc<ReaderShared>, writer: WriterHandler) -> Self {
         Self {
             shared,
+            _writer: writer,
+            answer_delay: None,
+            overflows: false,
+            has_overflowed: false,
             logged_invalid_topic: false,
             logged_invalid_properties: false,
             logged_too_large: false,
+        }
+    }
+
+    /// Whether the full inbox has delayed an answer for too long. After the first time, each answer
+    /// counts as late until the inbox is empty.
+    fn is_answer_late(&mut self, cx: &mut Context<'_>) -> bool {
+        let shared = &self.shared;
+        let answers = shared.counters.answered.get();
+        let waits = shared.writer.role.publishes() && shared.acks.line.awaits_answer();
+        self.answer_delay
+            .take_if(|(timer, before)| !timer.is_elapsed() && (!waits || *before != answers));
+        if !waits {
+            return false;
+        }
+        let start = || (Box::pin(sleep(ANSWER_DELAY)), answers);
+        let (timer, _) = self.answer_delay.get_or_insert_with(start);
+        timer.as_mut().poll(cx).is_ready()
+    }
+
+    /// Handles a message for which there is no room.
+    fn overflow(&mut self, ticket: Option<AckTicket>) {
+        let shared = &self.shared;
+        let Some(ticket) = ticket else {
+            return shared.counters.dropped_qos0.add(1);
+        };
+        let is_kept = shared.session_expiry().is_some();
+        if is_kept {
+            shared.acks.skip(ticket);
+        } else {
+            Box::new(AckHandle::new(&shared.acks, Some(ticket))).settled();
+            shared.counters.dropped_overflow.add(1);
+        }
+        if !std::mem::replace(&mut self.has_overflowed, true) {
+            if is_kept {
+                shared.overflowed.notify_one();
+            }
+            warn!(
+                event = "source_overflow",
+                session = %shared.config.name,
+                lost = !is_kept,
+                "the broker sends more messages than the bridge has room for, and its answers to \
+                 published messages are behind them: {}",
+                if is_kept {
+                    "these messages stay with the broker; the session reconnects to get them when \
+                     there is room"
+                } else {
+                    "these messages are lost, because the session is ephemeral; use a persistent \
+                     session, or set publisher_client_id"
+                }
+            );
         }
     }
 
@@ -87,6 +160,7 @@ impl MessageHandler for DeliveryHandler {
     fn connected(&mut self, params: &ConnectionParams) {
         // A message that was left on an earlier connection is no reason to end this one.
         let _ = self.shared.acks.left.notified().now_or_never();
+        let _ = self.shared.overflowed.notified().now_or_never();
         self.shared.leaving.store(false, Ordering::Relaxed);
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
@@ -97,13 +171,45 @@ impl MessageHandler for DeliveryHandler {
     }
 
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool {
-        let shared = &self.shared;
-        let timeout = shared.config.keep_alive / 2;
-        shared.inbox.has_room(cx, shared.clock.monotonic(), timeout)
+        let (now, timeout) = (
+            self.shared.clock.monotonic(),
+            self.shared.config.keep_alive / 2,
+        );
+        self.overflows = false;
+        if self.shared.inbox.has_room(cx, now, timeout) {
+            self.answer_delay.take_if(|_| self.shared.inbox.is_empty());
+            return true;
+        }
+        if !self.is_answer_late(cx) {
+            return false;
+        }
+        let inbox = &self.shared.inbox;
+        // If only the number of QoS 0 messages is too large, the inbox drops further ones.
+        if inbox.has_room(cx, now, Duration::ZERO) {
+            return true;
+        }
+        // An ephemeral session loses the messages, so it waits as long as the inbox moves.
+        let is_stalled = inbox
+            .full_since()
+            .is_some_and(|since| now >= since + timeout);
+        self.overflows = self.shared.session_expiry().is_some() || is_stalled;
+        self.overflows
     }
 
     fn message(&mut self, publish: Publish, ticket: Option<AckTicket>) {
         let owed = ticket.is_some();
+        if self.shared.closed.is_cancelled() {
+            // The connection only publishes now.
+            if let Some(ticket) = ticket {
+                self.shared.acks.skip(ticket);
+            }
+            return;
+        }
+        // No message may overtake one that has stayed with the broker.
+        let is_behind = owed && self.has_overflowed && self.shared.session_expiry().is_some();
+        if self.overflows || is_behind {
+            return self.overflow(ticket);
+        }
         let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
         if owed && self.shared.leaving.load(Ordering::Relaxed) {
             // This message would overtake the one that was left. The broker sends both again, in

@@ -231,6 +231,7 @@ async fn subscribe(
     again: bool,
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let line = &shared.acks.line;
+    let _paused = shared.writer.pause().await;
     let answer = line
         .subscribe(request, again)
         .ok_or(SubscribeError::Ended)?;

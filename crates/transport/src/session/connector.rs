@@ -16,6 +16,7 @@ use super::reconnect::{LASTING_AFTER, LossHint};
 use crate::connection::DisconnectReason;
 use crate::dial::{self, BrokerStream, DialOptions};
 use crate::keys::{KeyError, KeySources, Keys};
+use crate::role::ConnectionRole;
 use crate::stats::{ConnectedGuard, Counters};
 use crate::{Endpoint, SessionConfig, Trust};
 
@@ -37,7 +38,7 @@ pub(crate) struct BrokerConnector {
 #[derive(Debug)]
 struct ConnectContext {
     config: Arc<SessionConfig>,
-    role: &'static str,
+    role: ConnectionRole,
     clock: Arc<dyn Clock>,
     counters: Arc<Counters>,
     /// The pass of the latest connection.
@@ -73,7 +74,7 @@ pub(crate) enum ReconnectCause {
 impl BrokerConnector {
     pub(crate) fn new(
         config: Arc<SessionConfig>,
-        role: &'static str,
+        role: ConnectionRole,
         clock: Arc<dyn Clock>,
         counters: Arc<Counters>,
     ) -> Self {
@@ -81,7 +82,7 @@ impl BrokerConnector {
             warn!(
                 event = "session_broker_not_verified",
                 session = %config.name,
-                role,
+                role = role.name(),
                 %broker,
                 "tls.insecure_skip_verify is set: the broker's certificate is not checked, \
                  and anyone on the network path can pose as the broker"
@@ -215,14 +216,14 @@ impl BrokerConnector {
             ReconnectCause::Keys => info!(
                 event = "session_keys_renewed",
                 session = %config.name,
-                role = self.context.role,
+                role = self.context.role.name(),
                 broker,
                 "the password or the TLS files have changed: reconnecting with the new ones"
             ),
             ReconnectCause::FailBack => info!(
                 event = "session_fails_back",
                 session = %config.name,
-                role = self.context.role,
+                role = self.context.role.name(),
                 broker,
                 preferred = %config.brokers.first,
                 "the preferred broker is available again: returning to it"
@@ -291,7 +292,7 @@ impl ConnectContext {
                 Ok(way) => return drop(way),
                 Err(disconnect_reason) => debug!(
                     session = %self.config.name,
-                    role = self.role,
+                    role = self.role.name(),
                     broker = %self.config.brokers.first,
                     reason = %disconnect_reason,
                     "the preferred broker is still not available"
@@ -306,7 +307,7 @@ impl ConnectContext {
         warn!(
             event = "session_keys_not_renewed",
             session = %self.config.name,
-            role = self.role,
+            role = self.role.name(),
             %broker,
             reason = %error,
             "cannot use the changed password or TLS files: the old ones stay in use"

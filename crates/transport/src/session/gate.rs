@@ -14,9 +14,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Clock, Name, Permission, Permit};
+use bridge_core::{BoxFuture, Clock, Name, Permission, Permit};
+use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::info;
+
+use crate::role::ConnectionRole;
 
 /// The delay before the next check if a permit reports a change, but is still the same.
 const RECHECK_DELAY: Duration = Duration::from_secs(1);
@@ -25,7 +28,7 @@ const RECHECK_DELAY: Duration = Duration::from_secs(1);
 #[derive(Debug)]
 pub(crate) struct PermitGate {
     session: Name,
-    role: &'static str,
+    role: ConnectionRole,
     permit: Option<Arc<dyn Permit>>,
     clock: Arc<dyn Clock>,
     /// A permission that may be outdated. It is not valid for another connection.
@@ -35,7 +38,7 @@ pub(crate) struct PermitGate {
 impl PermitGate {
     pub(crate) const fn new(
         session: Name,
-        role: &'static str,
+        role: ConnectionRole,
         permit: Option<Arc<dyn Permit>>,
         clock: Arc<dyn Clock>,
     ) -> Self {
@@ -73,7 +76,7 @@ impl PermitGate {
                     info!(
                         event = "session_admitted",
                         session = %self.session,
-                        role = self.role,
+                        role = self.role.name(),
                         token,
                         "this replica holds the lease: connecting"
                     );
@@ -90,7 +93,7 @@ impl PermitGate {
                 info!(
                     event = "session_standby",
                     session = %self.session,
-                    role = self.role,
+                    role = self.role.name(),
                     "waiting for the lease, which another replica may hold"
                 );
             }
@@ -101,6 +104,50 @@ impl PermitGate {
                 sleep(RECHECK_DELAY).await;
             }
         }
+    }
+}
+
+/// The permit of a reader that needs none by itself. It permits everything until a writer with a
+/// permit shares the connection.
+#[derive(Debug, Default)]
+pub(crate) struct WriterPermit(watch::Sender<Option<Arc<dyn Permit>>>);
+
+impl WriterPermit {
+    pub(crate) fn set(&self, permit: Option<Arc<dyn Permit>>) {
+        self.0.send_replace(permit);
+    }
+}
+
+impl Permit for WriterPermit {
+    fn now(&self) -> Permission {
+        let always = Permission::Granted {
+            token: 0,
+            until: Duration::MAX,
+            fence: Duration::MAX,
+        };
+        self.0
+            .borrow()
+            .as_ref()
+            .map_or(always, |permit| permit.now())
+    }
+
+    fn changed(&self, seen: Permission) -> BoxFuture<'_, Permission> {
+        Box::pin(async move {
+            let mut permits = self.0.subscribe();
+            while self.now() == seen {
+                let permit = permits.borrow_and_update().clone();
+                if let Some(permit) = permit {
+                    return permit.changed(seen).await;
+                }
+                // `self` has the sender, so this cannot fail.
+                let _ = permits.changed().await;
+            }
+            self.now()
+        })
+    }
+
+    fn is_exclusive(&self) -> bool {
+        false
     }
 }
 
@@ -223,7 +270,12 @@ mod tests {
         let permit = Arc::new(ScriptedPermit::new(granted(1, 10)));
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         let session = Name::parse("s").unwrap();
-        let gate = PermitGate::new(session, "reader", Some(permit.clone()), clock.clone());
+        let gate = PermitGate::new(
+            session,
+            ConnectionRole::new(true),
+            Some(permit.clone()),
+            clock.clone(),
+        );
         (gate, permit, clock)
     }
 
@@ -319,7 +371,12 @@ mod tests {
     async fn a_takeover_raises_no_doubt_about_a_session_that_is_not_exclusive() {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         let session = Name::parse("s").unwrap();
-        let mut gate = PermitGate::new(session, "writer", Some(Arc::new(Ordinary)), clock);
+        let mut gate = PermitGate::new(
+            session,
+            ConnectionRole::new(true),
+            Some(Arc::new(Ordinary)),
+            clock,
+        );
         gate.on_takeover();
         let next = tokio::time::timeout(SECOND, gate.admitted(|| {})).await;
         assert!(next.unwrap().may_write());
@@ -347,7 +404,12 @@ mod tests {
         let clock = Arc::new(ManualClock::new(Timestamp::from_millis(0)));
         clock.advance(SECOND * 10);
         let session = Name::parse("s").unwrap();
-        let gate = PermitGate::new(session, "reader", Some(permit.clone()), clock);
+        let gate = PermitGate::new(
+            session,
+            ConnectionRole::new(true),
+            Some(permit.clone()),
+            clock,
+        );
         let never = tokio::time::timeout(RECHECK_DELAY / 4, gate.admitted(|| {})).await;
         assert!(never.is_err(), "an expired permission stays expired");
         let asked = permit.0.load(Ordering::Relaxed);

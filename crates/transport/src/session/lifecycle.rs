@@ -17,6 +17,7 @@ use super::reconnect::{
 };
 use super::status::StatusPublisher;
 use crate::connection::{ConnAckInfo, ConnectionHistory, DisconnectReason};
+use crate::role::ConnectionRole;
 use crate::stats::Counters;
 use crate::{Endpoint, PORTABLE_CLIENT_ID, SessionConfig};
 
@@ -25,7 +26,7 @@ use crate::{Endpoint, PORTABLE_CLIENT_ID, SessionConfig};
 pub(crate) struct SessionLifecycle {
     config: Arc<SessionConfig>,
     client_id: String,
-    role: &'static str,
+    role: ConnectionRole,
     clock: Arc<dyn Clock>,
     counters: Arc<Counters>,
     reconnect: ReconnectPolicy,
@@ -75,15 +76,13 @@ struct BrokerOverrides {
 }
 
 impl SessionLifecycle {
-    /// Also logs the features that the session's protocol does not support.
     pub(crate) fn new(
         config: Arc<SessionConfig>,
         client_id: String,
-        role: &'static str,
+        role: ConnectionRole,
         clock: Arc<dyn Clock>,
         counters: Arc<Counters>,
     ) -> Self {
-        log_protocol(&config, &client_id, role);
         counters.connected_as(&client_id);
         counters.change_outage(|outage| {
             *outage = Some(Outage {
@@ -134,8 +133,8 @@ impl SessionLifecycle {
         &self.config
     }
 
-    pub(crate) const fn role(&self) -> &'static str {
-        self.role
+    pub(crate) const fn role(&self) -> &ConnectionRole {
+        &self.role
     }
 
     /// How long the latest connection has been open.
@@ -167,7 +166,7 @@ impl SessionLifecycle {
             debug!(
                 event = "session_connected",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 epoch = self.epoch,
                 "connected to the broker"
             );
@@ -175,12 +174,12 @@ impl SessionLifecycle {
             info!(
                 event = "session_connected",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 client_id = self.client_id,
                 %broker,
                 epoch = self.epoch,
                 resumed = connack.session_present,
-                window = (self.role == "writer").then_some(limits.window),
+                window = self.role.publishes().then_some(limits.window),
                 keep_alive_s = connack.keep_alive,
                 reason_string = connack.reason_string,
                 "connected to the broker"
@@ -214,7 +213,7 @@ impl SessionLifecycle {
         info!(
             event = "session_terms",
             session = %self.config.name,
-            role = self.role,
+            role = self.role.name(),
             %broker,
             keep_alive_s = self.overrides.keep_alive,
             session_expiry_s = self.overrides.session_expiry,
@@ -254,7 +253,7 @@ impl SessionLifecycle {
             warn!(
                 event = "session_connect_failed",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 client_id = self.client_id,
                 %broker,
                 reason,
@@ -293,7 +292,7 @@ impl SessionLifecycle {
                 info!(
                     event = "session_closed",
                     session = %self.config.name,
-                    role = self.role,
+                    role = self.role.name(),
                     epoch = self.epoch,
                     "closed the connection to the broker"
                 );
@@ -301,7 +300,7 @@ impl SessionLifecycle {
                 warn!(
                     event = "session_stepped_down",
                     session = %self.config.name,
-                    role = self.role,
+                    role = self.role.name(),
                     client_id = self.client_id,
                     %broker,
                     epoch = self.epoch,
@@ -345,7 +344,7 @@ impl SessionLifecycle {
             TakeoverFinding::Nothing if refusals > MAX_LOGGED_REFUSALS => debug!(
                 event = "session_connection_lost",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 epoch = self.epoch,
                 reason = disconnect_reason.to_string(),
                 "lost the connection to the broker"
@@ -353,7 +352,7 @@ impl SessionLifecycle {
             TakeoverFinding::Nothing if refusals == MAX_LOGGED_REFUSALS => warn!(
                 event = "session_refuses_by_closing",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 client_id = self.client_id,
                 %broker,
                 epoch = self.epoch,
@@ -365,7 +364,7 @@ impl SessionLifecycle {
             TakeoverFinding::Nothing => warn!(
                 event = "session_connection_lost",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 client_id = self.client_id,
                 %broker,
                 epoch = self.epoch,
@@ -394,7 +393,7 @@ impl SessionLifecycle {
     /// one had stopped. It is an error for a shared subscription, whose replicas are meant to run
     /// at the same time, and for an exclusive session, which only one replica at a time connects.
     fn log_takeover(&self, broker: &Endpoint, row: u32, delay: Duration) {
-        let (session, role) = (&self.config.name, self.role);
+        let (session, role) = (&self.config.name, self.role.name());
         let (client_id, epoch) = (&self.client_id, self.epoch);
         let reconnect_in_ms = millis(delay);
         if row > 1 || self.shares.load(Ordering::Relaxed) || self.exclusive {
@@ -436,7 +435,7 @@ impl SessionLifecycle {
         error!(
             event = "session_collision_suspected",
             session = %self.config.name,
-            role = self.role,
+            role = self.role.name(),
             client_id = self.client_id,
             %broker,
             epoch = self.epoch,
@@ -473,7 +472,7 @@ impl SessionLifecycle {
             error!(
                 event = "session_redirected",
                 session = %self.config.name,
-                role = self.role,
+                role = self.role.name(),
                 %broker,
                 server_reference = to,
                 reason = disconnect_reason.to_string(),
@@ -488,7 +487,8 @@ fn millis(delay: Duration) -> u64 {
     u64::try_from(delay.as_millis()).unwrap_or(u64::MAX)
 }
 
-fn log_protocol(config: &SessionConfig, client_id: &str, role: &'static str) {
+/// Logs the features that the protocol does not support for the `reader` or the `writer`.
+pub(crate) fn log_protocol(config: &SessionConfig, client_id: &str, role: &'static str) {
     let unsaid = config.protocol.unsupported_features().iter();
     let unsaid: Vec<_> = unsaid
         .filter(|unsaid| match role {

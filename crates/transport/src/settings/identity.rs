@@ -18,8 +18,8 @@ pub(super) struct IdentitySection {
     /// The client id; if the session has two connections, this is the one that reads.
     #[schemars(required, length(min = 1))]
     client_id: Option<String>,
-    /// The client id of the connection that writes, if the session is both read from and written to;
-    /// the default is `<client_id>-pub`.
+    /// Gives a session that is both read from and written to a second connection, which writes with
+    /// this client id. By default, one connection does both.
     #[schemars(length(min = 1))]
     publisher_client_id: Option<String>,
     /// What is added to the client ids, so that several replicas can share this file.
@@ -39,7 +39,7 @@ pub(super) struct IdentitySection {
 /// The client ids of a session on this machine, and its mode.
 pub(super) struct ClientIds {
     pub(super) client_id: String,
-    pub(super) publisher_client_id: String,
+    pub(super) publisher_client_id: Option<String>,
     pub(super) kind: SessionKind,
     pub(super) mode: Mode,
     pub(super) suffix: Option<Suffix>,
@@ -79,21 +79,25 @@ impl IdentitySection {
         let base = self.client_id.as_ref()?;
         let client_id = format!("{base}{behind}");
         warn_of_topic_signs(&section.key("client_id"), &client_id);
-        let mut publisher_client_id = format!("{client_id}-pub");
-        if let Some(written) = &self.publisher_client_id {
+        let publisher_client_id = self.publisher_client_id.as_ref().map(|written| {
             let key = section.key("publisher_client_id");
-            publisher_client_id = format!("{written}{behind}");
             if written == base {
                 key.error(
                     format_args!(
                         "both connections of this session would have the client id `{base}`"
                     ),
-                    "give `publisher_client_id` another value, or leave it out",
+                    "give `publisher_client_id` another value, or leave it out for one connection",
                 );
             }
-            warn_of_topic_signs(&key, &publisher_client_id);
-        }
-        if client_id.len().max(publisher_client_id.len()) > MAX_BYTES {
+            let id = format!("{written}{behind}");
+            warn_of_topic_signs(&key, &id);
+            id
+        });
+        if publisher_client_id
+            .iter()
+            .chain([&client_id])
+            .any(|id| id.len() > MAX_BYTES)
+        {
             return section
                 .key("client_id")
                 .reject("a text has at most 65535 bytes in MQTT", "");

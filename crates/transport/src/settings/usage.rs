@@ -61,7 +61,7 @@ impl CheckedSession {
     ) -> ConfiguredSession {
         let (config, section, roles) = (&self.config, &session.section, session.roles());
         let servers: Vec<String> = config.brokers.iter().map(broker_key).collect();
-        let publisher = (roles.source && roles.destination).then_some(&config.publisher_client_id);
+        let publisher = config.second_client_id(roles);
         for (name, id) in [
             ("client_id", Some(&config.client_id)),
             ("publisher_client_id", publisher),

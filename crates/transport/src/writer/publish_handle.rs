@@ -8,7 +8,7 @@ use bridge_core::{
     AdmissionError, Answer, AnswerFuture, ConnectionLimits, Message, Properties, QoS, Unanswered,
 };
 use bridge_mqtt::PublishResult;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tracing::warn;
 
 use super::WriterShared;
@@ -146,10 +146,15 @@ impl PublishHandle {
         if line.is_abandoned() {
             return;
         }
-        let _ = self
-            .window_permits
-            .acquire_many(u32::from(self.limits.window))
-            .await;
+        drop(self.whole_window().await);
         line.confirm_qos0().await;
+    }
+
+    /// Waits until no message is unanswered. Returns all places, or `None` if the connection has
+    /// ended.
+    pub(super) async fn whole_window(&self) -> Option<OwnedSemaphorePermit> {
+        let places = u32::from(self.limits.window);
+        let permits = Arc::clone(&self.window_permits);
+        permits.acquire_many_owned(places).await.ok()
     }
 }

@@ -166,9 +166,8 @@ fn a_client_id_is_measured_with_its_suffix() {
         session(", client_id_suffix: nonce", "x")
             .replace("client_id: a", &format!("client_id: {id}"))
     };
-    // The client id of the writing connection has `-pub` after the nonce.
-    assert!(validate(&text(65_535 - 9 - 4)).0.is_some());
-    let (config, report) = validate(&text(65_535 - 9 - 3));
+    assert!(validate(&text(65_535 - 9)).0.is_some());
+    let (config, report) = validate(&text(65_535 - 8));
     assert!(config.is_none());
     let problems: Vec<_> = report.errors().map(|e| e.message.clone()).collect();
     assert_eq!(problems, ["a text has at most 65535 bytes in MQTT"]);
