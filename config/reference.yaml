@@ -174,11 +174,12 @@ sessions:
 
     # The version of MQTT: 5 or 3.1.1. On MQTT 3.1.1 a broker cannot refuse a message. Some brokers acknowledge a
     # message that they do not allow, and drop it. Nobody can see that loss. These fields are only for MQTT 5:
-    # session_expiry, receive_maximum, on_too_large, on_qos_unavailable, on_retain_unavailable and no_local.
+    # session_expiry, receive_maximum, on_too_large, on_qos_unavailable and on_retain_unavailable.
     protocol: 5
 
     # Only with `protocol: 3.1.1`: true tells the broker that this client is a bridge. Mosquitto then keeps the retain
-    # flag of the messages that it sends.
+    # flag of the messages that it sends, and does not send the session its own messages. The default is true only for a
+    # session with two-way routes.
     # bridge_bit: false
 
     # Required. The client id. If the session has two connections, this is the one that reads.
@@ -330,10 +331,15 @@ routes:
       except: ["sensors/test/#"]
       # The highest QoS with which messages reach the bridge: 0, 1 or 2. For QoS 2 from end to end, set 2.
       qos: 1
-      # true: the broker does not send the status of this session back to it. This works only with MQTT 5, for a session
-      # that is only read from, without shared subscriptions, and if all routes with these topics set it. Otherwise,
-      # exclude the status topic with `except`.
+      # true: the broker does not send this route what its own session publishes: the status, and the messages of other
+      # routes. Routes in opposite directions get this option without the field. It needs one connection, no shared
+      # subscription, on MQTT 3.1.1 the bridge bit, and all routes with these topics have to set it.
       no_local: false
+
+    # forward   from the source to the destinations
+    # both      also back, as the route telemetry-back with the binding `back`. This needs exactly one binding, without
+    #           `topic`, and MQTT on both sides. The way back removes add_prefix and adds strip_prefix
+    direction: forward
 
     # When the bridge acknowledges a message to the source:
     #   store_and_forward    when each destination has accepted the message, or it is on disk for that destination

@@ -22,6 +22,7 @@ mod poison;
 mod pressure;
 mod refusal_log;
 mod refusals;
+mod response_topic;
 mod runtime;
 mod session;
 mod settings;
@@ -43,10 +44,11 @@ pub use control::{
     Selection,
 };
 pub use intake::subscriptions_of;
+pub use response_topic::ResponseTopic;
 pub use runtime::{
     Annotate, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,
 };
-pub use settings::{BindingSection, RouteSection, SourceSection};
+pub use settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec,

@@ -41,6 +41,12 @@ pub(crate) fn outgoing(
     if let Some(most) = binding.max_hops {
         count_hop(&mut properties.user_properties, most)?;
     }
+    if let Some(original) = &mut properties.response_topic {
+        let mut carried_back = binding.response_topics.iter();
+        if let Some(mapped) = carried_back.find_map(|topics| topics.map(original)) {
+            mapped.as_str().clone_into(original);
+        }
+    }
     let topic = topic.ok_or(MappingError::Refused(Reason::TopicInvalid))?;
     let qos = binding.qos.unwrap_or(stored.message.qos);
     let render = |(name, template): &(String, TextTemplate)| {
@@ -167,6 +173,7 @@ mod tests {
             catch_up: CatchUp::default(),
             max_hops: None,
             envelope: bridge_core::Envelope::default(),
+            response_topics: [].into(),
         }
     }
 

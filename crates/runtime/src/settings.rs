@@ -24,6 +24,9 @@ pub struct RouteSection {
     /// The messages that the route takes.
     #[schemars(required)]
     pub from: Option<SourceSection>,
+    /// Whether messages also go from the destination to the source.
+    #[schemars(extend("default" = "forward"))]
+    pub direction: RouteDirection,
     /// When the bridge acknowledges a message to the source.
     #[schemars(extend("default" = "store_and_forward"))]
     delivery: DeliveryKind,
@@ -42,6 +45,16 @@ pub struct RouteSection {
     trail_key: Option<String>,
     /// Where the messages go.
     pub bindings: Sections,
+}
+
+/// The directions in which a route carries messages.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RouteDirection {
+    /// From the source to the destinations.
+    Forward,
+    /// Also back, as the route `<name>-back`; this needs one binding, and MQTT on both sides.
+    Both,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -73,9 +86,9 @@ pub struct SourceSection {
     #[serde(with = "SubscribeQos")]
     #[schemars(with = "SubscribeQos", extend("default" = "1"))]
     pub qos: QoS,
-    /// `true`: the broker does not send back the status that this session publishes; this needs
-    /// MQTT 5 and a session that is only read from, without shared subscriptions; otherwise, exclude
-    /// the status topic with `except`.
+    /// `true`: the broker does not send this route the messages that its own session publishes;
+    /// routes in opposite directions get this option without the field; it needs one connection, no
+    /// shared subscription, and on MQTT 3.1.1 the bridge bit.
     pub no_local: bool,
 }
 

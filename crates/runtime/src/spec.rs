@@ -2,6 +2,7 @@
 //! before.
 
 use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
@@ -12,6 +13,8 @@ use bridge_core::{
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
 use serde::Deserialize;
+
+use crate::response_topic::ResponseTopic;
 
 /// One route: what it reads from its source, and where it sends it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,6 +42,14 @@ impl RouteSpec {
     pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
         let bindings = self.bindings.iter();
         bindings.map(|binding| BindingKey::new(self.name.clone(), binding.name.clone()))
+    }
+
+    /// The response topics that `binding` of this route carries, for requests that go the other way.
+    pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
+        self.subscriptions.iter().flat_map(|asked| {
+            let names = (&self.source, &self.name);
+            ResponseTopic::of(names, (&asked.filter, &self.except), &binding.topic)
+        })
     }
 
     /// Whether the route takes messages of this topic.
@@ -86,6 +97,9 @@ pub struct BindingSpec {
     pub max_hops: Option<NonZeroU8>,
     /// What the binding adds to each message.
     pub envelope: Envelope,
+    /// The response topics that a route carries back from the destination to the source. The first
+    /// one that fits is used.
+    pub response_topics: Arc<[ResponseTopic]>,
 }
 
 /// How waiting messages are sent after an outage.

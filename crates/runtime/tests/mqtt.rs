@@ -81,6 +81,7 @@ fn binding() -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 

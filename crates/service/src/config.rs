@@ -6,6 +6,7 @@ mod loops;
 mod routes;
 mod sessions;
 pub(crate) mod store;
+mod two_way;
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

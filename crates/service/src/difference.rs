@@ -334,6 +334,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         catch_up,
         max_hops,
         envelope,
+        response_topics,
     } = old;
     changed(&[
         ("from.session", *source != new_route.source),
@@ -355,6 +356,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("catch_up", *catch_up != new.catch_up),
         ("max_hops", *max_hops != new.max_hops),
         ("max_attempts", *max_attempts != new.max_attempts),
+        ("response topics", *response_topics != new.response_topics),
         ("id_header", envelope.id_header != new.envelope.id_header),
         ("headers", envelope.headers != new.envelope.headers),
         (

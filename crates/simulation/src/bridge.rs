@@ -181,6 +181,7 @@ fn spec(binding: &Binding) -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 

@@ -41,8 +41,8 @@ pub use identity::{Identity, Mode, Suffix};
 pub use inbox::{SettleState, SourceInbox};
 pub use probe::{BrokerLimits, ProbeReport};
 pub use provider::{
-    BindingTarget, BridgeContext, ConfiguredSession, RouteContext, SessionSection, SourceUse,
-    TransportProvider, accept_template,
+    BindingTarget, BridgeContext, ConfiguredSession, EchoCause, NoLocal, ReverseRoute,
+    RouteContext, SessionSection, SourceUse, TransportProvider, accept_template,
 };
 pub use reconnect_delay::ReconnectDelay;
 pub use sections::{ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition};

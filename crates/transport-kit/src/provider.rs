@@ -42,6 +42,24 @@ pub trait TransportProvider: Send + Sync + fmt::Debug {
         envelope: Envelope,
     ) -> Option<BindingTarget>;
 
+    /// Whether the protocol can ask a server not to send a session its own messages. Routes in
+    /// opposite directions with the same topics need this.
+    fn has_no_local(&self) -> bool {
+        false
+    }
+
+    /// The way back for the valid binding in `section`, if its route has `direction: both`. Called
+    /// only with [`Self::has_no_local`].
+    fn reverse_binding(
+        &self,
+        section: &Cursor<'_>,
+        route: &RouteContext<'_>,
+        except: &[TopicFilter],
+    ) -> Option<ReverseRoute> {
+        let _ = (route, except);
+        section.reject("this binding cannot be reversed", "")
+    }
+
     /// Reads all sessions of the transport, and checks the rules between them.
     fn read_sessions(
         &'static self,
@@ -61,6 +79,8 @@ pub struct SessionSection<'a> {
     pub sources: Vec<SourceUse<'a>>,
     /// The highest QoS that a binding publishes with; `None` if no binding uses the session.
     pub published_qos: Option<QoS>,
+    /// Whether routes in opposite directions need No Local at this session.
+    pub two_way: bool,
 }
 
 /// What one route reads.
@@ -111,6 +131,38 @@ pub struct BindingTarget {
     pub envelope: Envelope,
 }
 
+/// What the way back of a binding reads from the destination, and where it publishes it.
+#[derive(Debug)]
+pub struct ReverseRoute {
+    /// The filters.
+    pub filters: Vec<TopicFilter>,
+    /// The topics that it does not take.
+    pub except: Vec<TopicFilter>,
+    /// The template for the topic at the source.
+    pub topic: TopicTemplate,
+}
+
+/// Whether the server leaves out the messages that a session has published itself.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NoLocal {
+    /// It never does.
+    Unavailable,
+    /// It does for the subscriptions that ask for it.
+    OnRequest,
+    /// It does for all subscriptions that are not shared.
+    Always,
+}
+
+/// Why messages that the bridge publishes with a session come back to it, although No Local is
+/// requested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct EchoCause {
+    /// The reason, as a part of a sentence.
+    pub why: &'static str,
+    /// What prevents the echoes.
+    pub remedy: &'static str,
+}
+
 /// A checked session.
 #[derive(Debug)]
 pub struct ConfiguredSession {
@@ -122,6 +174,10 @@ pub struct ConfiguredSession {
     pub servers: Vec<String>,
     /// The default `max_in_flight` of a binding.
     pub default_window: NonZeroU16,
+    /// Whether the server leaves out the messages of the session itself.
+    pub no_local: NoLocal,
+    /// Why No Local cannot prevent echoes, if the protocol has it.
+    pub echoes: Option<EchoCause>,
 }
 
 impl SessionSection<'_> {

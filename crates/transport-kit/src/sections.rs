@@ -186,6 +186,8 @@ impl<T: Transport> TransportProvider for T {
             let settings = read_session(self, session, bridge)?;
             let configured = ConfiguredSession {
                 identity: None,
+                no_local: crate::NoLocal::Unavailable,
+                echoes: None,
                 servers: settings.urls().map(server).collect(),
                 default_window: self.description().batching.default_window(),
                 session: Arc::new(BatchSession {

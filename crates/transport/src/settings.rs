@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use bridge_config::types::{duration, size};
 use bridge_config::{Cursor, Schema};
-use bridge_core::{Envelope, Name, Topic};
+use bridge_core::{Envelope, Name, Topic, TopicFilter};
 use bridge_mqtt::Protocol;
 use bridge_net::settings::LoginSettings;
 use bridge_transport_kit::{
-    BindingTarget, BridgeContext, ConfiguredSession, ConnectionSection, RouteContext,
+    BindingTarget, BridgeContext, ConfiguredSession, ConnectionSection, ReverseRoute, RouteContext,
     SessionSection, SourceUse, TransportProvider,
 };
 use schemars::JsonSchema;
@@ -49,8 +49,9 @@ struct MqttSessionSection {
     #[schemars(with = "ProtocolVersion", extend("default" = "5"))]
     protocol: Protocol,
     /// `true` tells an MQTT 3.1.1 broker that this client is a bridge; Mosquitto then keeps the
-    /// retain flag of the messages that it sends.
-    bridge_bit: bool,
+    /// retain flag of the messages that it sends, and does not send the session its own messages;
+    /// the default is `true` only for a session with two-way routes.
+    bridge_bit: Option<bool>,
     /// After this time without a packet, the bridge checks with a ping whether the broker still
     /// answers; whole seconds.
     #[schemars(transform = duration("1s", "18h12m15s"), extend("default" = "30s"))]
@@ -169,6 +170,19 @@ impl TransportProvider for Mqtt {
             .check(section, route, envelope)
     }
 
+    fn has_no_local(&self) -> bool {
+        true
+    }
+
+    fn reverse_binding(
+        &self,
+        section: &Cursor<'_>,
+        route: &RouteContext<'_>,
+        except: &[TopicFilter],
+    ) -> Option<ReverseRoute> {
+        binding::reverse(section, route.filters, except)
+    }
+
     fn read_sessions(
         &'static self,
         sessions: &[&SessionSection<'_>],
@@ -232,7 +246,9 @@ fn read_session(
         receive_maximum: fields.receive_maximum,
         max_packet_size: fields.max_packet_size,
         oversized: fields.on_too_large,
-        bridge_bit: fields.bridge_bit,
+        bridge_bit: fields
+            .bridge_bit
+            .unwrap_or(session.two_way && fields.protocol == Protocol::V311),
         qos_unavailable: fields.on_qos_unavailable,
         retain_unavailable: fields.on_retain_unavailable,
         filters_file: Some(bridge.data_dir.join("sessions").join(filters_file)),

@@ -204,6 +204,7 @@ fn binding(name_of: &str) -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 

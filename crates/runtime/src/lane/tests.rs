@@ -80,6 +80,7 @@ fn spec() -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 

@@ -150,6 +150,7 @@ impl Setup {
                 catch_up: CatchUp::default(),
                 max_hops: None,
                 envelope: bridge_core::Envelope::default(),
+                response_topics: [].into(),
             };
             (self.adjust)(&mut spec);
             spec

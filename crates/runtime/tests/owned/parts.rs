@@ -182,6 +182,7 @@ impl Running {
             catch_up: CatchUp::default(),
             max_hops: None,
             envelope: bridge_core::Envelope::default(),
+            response_topics: [].into(),
         };
         adjust(&mut binding);
         let runtime = Runtime::start(RuntimeParts {

@@ -31,6 +31,13 @@ pub(crate) struct Loop {
     endless: bool,
 }
 
+impl Loop {
+    /// The bindings of one round, in their order.
+    pub(crate) fn bindings(&self) -> impl Iterator<Item = &BindingKey> {
+        self.steps.iter().map(|(key, _)| key)
+    }
+}
+
 impl fmt::Display for Loop {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.endless {
@@ -52,11 +59,17 @@ impl fmt::Display for Loop {
 
 /// Finds the loops of `routes`, one for each set of bindings. `brokers` has the brokers to which
 /// each session may connect. A session can receive what another one publishes if both may connect
-/// to the same broker.
-pub(crate) fn find(routes: &[&RouteSpec], brokers: &BTreeMap<Name, Vec<String>>) -> Vec<Loop> {
+/// to the same broker. It also receives what it publishes itself, unless `no_local` is true for the
+/// session and the topics.
+pub(crate) fn find(
+    routes: &[&RouteSpec],
+    brokers: &BTreeMap<Name, Vec<String>>,
+    no_local: &dyn Fn(&Name, &TopicShape) -> bool,
+) -> Vec<Loop> {
     let mut search = Search {
         routes,
         brokers,
+        no_local,
         readers: BTreeMap::new(),
         path: Vec::new(),
         seen: HashSet::new(),
@@ -87,6 +100,7 @@ pub(crate) fn find(routes: &[&RouteSpec], brokers: &BTreeMap<Name, Vec<String>>)
 struct Search<'a> {
     routes: &'a [&'a RouteSpec],
     brokers: &'a BTreeMap<Name, Vec<String>>,
+    no_local: &'a dyn Fn(&Name, &TopicShape) -> bool,
     /// For each broker: which route reads from it, and which topics.
     readers: BTreeMap<&'a String, Vec<(usize, TopicShape)>>,
     /// The bindings on the current path, each with the index of its route and what it published.
@@ -124,7 +138,7 @@ impl Search<'_> {
             for (next, filter) in brokers.iter().filter_map(|b| self.readers.get(b)).flatten() {
                 // The brokers of one session have the same readers.
                 if let Some(met) = filter.intersection(&output).map(|met| (*next, met))
-                    && !self.leaves_out(&met)
+                    && !self.leaves_out(&binding.sink, &met)
                     && !(brokers.len() > 1 && taken.contains(&met))
                 {
                     taken.push(met);
@@ -141,12 +155,13 @@ impl Search<'_> {
         self.seen.insert((index, input.clone()));
     }
 
-    /// Whether the route takes none of these topics because of `except`, though one of its filters
-    /// matches them.
-    fn leaves_out(&self, (route, topics): &(usize, TopicShape)) -> bool {
-        let route = self.routes.get(*route);
-        let mut except = route.into_iter().flat_map(|route| &route.except);
-        except.any(|filter| topics.is_within(filter))
+    /// Whether the route takes none of these topics from `publisher`, though one of its filters
+    /// matches them: because of `except`, or because of No Local.
+    fn leaves_out(&self, publisher: &Name, (route, topics): &(usize, TopicShape)) -> bool {
+        self.routes.get(*route).is_some_and(|route| {
+            route.except.iter().any(|filter| topics.is_within(filter))
+                || (route.source == *publisher && (self.no_local)(publisher, topics))
+        })
     }
 
     /// Notes the loop that has just come back to route `index`, or the path that does not end.
@@ -166,7 +181,7 @@ impl Search<'_> {
             .map(|(_, key, published)| (key.clone(), published.clone()))
             .collect();
         let bindings = |l: &Loop| {
-            let mut keys: Vec<_> = l.steps.iter().map(|(key, _)| key.clone()).collect();
+            let mut keys: Vec<_> = l.bindings().cloned().collect();
             keys.sort();
             keys
         };

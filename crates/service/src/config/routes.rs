@@ -1,46 +1,93 @@
 //! The section `routes`: joins each route and each binding with its session.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{Envelope, Name, Subscription, TextTemplate};
-use bridge_runtime::{BindingSection, BindingSpec, RetainPolicy, RouteSection, RouteSpec};
-use bridge_transport_kit::{ConfiguredSession, RouteContext, SourceUse, accept_template};
+use bridge_core::{BindingKey, Envelope, Name, Subscription, TextTemplate, TopicShape};
+use bridge_runtime::{
+    BindingSection, BindingSpec, RetainPolicy, RouteDirection, RouteSection, RouteSpec,
+};
+use bridge_transport_kit::{
+    ConfiguredSession, EchoCause, RouteContext, SourceUse, accept_template,
+};
 
-use super::loops;
+use super::loops::{self, Loop};
 use super::sessions::SessionTable;
+use super::two_way::{self, Handover, OwnMessages};
+
+/// The name of the binding of a way back, and the end of the name of its route. Stored messages
+/// have these names, so they must never change.
+const BACK: &str = "back";
+
+const SHARED: EchoCause = EchoCause {
+    why: "a shared subscription cannot have No Local",
+    remedy: "remove `$share/<group>/`; for replicas, use `session_mode: exclusive`",
+};
+
+/// The valid routes, before their sessions are read.
+pub(super) struct PendingRoutes<'a> {
+    routes: Vec<PendingRoute<'a>>,
+    handovers: Vec<Handover>,
+}
 
 /// A route whose bindings do not have the default `max_in_flight` of their sessions yet.
-pub(super) struct PendingRoute<'a> {
+struct PendingRoute<'a> {
     spec: RouteSpec,
+    /// The section `from`; for a way back, the field `direction`.
+    source: Cursor<'a>,
     /// The section of each binding.
     bindings: Vec<Cursor<'a>>,
+    direction: RouteDirection,
+    /// Whether the file has `no_local: true`.
+    no_local: bool,
 }
 
 /// Reads the routes, and notes in `sessions` how the valid ones use each session.
-pub(super) fn read<'a>(
-    section: &Cursor<'a>,
-    sessions: &mut SessionTable<'a>,
-) -> Vec<PendingRoute<'a>> {
-    let all = section
-        .sections("route", &Schema::of::<RouteSection>())
-        .into_iter();
-    let routes: Vec<_> = all
-        .filter_map(|(name, route)| read_route(name, &route, sessions))
-        .collect();
-    if routes.len() == section.keys().count() {
+pub(super) fn read<'a>(section: &Cursor<'a>, sessions: &mut SessionTable<'a>) -> PendingRoutes<'a> {
+    let (mut routes, mut valid) = (Vec::new(), 0);
+    for (name, route) in section.sections("route", &Schema::of::<RouteSection>()) {
+        let Some(forward) = read_route(name, &route, sessions) else {
+            continue;
+        };
+        let back = match forward.direction {
+            RouteDirection::Forward => None,
+            RouteDirection::Both => way_back(&forward, route.key("direction"), sessions),
+        };
+        routes.push(forward);
+        routes.extend(back);
+        valid += 1;
+    }
+    if valid == section.keys().count() {
         sessions.warn_of_unused();
     }
-    routes
+    let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
+    let handovers = two_way::handovers(&specs, |name| sessions.has_no_local(name));
+    let mut echoes: BTreeMap<Name, Vec<&TopicShape>> = BTreeMap::new();
+    for handover in handovers.iter().filter(|one| !one.ways_back.is_empty()) {
+        if let Some(reader) = specs.get(handover.reader) {
+            let topics = echoes.entry(reader.source.clone()).or_default();
+            topics.extend(&handover.topics);
+        }
+    }
+    for (name, topics) in echoes {
+        let specs = routes.iter_mut().map(|route| &mut route.spec);
+        let mut readers: Vec<_> = specs.filter(|route| route.source == name).collect();
+        two_way::set_no_local(&mut readers, &topics);
+        if let Some(session) = sessions.get_mut(&name) {
+            session.two_way = true;
+        }
+    }
+    PendingRoutes { routes, handovers }
 }
 
-/// Completes the routes with their sessions, and reports loops.
+/// Completes the routes with their sessions, and reports loops, echoes and messages that a route
+/// would miss.
 pub(super) fn connect(
-    mut routes: Vec<PendingRoute<'_>>,
+    mut pending: PendingRoutes<'_>,
     sessions: &BTreeMap<Name, ConfiguredSession>,
 ) -> Vec<RouteSpec> {
-    for route in &mut routes {
+    for route in &mut pending.routes {
         for (binding, section) in route.spec.bindings.iter_mut().zip(&route.bindings) {
             if let Some(session) = sessions
                 .get(&binding.sink)
@@ -53,24 +100,217 @@ pub(super) fn connect(
     let servers = sessions
         .iter()
         .map(|(name, session)| (name.clone(), session.servers.clone()));
-    let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
-    for found in loops::find(&specs, &servers.collect()) {
-        let route = routes
-            .iter()
-            .find(|route| route.spec.name == found.closes.route);
-        let mut bindings = route
-            .into_iter()
-            .flat_map(|route| route.spec.bindings.iter().zip(&route.bindings));
-        if let Some((_, section)) =
-            bindings.find(|(binding, _)| binding.name == found.closes.binding)
+    let specs: Vec<_> = pending.routes.iter().map(|route| &route.spec).collect();
+    let own = OwnMessages::of(&specs, sessions);
+    let echo_cause = |name: &Name, topics: &TopicShape| {
+        let returning = own.returning(name, topics);
+        let shared = returning.filter(|asked| asked.filter.share_group().is_some());
+        sessions.get(name)?.echoes.or(shared.map(|_| SHARED))
+    };
+    let no_local = |name: &Name, topics: &TopicShape| {
+        own.returning(name, topics).is_none() && echo_cause(name, topics).is_none()
+    };
+    for found in loops::find(&specs, &servers.collect(), &no_local) {
+        pending.report_loop(&found, sessions);
+    }
+    let mut warned = BTreeSet::new();
+    for handover in &pending.handovers {
+        let route = |index| pending.routes.get(index);
+        let Some((publisher, reader)) = route(handover.publisher).zip(route(handover.reader))
+        else {
+            continue;
+        };
+        let (session, topics) = (&reader.spec.source, &handover.topics);
+        if let Some(missed) = topics.iter().find(|t| own.are_left_out(session, t)) {
+            reader.report_missed(publisher, handover, missed);
+        }
+        if !handover.ways_back.is_empty()
+            && let Some(cause) = topics.iter().find_map(|t| echo_cause(session, t))
+            && warned.insert(handover.reader)
         {
-            section.error(
-                format_args!("messages would go round in a loop: {found}"),
-                "use a narrower filter, exclude the topics that come back with `except`, or add a prefix that none of these filters matches",
+            reader.source.warn(
+                format_args!(
+                    "messages that `{}` publishes to `{session}` come back through `{}`, and appear again at `{}`: {}",
+                    publisher.spec.name, reader.spec.name, publisher.spec.source, cause.why
+                ),
+                &format!("{}; or use different topics for each direction", cause.remedy),
             );
         }
     }
-    routes.into_iter().map(|route| route.spec).collect()
+    let mut specs: Vec<_> = pending.routes.into_iter().map(|route| route.spec).collect();
+    two_way::set_response_topics(&mut specs, sessions);
+    specs
+}
+
+impl PendingRoutes<'_> {
+    fn binding(&self, key: &BindingKey) -> Option<(&RouteSpec, &BindingSpec, &Cursor<'_>)> {
+        let route = self.routes.iter().find(|r| r.spec.name == key.route)?;
+        let mut bindings = route.spec.bindings.iter().zip(&route.bindings);
+        let (binding, section) = bindings.find(|(binding, _)| binding.name == key.binding)?;
+        Some((&route.spec, binding, section))
+    }
+
+    fn report_loop(&self, found: &Loop, sessions: &BTreeMap<Name, ConfiguredSession>) {
+        const NARROW: &str = "use a narrower filter, exclude the topics that come back with `except`, or add a prefix that none of these filters matches";
+        let Some((.., section)) = self.binding(&found.closes) else {
+            return;
+        };
+        let round: Vec<_> = found.bindings().filter_map(|k| self.binding(k)).collect();
+        let is_mqtt = |route: &RouteSpec| {
+            let session = sessions.get(&route.source);
+            session.is_some_and(|session| session.identity.is_some())
+        };
+        let remedy = match round[..] {
+            [(there, out, _), (back, home, _)]
+                if is_mqtt(there) && is_mqtt(back) && there.source != back.source =>
+            {
+                let ends = [(&out.sink, &back.source), (&home.sink, &there.source)];
+                match ends.iter().find(|(writes, reads)| writes != reads) {
+                    Some((writes, reads)) => format!(
+                        "`{writes}` and `{reads}` are two clients of one broker, so No Local cannot stop the messages: use one session for both directions; or {NARROW}"
+                    ),
+                    None => format!(
+                        "neither broker stops the messages with No Local: follow the help of the warnings about these routes; or {NARROW}"
+                    ),
+                }
+            }
+            _ => NARROW.to_owned(),
+        };
+        section.error(
+            format_args!("messages would go round in a loop: {found}"),
+            &remedy,
+        );
+    }
+}
+
+impl PendingRoute<'_> {
+    /// Reports a binding of this route that does not get the `topics` of `handover`, because of a No
+    /// Local that the route has not asked for.
+    fn report_missed(&self, publisher: &Self, handover: &Handover, topics: &TopicShape) {
+        let origin = &publisher.spec;
+        // In a mesh, the first route delivers the message to every other broker by itself.
+        let is_served = |binding: &BindingSpec| {
+            !handover.ways_back.is_empty() && origin.bindings.iter().any(|b| b.sink == binding.sink)
+        };
+        let bindings = self.spec.bindings.iter().enumerate();
+        let missing = bindings
+            .filter(|(index, binding)| !handover.ways_back.contains(index) && !is_served(binding))
+            .map(|(_, binding)| binding)
+            .min_by_key(|binding| binding.sink == origin.source);
+        let sent = origin.bindings.get(handover.binding);
+        let Some((binding, sent)) = missing.zip(sent).filter(|_| !self.no_local) else {
+            return;
+        };
+        let (name, session) = (&self.spec.name, &self.spec.source);
+        let message = format!(
+            "{name}/{} would miss the messages that {}/{} publishes to `{topics}`: the broker does not send `{session}` its own messages, because of No Local or the bridge bit",
+            binding.name, origin.name, sent.name
+        );
+        let remedy = format!(
+            "to get them, let `{name}` read from a second session to this broker, with another `client_id`; if it does not need them, set `from.no_local: true`"
+        );
+        // The broker from which a message came has it already.
+        if binding.sink == origin.source {
+            self.source.warn(message, &remedy);
+        } else {
+            self.source.error(message, &remedy);
+        }
+    }
+}
+
+/// The route that carries the messages of `forward` in the other direction, with the same settings.
+fn way_back<'a>(
+    forward: &PendingRoute<'a>,
+    field: Cursor<'a>,
+    sessions: &mut SessionTable<'a>,
+) -> Option<PendingRoute<'a>> {
+    let route = &forward.spec;
+    let ([binding], [section]) = (&route.bindings[..], &forward.bindings[..]) else {
+        return field.reject(
+            "`direction: both` needs a route with exactly one binding",
+            "write one route for each destination",
+        );
+    };
+    for session in [&route.source, &binding.sink] {
+        if !sessions
+            .transport(session.as_str())?
+            .transport
+            .has_no_local()
+        {
+            return field.reject(
+                format_args!("`direction: both` needs MQTT on both sides, but the session `{session}` has another protocol"),
+                "remove `direction`, and write a second route with other topics for the way back",
+            );
+        }
+    }
+    if binding.sink == route.source {
+        return field.reject(
+            "`direction: both` needs two sessions, but the route reads from the session of its binding",
+            "remove `direction`, or use another session",
+        );
+    }
+    let name = Name::parse(&format!("{}-{BACK}", route.name));
+    let name = name.map_err(|why| {
+        format!(
+            "the way back is the route `{}-{BACK}`, but {why}",
+            route.name
+        )
+    });
+    let name = field.accept(name, "give this route a shorter name")?;
+    if field.root().at("routes").has(name.as_str()) {
+        return field.reject(
+            format_args!("the way back is the route `{name}`, but this name is already used"),
+            "rename one of the two routes",
+        );
+    }
+    let filters = route.subscriptions.iter().map(|asked| asked.filter.clone());
+    let context = RouteContext {
+        name: &route.name,
+        source: Some(&route.source),
+        filters: &filters.collect::<Vec<_>>(),
+    };
+    let transport = sessions.transport(binding.sink.as_str())?.transport;
+    section.is_valid().then_some(())?;
+    let reverse = transport.reverse_binding(section, &context, &route.except)?;
+    let filters = &reverse.filters;
+    RouteContext { filters, ..context }.check_levels(section, &binding.envelope);
+    let subscriptions = route.subscriptions.iter().zip(reverse.filters);
+    let subscriptions: Vec<_> = subscriptions
+        .map(|(asked, filter)| Subscription {
+            filter,
+            ..asked.clone()
+        })
+        .collect();
+    let qos = binding.qos.or(subscriptions.first().map(|asked| asked.qos));
+    let highest = &mut sessions.get_mut(&route.source)?.published_qos;
+    *highest = (*highest).max(qos);
+    let filters = subscriptions.iter().map(|asked| asked.filter.clone());
+    sessions.get_mut(&binding.sink)?.sources.push(SourceUse {
+        section: field.clone(),
+        filters: filters.map(|filter| (filter, field.clone())).collect(),
+        no_local: false,
+    });
+    let spec = RouteSpec {
+        name,
+        source: binding.sink.clone(),
+        subscriptions,
+        except: reverse.except,
+        expect_every: None,
+        bindings: vec![BindingSpec {
+            name: Name::parse(BACK).ok()?,
+            sink: route.source.clone(),
+            topic: reverse.topic,
+            ..binding.clone()
+        }],
+        ..route.clone()
+    };
+    Some(PendingRoute {
+        spec,
+        source: field,
+        bindings: vec![section.clone()],
+        direction: RouteDirection::Forward,
+        no_local: forward.no_local,
+    })
 }
 
 fn read_route<'a>(
@@ -140,7 +380,13 @@ fn read_route<'a>(
         trail_key,
         bindings: specs,
     };
-    Some(PendingRoute { spec, bindings })
+    Some(PendingRoute {
+        spec,
+        source: section.at("from"),
+        bindings,
+        direction: fields.direction,
+        no_local: from.no_local,
+    })
 }
 
 fn read_binding(
@@ -177,6 +423,7 @@ fn read_binding(
         catch_up: fields.catch_up,
         max_hops: fields.max_hops,
         envelope: target.envelope,
+        response_topics: [].into(),
     })
 }
 

@@ -72,6 +72,7 @@ impl<'a> SessionTable<'a> {
                 section,
                 sources: Vec::new(),
                 published_qos: None,
+                two_way: false,
             };
             sessions.push((transport, session));
         }
@@ -108,6 +109,12 @@ impl<'a> SessionTable<'a> {
         };
         // Of equal ones this takes the last, which is the fallback.
         self.transports.iter().max_by_key(known)
+    }
+
+    /// Whether the protocol of a session has No Local.
+    pub(super) fn has_no_local(&self, name: &Name) -> bool {
+        let known = self.transport(name.as_str());
+        known.is_some_and(|known| known.transport.has_no_local())
     }
 
     pub(super) fn get_mut(&mut self, name: &Name) -> Option<&mut SessionSection<'a>> {

@@ -1,8 +1,8 @@
 //! The fields of a binding that publishes to a broker.
 
 use bridge_config::Cursor;
-use bridge_core::{Envelope, QoS, TopicTemplate};
-use bridge_transport_kit::{BindingTarget, RouteContext};
+use bridge_core::{Envelope, QoS, TopicFilter, TopicTemplate};
+use bridge_transport_kit::{BindingTarget, ReverseRoute, RouteContext};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -115,6 +115,44 @@ impl MqttBindingSection {
         route.check_shape(&section.key(name), &template);
         Some(template)
     }
+}
+
+/// The way back for a valid binding: it removes `add_prefix`, and adds `strip_prefix`.
+pub(super) fn reverse(
+    section: &Cursor<'_>,
+    filters: &[TopicFilter],
+    except: &[TopicFilter],
+) -> Option<ReverseRoute> {
+    if section.has("topic") && section.at("topic").peek() != "{topic}" {
+        return section.key("topic").reject(
+            "`direction: both` cannot invert a `topic` template",
+            "use `strip_prefix` and `add_prefix`, or write a second route for the way back",
+        );
+    }
+    let [strip, add] = ["strip_prefix", "add_prefix"].map(|name| section.at(name).peek());
+    let moved = |filter: &TopicFilter| {
+        let share = filter.as_str().strip_suffix(filter.pattern())?;
+        let rest = filter.pattern().strip_prefix(&strip)?;
+        TopicFilter::parse(&format!("{share}{add}{rest}")).ok()
+    };
+    let Some(reversed) = filters.iter().map(moved).collect() else {
+        return section.reject(
+            "with these prefixes, a filter of the route gives no valid filter for the way back",
+            "use other prefixes, or write a second route for the way back",
+        );
+    };
+    // An exception may begin with a wildcard where the topics of the route have the prefix.
+    let below = TopicFilter::parse(&format!("{strip}#")).ok();
+    let except = except.iter().filter_map(|filter| match &below {
+        Some(below) if !strip.is_empty() => moved(&filter.intersection(below)?),
+        _ => moved(filter),
+    });
+    let topic = TopicTemplate::replacing_prefix(add.matches('/').count(), &strip);
+    Some(ReverseRoute {
+        filters: reversed,
+        except: except.collect(),
+        topic: section.accept(topic, "")?,
+    })
 }
 
 /// Warns of a valid `topic` that was probably meant in another way.

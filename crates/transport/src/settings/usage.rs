@@ -7,7 +7,7 @@ use bridge_config::{Cursor, Diagnostic, DiagnosticLevel, listed};
 use bridge_core::{Name, QoS};
 use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 use bridge_transport_kit::{
-    BridgeContext, ConfiguredSession, Identity, Mode, SessionSection, Suffix,
+    BridgeContext, ConfiguredSession, EchoCause, Identity, Mode, NoLocal, SessionSection, Suffix,
 };
 
 use super::brokers::broker_key;
@@ -92,7 +92,10 @@ impl CheckedSession {
         self.warn_of_protocol(session);
         self.check_no_local(session);
         self.warn_of_replicas(session, bridge);
+        let (no_local, echoes) = self.no_local(session);
         ConfiguredSession {
+            no_local,
+            echoes,
             identity: Some(Identity {
                 mode: self.mode,
                 suffix: self.suffix,
@@ -112,7 +115,7 @@ impl CheckedSession {
             let is_used = match feature.name {
                 "refusals" => session.published_qos > Some(QoS::AtMostOnce),
                 "retain_as_published" => !config.bridge_bit,
-                "no_local" => config.status.is_some() && !roles.destination,
+                "no_local" => config.status.is_some() && !config.bridge_bit,
                 "shared_subscriptions" => session
                     .sources
                     .iter()
@@ -164,17 +167,35 @@ impl CheckedSession {
         }
     }
 
-    /// Reports `no_local` where it has no effect. It leaves out messages that were published with
-    /// the client id of the subscriber (MQTT 5 §3.8.3.1), and the connection that reads publishes
-    /// nothing but a status.
+    /// Whether the broker leaves out the messages of this session, and why echoes remain. A broker
+    /// compares the client id of the publisher with that of the subscriber (MQTT 5 §3.8.3.1).
+    fn no_local(&self, session: &SessionSection<'_>) -> (NoLocal, Option<EchoCause>) {
+        let cause = |why, remedy| Some(EchoCause { why, remedy });
+        if session.roles().destination && self.config.publisher_client_id.is_some() {
+            let why = "the session publishes with its `publisher_client_id`, and a broker leaves \
+                       out only the messages of the client id that reads";
+            let remedy = "remove `publisher_client_id`, so that the session has one connection";
+            return (NoLocal::Unavailable, cause(why, remedy));
+        }
+        let no_local = match self.config.protocol {
+            Protocol::V5 => NoLocal::OnRequest,
+            Protocol::V311 if self.config.bridge_bit => NoLocal::Always,
+            Protocol::V311 => {
+                let why = "MQTT 3.1.1 does not support No Local without the bridge bit";
+                let remedy = "use `protocol: 5` or `bridge_bit: true`, if the broker supports one";
+                return (NoLocal::Unavailable, cause(why, remedy));
+            }
+        };
+        let why = "with `client_id_suffix`, each replica receives what the other replicas publish";
+        let remedy = "use `session_mode: exclusive` instead of `client_id_suffix`";
+        (no_local, self.suffix.and(cause(why, remedy)))
+    }
+
+    /// Reports `no_local` where it has no effect.
     fn check_no_local(&self, session: &SessionSection<'_>) {
-        let why = if self.config.protocol == Protocol::V311 {
-            "MQTT 3.1.1 does not support it"
-        } else if session.roles().destination {
-            "messages to this session are published with its `publisher_client_id`, and a broker \
-             leaves out only messages from the client id that reads; to bridge both ways, give \
-             each direction topics that the other one does not take"
-        } else if !session.section.has("status") {
+        let why = if let (NoLocal::Unavailable, Some(cause)) = self.no_local(session) {
+            cause.why
+        } else if !session.roles().destination && !session.section.has("status") {
             "nothing is published with the client id of this session: no binding uses it, and \
              it has no `status`"
         } else {

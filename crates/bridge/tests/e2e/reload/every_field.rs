@@ -140,6 +140,8 @@ const WITHOUT_EFFECT: &[&str] = &[
     // These fields only allow something that this file does not do.
     "allow_plaintext_credentials: false",
     "assert_stable_client_identity: false",
+    // This route has several bindings. The tests of two-way routes reload the direction.
+    "direction: forward",
     // This has no effect, because nothing is published with the client id that reads.
     "no_local: false",
     "session: plant",

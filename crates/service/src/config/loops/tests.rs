@@ -44,6 +44,7 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 
@@ -81,7 +82,7 @@ fn brokers() -> BTreeMap<Name, Vec<String>> {
 
 fn looped(routes: &[RouteSpec]) -> Vec<Loop> {
     let routes: Vec<&RouteSpec> = routes.iter().collect();
-    find(&routes, &brokers())
+    find(&routes, &brokers(), &|_, _| false)
 }
 
 /// How many bindings a message to `topic` at `broker` can pass through in a row, up to `limit`.
@@ -124,7 +125,7 @@ fn brokers_that_stand_in_for_one_another_close_a_loop() {
         let list = |of: &[&str]| of.iter().map(|&broker| broker.to_owned()).collect();
         let brokers = [("x", list(&["one"])), ("y", list(y)), ("z", list(z))];
         let brokers = brokers.map(|(session, list)| (name(session), list));
-        find(&routes, &BTreeMap::from(brokers))
+        find(&routes, &BTreeMap::from(brokers), &|_, _| false)
     };
     assert_eq!(looped(&["two", "three"], &["four", "five"]), []);
     let found = looped(&["two", "three"], &["three", "two"]);

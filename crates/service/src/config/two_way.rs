@@ -1,0 +1,184 @@
+//! Routes in opposite directions: sets No Local where a message would come back, and finds what
+//! this means for the other routes of a session. See decision 33.
+//!
+//! Two bindings are a two-way pair if they connect the same two sessions in opposite directions,
+//! and would send a message back and forth for ever. `direction: both` only adds a route before
+//! this, so it means the same as two routes that are written by hand.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use bridge_core::{Name, Subscription, TopicShape};
+use bridge_runtime::{BindingSpec, ResponseTopic, RouteSpec, subscriptions_of};
+use bridge_transport_kit::{ConfiguredSession, NoLocal};
+
+use super::loops;
+
+/// A binding publishes topics that a route reads from the same session. Routes and bindings are
+/// indexes.
+#[derive(Debug)]
+pub(super) struct Handover {
+    pub(super) publisher: usize,
+    pub(super) binding: usize,
+    pub(super) reader: usize,
+    pub(super) topics: Vec<TopicShape>,
+    /// The bindings of `reader` that are a two-way pair with `binding`.
+    pub(super) ways_back: Vec<usize>,
+}
+
+/// The handovers at the sessions for which `has_no_local` is true.
+pub(super) fn handovers(
+    routes: &[&RouteSpec],
+    has_no_local: impl Fn(&Name) -> bool,
+) -> Vec<Handover> {
+    let shapes = |route: &RouteSpec| -> Vec<TopicShape> {
+        let subscriptions = route.subscriptions.iter();
+        subscriptions.map(|s| TopicShape::of(&s.filter)).collect()
+    };
+    let mut readers: BTreeMap<&Name, Vec<_>> = BTreeMap::new();
+    for (index, route) in routes.iter().enumerate() {
+        if has_no_local(&route.source) {
+            let readers = readers.entry(&route.source).or_default();
+            readers.push((index, *route, shapes(route)));
+        }
+    }
+    let mut found = Vec::new();
+    for (publisher, route) in routes.iter().enumerate() {
+        let inputs = shapes(route);
+        for (binding, spec) in route.bindings.iter().enumerate() {
+            let output = |input| spec.topic.shape(input, &route.source, &route.name);
+            let outputs: Vec<_> = inputs.iter().filter_map(output).collect();
+            for (reader, next, filters) in readers.get(&spec.sink).into_iter().flatten() {
+                let topics: Vec<_> = outputs
+                    .iter()
+                    .flat_map(|output| filters.iter().filter_map(|f| f.intersection(output)))
+                    .filter(|met| !next.except.iter().any(|filter| met.is_within(filter)))
+                    .collect();
+                if topics.is_empty() {
+                    continue;
+                }
+                let bindings = next.bindings.iter().enumerate();
+                let ways_back = bindings.filter(|(_, back)| {
+                    has_no_local(&route.source) && is_pair([(route, spec), (next, back)])
+                });
+                found.push(Handover {
+                    publisher,
+                    binding,
+                    reader: *reader,
+                    topics,
+                    ways_back: ways_back.map(|(index, _)| index).collect(),
+                });
+            }
+        }
+    }
+    found
+}
+
+fn is_pair(pair: [(&RouteSpec, &BindingSpec); 2]) -> bool {
+    let [(there, out), (back, home)] = pair;
+    if home.sink != there.source || out.sink == there.source {
+        return false;
+    }
+    let brokers = [&there.source, &back.source].map(|name| (name.clone(), vec![name.to_string()]));
+    let [there, back] = pair.map(|(route, binding)| RouteSpec {
+        bindings: vec![binding.clone()],
+        ..route.clone()
+    });
+    !loops::find(&[&there, &back], &brokers.into(), &|_, _| false).is_empty()
+}
+
+/// Sets No Local on each subscription through which a message of a two-way pair would come back.
+/// `routes` read from one session, and `echoes` are the topics of these messages.
+pub(super) fn set_no_local(routes: &mut [&mut RouteSpec], echoes: &[&TopicShape]) {
+    let subscriptions = routes.iter_mut().flat_map(|route| &mut route.subscriptions);
+    // The standard forbids the option in a shared subscription.
+    let ordinary = subscriptions.filter(|asked| asked.filter.share_group().is_none());
+    let (mut echoing, others): (Vec<_>, Vec<_>) =
+        ordinary.partition(|asked| echoes.iter().any(|topics| meets(asked, topics)));
+    for asked in &mut echoing {
+        asked.no_local = true;
+    }
+    // A covered filter has no subscription of its own.
+    for asked in others {
+        asked.no_local |= echoing.iter().any(|by| by.filter.covers(&asked.filter));
+    }
+}
+
+fn meets(asked: &Subscription, topics: &TopicShape) -> bool {
+    TopicShape::of(&asked.filter).intersection(topics).is_some()
+}
+
+/// For each session, its subscriptions. `no_local` says whether the broker really leaves out the
+/// messages of the session.
+pub(super) struct OwnMessages(BTreeMap<Name, Vec<Subscription>>);
+
+impl OwnMessages {
+    pub(super) fn of(routes: &[&RouteSpec], sessions: &BTreeMap<Name, ConfiguredSession>) -> Self {
+        let of = |(name, session): (&Name, &ConfiguredSession)| {
+            let routes = routes.iter().filter(|route| route.source == *name);
+            let mut subscriptions = subscriptions_of(routes.copied());
+            for asked in &mut subscriptions {
+                asked.no_local = match session.no_local {
+                    NoLocal::Unavailable => false,
+                    NoLocal::OnRequest => asked.no_local,
+                    NoLocal::Always => asked.filter.share_group().is_none(),
+                };
+            }
+            (name.clone(), subscriptions)
+        };
+        Self(sessions.iter().map(of).collect())
+    }
+
+    fn meeting(&self, session: &Name, topics: &TopicShape) -> impl Iterator<Item = &Subscription> {
+        let subscriptions = self.0.get(session).into_iter().flatten();
+        subscriptions.filter(move |asked| meets(asked, topics))
+    }
+
+    /// A subscription through which `session` gets back some of its messages with these topics.
+    pub(super) fn returning(&self, session: &Name, topics: &TopicShape) -> Option<Subscription> {
+        let mut meeting = self.meeting(session, topics);
+        meeting.find(|asked| !asked.no_local).cloned()
+    }
+
+    /// Whether the broker leaves out some of the messages that `session` publishes to these topics.
+    pub(super) fn are_left_out(&self, session: &Name, topics: &TopicShape) -> bool {
+        let gets_all = |asked: &Subscription| !asked.no_local && topics.is_within(&asked.filter);
+        self.meeting(session, topics).any(|asked| asked.no_local)
+            && !self.meeting(session, topics).any(gets_all)
+    }
+}
+
+/// Tells each binding between two MQTT brokers which response topics a route carries back.
+pub(super) fn set_response_topics(
+    routes: &mut [RouteSpec],
+    sessions: &BTreeMap<Name, ConfiguredSession>,
+) {
+    let same_broker = |a: &Name, b: &Name| {
+        let brokers = |name| sessions.get(name).filter(|s| s.identity.is_some());
+        let both = brokers(a).zip(brokers(b));
+        both.is_some_and(|(a, b)| a.servers.iter().any(|server| b.servers.contains(server)))
+    };
+    let mut known: BTreeMap<(Name, Name), Arc<[ResponseTopic]>> = BTreeMap::new();
+    for route in &*routes {
+        let source = &route.source;
+        for BindingSpec { sink, .. } in &route.bindings {
+            // Within one broker, a response needs no route.
+            let leading_back = routes
+                .iter()
+                .filter(|back| same_broker(&back.source, sink) && !same_broker(source, sink));
+            let topics = leading_back.flat_map(|back| {
+                let bindings = back.bindings.iter();
+                let home = bindings.filter(|home| same_broker(&home.sink, source));
+                home.flat_map(move |home| back.response_topics(home))
+            });
+            let entry = known.entry((source.clone(), sink.clone()));
+            entry.or_insert_with(|| topics.collect());
+        }
+    }
+    for route in routes {
+        for binding in &mut route.bindings {
+            let topics = known.get(&(route.source.clone(), binding.sink.clone()));
+            binding.response_topics = topics.cloned().unwrap_or_default();
+        }
+    }
+}
