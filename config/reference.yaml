@@ -172,6 +172,20 @@ sessions:
     # Write IPv6 addresses in brackets: mqtt://[::1], mqtts://[fe80::1%25eth0].
     url: mqtt://localhost:1883
 
+    # A cloud service: aws-iot, azure-iot-hub, azure-event-grid or thingsboard. The limits and settings that its vendor
+    # documents fill the fields that this session leaves out. `mqtt-bridge check` shows the values.
+    # preset: aws-iot
+
+    # Limits that the broker enforces but does not announce. A limit that is left out does not apply.
+    # limits:
+    #   rate: 100/s                 published messages, of all bindings together
+    #   bandwidth: 512 KiB/s        bytes of these messages
+    #   max_message_size: 128 KiB   with topic and properties. A larger message becomes a dead letter
+    #   max_qos: 1                  for subscriptions and messages: see on_qos_unavailable
+    #   max_filters: 50             more topic filters are an error in this file
+    #   subscribe_rate: 5/s         SUBSCRIBE and UNSUBSCRIBE packets
+    #   connect_interval: 1s        between two attempts to connect
+
     # The version of MQTT: 5 or 3.1.1. On MQTT 3.1.1 a broker cannot refuse a message. Some brokers acknowledge a
     # message that they do not allow, and drop it. Nobody can see that loss. These fields are only for MQTT 5:
     # session_expiry, receive_maximum, on_too_large, on_qos_unavailable and on_retain_unavailable.

@@ -236,6 +236,7 @@ fn publish(value: &mut Value) {
     if let Some(range) = schema.remove("x-range") {
         let rest = match format.as_str() {
             Some("rate") => "[0-9]*/s",
+            Some("bandwidth") => "[0-9.]* *([KMGTPEkmgtpe][Ii]?[Bb]?|[Bb])/s",
             Some("size") => "[0-9.]* *([KMGTPEkmgtpe][Ii]?[Bb]?|[Bb])",
             _ => ".*[a-z]",
         };

@@ -5,7 +5,7 @@
 //! | a default | `#[schemars(extend("default" = "30s"))]`, written as in the file |
 //! | a number in a range | `#[schemars(range(min = 1, max = 255))]` |
 //! | a text that is not empty | `#[schemars(length(min = 1))]` |
-//! | `30s`, `8 MiB`, `500/s` | `#[schemars(transform = duration("1s", "1h"))]`, [`size`], [`rate`] |
+//! | `30s`, `8 MiB`, `500/s` | `#[schemars(transform = duration("1s", "1h"))]`, [`size`], [`rate`], [`bandwidth`] |
 //! | a list, or names with values | `Vec` with [`at_least_one`], [`Pairs`] |
 //! | a path | [`FilePath`], [`SecretFile`] |
 //!
@@ -171,6 +171,11 @@ pub fn size(min: &'static str, max: &'static str) -> impl FnMut(&mut Schema) {
 /// For a number per second from `min` to `max`, such as `500/s`.
 pub fn rate(min: &'static str, max: &'static str) -> impl FnMut(&mut Schema) {
     quantity("rate", min, max)
+}
+
+/// For bytes per second from `min` to `max`, such as `512 KiB/s`.
+pub fn bandwidth(min: &'static str, max: &'static str) -> impl FnMut(&mut Schema) {
+    quantity("bandwidth", min, max)
 }
 
 fn quantity(format: &'static str, min: &'static str, max: &'static str) -> impl FnMut(&mut Schema) {

@@ -47,6 +47,11 @@ pub trait Sink: Send + Sync + fmt::Debug {
         None
     }
 
+    /// The configured limit for which [`Sink::publish`] lets messages wait at present, in words.
+    fn throttled_by(&self) -> Option<String> {
+        None
+    }
+
     /// Connects immediately if the sink is waiting for its next attempt to connect.
     fn reconnect_now(&self) -> ReconnectOutcome {
         ReconnectOutcome::NotWaiting

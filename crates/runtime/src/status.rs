@@ -159,6 +159,9 @@ impl StatusReader {
         let outages: BTreeMap<_, _> = sinks
             .filter_map(|(name, sink)| Some((name, sink.outage()?)))
             .collect();
+        let throttles: BTreeMap<_, _> = (topology.sinks.iter())
+            .filter_map(|(name, sink)| Some((name, sink.throttled_by()?)))
+            .collect();
         let mut sources: BTreeMap<_, _> = (status.sources.iter())
             .map(|(name, state)| {
                 let source = topology.sources.get(name);
@@ -207,7 +210,9 @@ impl StatusReader {
         for (route, spec, key, usage, lane) in bindings {
             let source = sources.get_mut(&route.source);
             let trend = memory.trends.entry(key.clone()).or_default();
-            trend.update(&lane, usage.queue, source.is_some(), now.monotonic);
+            let throttled_by = throttles.get(&spec.sink);
+            let (reads, is_throttled) = (source.is_some(), throttled_by.is_some());
+            trend.update(&lane, usage.queue, reads, is_throttled, now.monotonic);
             let link = status.sinks.get(&spec.sink);
             let facts = BindingFacts {
                 key,
@@ -217,6 +222,7 @@ impl StatusReader {
                 usage: &usage,
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
+                throttled_by,
                 is_sent_here: self.store.sends(key),
                 session_silent_for: memory
                     .answers

@@ -246,7 +246,7 @@ impl RouteContext<'_> {
     }
 
     /// The result of `template` for a topic that `filter` matches.
-    pub(crate) fn example(&self, template: &TopicTemplate, filter: &TopicFilter) -> Option<Topic> {
+    pub fn example(&self, template: &TopicTemplate, filter: &TopicFilter) -> Option<Topic> {
         ["a/b", "a/b/c/d/e/f/g/h"].into_iter().find_map(|levels| {
             let topic =
                 Topic::parse(&filter.pattern().replace('+', "a").replace('#', levels)).ok()?;

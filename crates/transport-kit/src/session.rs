@@ -117,6 +117,8 @@ pub struct SessionInfo {
     pub group: Option<String>,
     /// Whether messages have a QoS and a retain flag.
     pub has_qos: bool,
+    /// The preset and the declared limits that apply: fields with their values.
+    pub limits: Vec<(&'static str, String)>,
     /// The PEM file with the certificate of the session, if [`SessionStats`] does not say when it
     /// expires.
     pub certificate_file: Option<PathBuf>,

@@ -45,6 +45,7 @@ impl Session for SessionConfig {
             writer_id: roles.destination.then(|| writer_id.clone()),
             group: None,
             has_qos: true,
+            limits: self.limit_fields(),
         }
     }
 

@@ -1,12 +1,15 @@
 //! The checked settings of a session.
 
 mod endpoint;
+mod limits;
 mod network;
+mod preset;
 
 use std::num::NonZeroU16;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use bridge_core::quantity::show_duration;
 use bridge_core::{Backoff, Name, Topic};
 use bridge_mqtt::Protocol;
 use schemars::JsonSchema;
@@ -16,7 +19,9 @@ pub use bridge_net::Address;
 pub use bridge_net::dial::HttpProxy;
 pub use bridge_net::keys::{ClientCertificate, Password, Secret, Tls, TlsVersion, Trust};
 pub use endpoint::{BrokerAddress, Brokers, Endpoint, WebSocket};
+pub use limits::SessionLimits;
 pub use network::{Dialer, Duplex, Network};
+pub use preset::Preset;
 
 /// The settings of one session: its client id and its broker.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -67,6 +72,10 @@ pub struct SessionConfig {
     pub qos_unavailable: QosUnavailable,
     /// What happens to a retained message if the broker does not support retained messages.
     pub retain_unavailable: RetainUnavailable,
+    /// The cloud service whose values are already filled into the other fields, if any.
+    pub preset: Option<Preset>,
+    /// The limits that the broker does not announce.
+    pub limits: SessionLimits,
     /// The file in which a persistent session that receives saves its subscribed filters. With it,
     /// subscriptions that a later configuration no longer contains can be ended at the broker.
     /// Without it, the filters are only known while the process runs.
@@ -109,6 +118,8 @@ impl SessionConfig {
             bridge_bit: false,
             qos_unavailable: QosUnavailable::default(),
             retain_unavailable: RetainUnavailable::default(),
+            preset: None,
+            limits: SessionLimits::default(),
             filters_file: None,
             status: None,
         }
@@ -120,6 +131,35 @@ impl SessionConfig {
 const LARGEST_FRAME: u32 = 64 << 20;
 
 impl SessionConfig {
+    /// The preset, the fields that it can fill, and the limits: names with values, as in the file.
+    pub(crate) fn limit_fields(&self) -> Vec<(&'static str, String)> {
+        let mut fields = Vec::new();
+        if let Some(preset) = self.preset {
+            let qos = match self.qos_unavailable {
+                QosUnavailable::Refuse => "refuse",
+                QosUnavailable::Downgrade => "downgrade",
+            };
+            fields.extend([
+                ("preset", preset.to_string()),
+                ("protocol", self.protocol.to_string()),
+                ("max_in_flight", self.max_in_flight.to_string()),
+                ("on_qos_unavailable", qos.to_owned()),
+            ]);
+            if self.retain_unavailable == RetainUnavailable::Strip {
+                fields.push(("on_retain_unavailable", "strip".to_owned()));
+            }
+            if let (Protocol::V5, SessionKind::Persistent { expiry }) = (self.protocol, self.kind) {
+                fields.push(("session_expiry", show_duration(expiry)));
+            }
+            let mut tls = self.brokers.iter().filter_map(|broker| broker.tls.as_ref());
+            if let Some(tls) = tls.find(|tls| !tls.alpn.is_empty()) {
+                fields.push(("tls.alpn", tls.alpn.join(", ")));
+            }
+        }
+        fields.extend(self.limits.fields());
+        fields
+    }
+
     /// The largest WebSocket frame that is accepted. A frame is in memory as a whole.
     pub(crate) fn largest_frame(&self) -> u32 {
         match self.oversized {

@@ -12,6 +12,8 @@
 
 mod disconnect;
 mod disconnect_reason;
+mod pacer;
+mod rate_limiter;
 mod reading;
 mod shared_client;
 

@@ -23,6 +23,7 @@
 //! | passwords, certificates, and their renewal | `keys` |
 //! | the life of a session: back-off, collisions, failover, lease | `session` |
 //! | one connection: reading, writing, keep-alive | `connection` |
+//! | declared limits and presets | [`SessionLimits`], [`Preset`], `connection::rate_limiter` |
 //! | subscriptions and received messages | `reader` |
 //! | publishing, and the window | `writer` |
 //!
@@ -66,8 +67,8 @@ pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionStats};
 pub use config::{
     Address, BrokerAddress, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint,
-    HttpProxy, Network, Oversized, Password, QosUnavailable, RetainUnavailable, Secret,
-    SessionConfig, SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
+    HttpProxy, Network, Oversized, Password, Preset, QosUnavailable, RetainUnavailable, Secret,
+    SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
 pub use connect_check::ConnectCheck;
 pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};

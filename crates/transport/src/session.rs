@@ -189,6 +189,7 @@ impl MqttSession {
                 opened = self.open(&side) => opened,
             };
             let broker = self.connector.endpoint().clone();
+            self.line.limiter.attempted();
             let has_failed = opened.is_err();
             let delay = match opened {
                 Ok((connection, connack_info)) => {
@@ -221,6 +222,12 @@ impl MqttSession {
         side: &S,
     ) -> Result<(MqttConnection<S::Receive>, ConnAckInfo), DisconnectReason> {
         side.ready().await;
+        let limiter = &self.line.limiter;
+        limiter.connect_turn().await;
+        if let Some(status) = self.lifecycle.status() {
+            // The birth message is sent as soon as the broker has answered.
+            drop(limiter.publish_turn(&status.birth()).await);
+        }
         let follows = self.last_broker.as_ref() == Some(self.connector.endpoint());
         let (session_expiry, resumes) = side.session_expiry(follows);
         let opening = ConnectOptions {

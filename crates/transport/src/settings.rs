@@ -3,6 +3,7 @@
 mod binding;
 mod brokers;
 mod identity;
+mod limits;
 mod url;
 mod usage;
 
@@ -26,7 +27,8 @@ use self::brokers::BrokersSection;
 use self::identity::{IdentitySection, whole_seconds};
 use self::usage::{CheckedSession, TakenNames};
 use crate::config::{
-    Credentials, Network, Oversized, QosUnavailable, RetainUnavailable, SessionConfig, StatusTopic,
+    Credentials, Network, Oversized, Preset, QosUnavailable, RetainUnavailable, SessionConfig,
+    SessionLimits, StatusTopic,
 };
 
 /// The transport for `mqtt://`, `mqtts://`, `ws://`, `wss://` and `mqtt+unix://`.
@@ -44,6 +46,10 @@ struct MqttSessionSection {
     identity: IdentitySection,
     #[serde(flatten)]
     login: LoginSettings,
+    /// A cloud service; its documented limits and settings fill the fields that are left out.
+    preset: Option<Preset>,
+    /// Limits that the broker enforces but does not announce.
+    limits: SessionLimits,
     /// The version of MQTT.
     #[serde(with = "ProtocolVersion")]
     #[schemars(with = "ProtocolVersion", extend("default" = "5"))]
@@ -77,7 +83,8 @@ struct MqttSessionSection {
     /// MQTT 5.
     #[schemars(extend("default" = "report"))]
     on_too_large: Oversized,
-    /// What happens to a message whose QoS the broker does not support; only for MQTT 5.
+    /// What happens to a message whose QoS the broker does not support; only for MQTT 5, or with
+    /// `limits.max_qos`.
     #[schemars(extend("default" = "refuse"))]
     on_qos_unavailable: QosUnavailable,
     /// What happens to a retained message if the broker does not support retained messages; only for
@@ -165,9 +172,10 @@ impl TransportProvider for Mqtt {
         route: &RouteContext<'_>,
         envelope: Envelope,
     ) -> Option<BindingTarget> {
-        section
-            .parse_part::<MqttBindingSection>()?
-            .check(section, route, envelope)
+        let fields = section.parse_part::<MqttBindingSection>()?;
+        let target = fields.check(section, route, envelope)?;
+        limits::check_binding(section, route, &target.topic);
+        Some(target)
     }
 
     fn has_no_local(&self) -> bool {
@@ -205,7 +213,8 @@ fn read_session(
     bridge: &BridgeContext<'_>,
 ) -> Option<CheckedSession> {
     let section = &session.section;
-    let fields: MqttSessionSection = section.parse_part()?;
+    let mut fields: MqttSessionSection = section.parse_part()?;
+    fields.protocol = limits::protocol(section, fields.preset, fields.protocol);
     let backoff = fields.connection.reconnect.check(section);
     let connect_timeout = fields.connection.connect_timeout;
     let brokers = fields.brokers.check(section, fields.connection);
@@ -219,14 +228,17 @@ fn read_session(
             "in MQTT 5 the bridge asks for the retain flag with each subscription",
         ),
         Protocol::V311 => {
+            let knows_qos = fields.limits.max_qos.is_some() || fields.preset.is_some();
             for (name, why) in ONLY_V5 {
-                section.no_effect(name, why);
+                if !(knows_qos && name == "on_qos_unavailable") {
+                    section.no_effect(name, why);
+                }
             }
         }
     }
     let identity = identity?;
     let filters_file = format!("{}.filters", session.name);
-    let config = SessionConfig {
+    let mut config = SessionConfig {
         name: session.name.clone(),
         brokers: brokers?,
         network: Network::System,
@@ -251,9 +263,13 @@ fn read_session(
             .unwrap_or(session.two_way && fields.protocol == Protocol::V311),
         qos_unavailable: fields.on_qos_unavailable,
         retain_unavailable: fields.on_retain_unavailable,
+        preset: fields.preset,
+        limits: fields.limits,
         filters_file: Some(bridge.data_dir.join("sessions").join(filters_file)),
         status,
     };
+    limits::apply_preset(section, &mut config);
+    limits::check(session, &config);
     Some(CheckedSession {
         config,
         mode: identity.mode,

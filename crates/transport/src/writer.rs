@@ -164,6 +164,10 @@ impl Sink for MqttWriter {
         self.shared.counters.outage()
     }
 
+    fn throttled_by(&self) -> Option<String> {
+        self.shared.line.limiter.throttled_by()
+    }
+
     fn reconnect_now(&self) -> ReconnectOutcome {
         self.shared.line.delay.skip()
     }

@@ -1,6 +1,7 @@
 //! `mqtt-bridge check`: shows all errors of a configuration file at once.
 
 mod connect;
+mod limits;
 
 use std::process::ExitCode;
 
@@ -37,6 +38,9 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         let mut answer = report.to_json();
         let brokers = config.as_ref().map(|config| args.connect.run(config));
         let brokers = brokers.transpose()?.flatten();
+        if let Some(limits) = config.as_ref().and_then(limits::to_json) {
+            answer.insert("limits".to_owned(), limits);
+        }
         let sessions = config.map(|config| identities::to_json(&config.identities));
         answer.insert("sessions".to_owned(), sessions.into());
         if let Some(brokers) = &brokers {
@@ -61,9 +65,10 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
         let bindings: usize = config.routes.iter().map(|route| route.bindings.len()).sum();
         let ok = paint.green("ok");
         output::print(format!(
-            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}\n{}",
+            "{ok}: {}: sessions {sessions}, routes {routes}, bindings {bindings}\n{}{}",
             report.file(),
-            identities::render(&config.identities)
+            identities::render(&config.identities),
+            limits::render(&config)
         ))?;
         if let Some(brokers) = args.connect.run(&config)? {
             output::print(brokers.render(paint))?;

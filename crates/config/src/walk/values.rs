@@ -30,6 +30,7 @@ pub(super) enum Unit {
     Milliseconds,
     Bytes,
     PerSecond,
+    BytesPerSecond,
 }
 
 impl Unit {
@@ -38,6 +39,7 @@ impl Unit {
             "time-span" => Some(Self::Milliseconds),
             "size" => Some(Self::Bytes),
             "rate" => Some(Self::PerSecond),
+            "bandwidth" => Some(Self::BytesPerSecond),
             _ => None,
         }
     }
@@ -48,13 +50,20 @@ impl Unit {
                 .map_err(|_| QuantityError::OutOfRange),
             Self::Bytes => parse_size(text),
             Self::PerSecond => Ok(parse_rate(text)?.get().into()),
+            Self::BytesPerSecond => {
+                let size = text.strip_suffix("/s").ok_or(QuantityError::Malformed)?;
+                parse_size(size).map_err(|error| match error {
+                    QuantityError::MissingUnit => QuantityError::Malformed,
+                    other => other,
+                })
+            }
         }
     }
 
     pub(super) fn to_json(self, amount: u64) -> Json {
         match self {
             Self::Milliseconds => json!(Duration::from_millis(amount)),
-            Self::Bytes | Self::PerSecond => json!(amount),
+            Self::Bytes | Self::PerSecond | Self::BytesPerSecond => json!(amount),
         }
     }
 }
@@ -258,6 +267,7 @@ impl Cursor<'_> {
             Unit::Milliseconds => ("a duration", "write it like 30s, 250ms or 1h30m"),
             Unit::Bytes => ("a size", "write it like 64 KiB or 8 MiB"),
             Unit::PerSecond => ("a rate", "write it like 500/s"),
+            Unit::BytesPerSecond => ("a bandwidth", "write it like 512 KiB/s"),
         };
         let shown = &text.shown;
         match unit.parse(&text.value) {

@@ -34,6 +34,8 @@ pub(crate) struct BindingFacts<'a> {
     pub(crate) trend: &'a BindingTrend,
     /// The destination; `None` while it waits for the lease.
     pub(crate) link: Option<(LinkState, Option<&'a Outage>)>,
+    /// The limit of the destination's session for which messages wait.
+    pub(crate) throttled_by: Option<&'a String>,
     /// For how long the destination has given no verdict to any binding.
     pub(crate) session_silent_for: Duration,
     /// Whether the stored messages belong to this replica, and whether it may send them now.
@@ -180,7 +182,7 @@ impl BindingFacts<'_> {
         };
         let is_blocked = lane.is_blocked(self.usage);
         // The store or the dead letters explain why nothing is sent.
-        let is_explained = !lane.has_in_flight && (store_fails || lane.held_dead_letters > 0);
+        let is_explained = lane.in_flight == 0 && (store_fails || lane.held_dead_letters > 0);
         Some(match (link, &lane.held, refusals) {
             (LinkState::Down, ..) => {
                 about(Type::DestinationDown, "is not connected").during(outage)
@@ -204,7 +206,7 @@ impl BindingFacts<'_> {
             _ if is_stuck && !is_explained => {
                 let cause = if lane.is_probing {
                     "it has closed the connection on some messages, so they are tried one by one"
-                } else if lane.has_in_flight {
+                } else if lane.in_flight > 0 {
                     "it is connected, but does not answer"
                 } else {
                     "it is connected, but other messages of the session have to be answered first"
@@ -246,7 +248,7 @@ impl BindingFacts<'_> {
     /// Messages are late although the destination takes them.
     fn backlog(&self) -> Option<Symptom> {
         let session = &self.spec.sink;
-        let moves = self.session_silent_for < STUCK_AFTER * 2 / 3;
+        let moves = self.session_silent_for < STUCK_AFTER * 2 / 3 || self.throttled_by.is_some();
         self.link.filter(|_| self.lane.is_slow && moves)?;
         let symptom = if self.trend.growth().is_some_and(|growth| growth.is_recent) {
             let summary = format!("destination {session} is slower than the source of {BINDINGS}");
@@ -255,9 +257,10 @@ impl BindingFacts<'_> {
             let summary = format!("{BINDINGS} sends a backlog to destination {session}");
             Symptom::new(Type::CatchingUp, summary)
         };
+        let catch_up = (self.spec.catch_up.rate)
+            .map(|rate| format!("waiting messages are sent at {rate} per second (catch_up)"));
         Some(Symptom {
-            cause: (self.spec.catch_up.rate)
-                .map(|rate| format!("waiting messages are sent at {rate} per second (catch_up)")),
+            cause: self.throttled_by.cloned().or(catch_up),
             ..symptom.of_session(session)
         })
     }

@@ -44,15 +44,19 @@ pub(super) struct QueueGrowth {
 
 impl BindingTrend {
     /// Notes the present state. `reads` is false while the source of the binding is on standby.
+    /// `is_throttled` says that messages wait for a limit of the destination's session.
     pub(crate) fn update(
         &mut self,
         lane: &LaneStatus,
         queue: Quantity,
         reads: bool,
+        is_throttled: bool,
         now: Duration,
     ) {
         let activity = &lane.activity;
-        let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown;
+        // One offered message waits for its turn. If there are more, the destination owes an answer.
+        let awaits_turn = is_throttled && lane.in_flight <= 1;
+        let may_send = lane.paused.is_none() && lane.phase != LanePhase::LinkDown && !awaits_turn;
         self.overflowing.update(lane.waits_for_room, 0, now);
         self.sending
             .update(lane.has_waiting && may_send, activity.verdicts, now);

@@ -41,7 +41,8 @@ pub(crate) struct LaneStatus {
     pub(crate) activity: LaneActivity,
     /// Whether messages that are not deferred wait for a verdict.
     pub(crate) has_waiting: bool,
-    pub(crate) has_in_flight: bool,
+    /// How many messages are offered, and have no answer yet.
+    pub(crate) in_flight: u64,
     /// Whether a message of the queue has waited long.
     pub(crate) is_slow: bool,
     /// Whether the session searches for messages on which the broker closes the connection.
@@ -140,7 +141,7 @@ impl Lane {
             paused: self.lifecycle.paused(),
             activity: self.reporter.activity().clone(),
             has_waiting: self.has_queue() || entries.clone().any(waits),
-            has_in_flight: self.entries.has(EntryGroup::InFlight),
+            in_flight: self.entries.quantity(EntryGroup::InFlight).entries,
             is_slow: self.is_slow(),
             is_probing: self.session.detector(|detector| detector.is_probing()),
             unacknowledged_for: unacknowledged.map(|since| self.now().saturating_sub(since)),

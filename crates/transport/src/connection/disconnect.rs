@@ -24,7 +24,8 @@ impl<R: MessageHandler> MqttConnection<R> {
     /// Like [`MqttConnection::disconnect`], but within the time that the pass allows. If there is
     /// no time left, the connection is cut.
     pub(crate) async fn step_down(mut self, offline_status: Option<Message>) {
-        // There are three steps, and closing takes some time as well.
+        // There are three steps, and closing takes some time as well. A wait for the rate is a
+        // fourth one.
         let each = (self.pass.time_left() / 5).min(DISCONNECT_TIMEOUT);
         let is_sent = !each.is_zero()
             && self
@@ -48,6 +49,11 @@ impl<R: MessageHandler> MqttConnection<R> {
         each: Duration,
     ) -> bool {
         if let Some(offline_status) = offline_status {
+            let line = Arc::clone(&self.line);
+            let turn = self.run_during(line.limiter.publish_turn(&offline_status));
+            if let Ok(Err(_)) = timeout(each, turn).await {
+                return false;
+            }
             match self
                 .line
                 .publish_status(&offline_status, &Arc::clone(&self.window_permits))
@@ -55,7 +61,6 @@ impl<R: MessageHandler> MqttConnection<R> {
                 // Ignore a timeout or a refusal: the answer to the birth message has already
                 // reported such problems.
                 Some(answer) => {
-                    let line = Arc::clone(&self.line);
                     let confirmed = async {
                         drop(answer.await);
                         line.confirm_qos0().await;

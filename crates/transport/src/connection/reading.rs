@@ -185,7 +185,7 @@ impl<R: MessageHandler> MqttConnection<R> {
     }
 
     pub(super) fn connected(&mut self, params: ConnectionParams) {
-        let (limits, mut birth) = (limits(&params), None);
+        let (limits, mut birth) = (self.config.limits.restrict(limits(&params)), None);
         self.window_permits.add_permits(usize::from(limits.window));
         // Count the connection before anything is sent that others can see.
         self.connected_guard.begins();

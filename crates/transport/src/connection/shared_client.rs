@@ -12,6 +12,7 @@ use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
 
+use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
 use crate::stats::Counters;
 
@@ -26,6 +27,8 @@ pub(crate) struct SharedClient {
     pub(super) progress: Notify,
     /// The wait before the next attempt to connect.
     pub(crate) delay: ReconnectDelay,
+    /// The declared rates.
+    pub(crate) limiter: RateLimiter,
     /// How many messages have arrived.
     pub(super) received_count: AtomicU64,
     /// How many reads have brought only a part of a packet.
@@ -74,6 +77,7 @@ impl SharedClient {
             });
         Self {
             client: Mutex::new(client),
+            limiter: RateLimiter::new(config, Arc::clone(&clock)),
             clock,
             io_waker: AtomicWaker::new(),
             progress: Notify::new(),
@@ -116,6 +120,7 @@ impl SharedClient {
         let published = self.with_client(|client, now| {
             client.publish(message, ResponseSlot::Own(claim, place), now)
         });
+        self.limiter.published(message);
         matches!(published, PublishResult::Sent).then_some(answer)
     }
 
@@ -129,6 +134,7 @@ impl SharedClient {
         let (claim, answer) = oneshot::channel();
         let claim = ResponseSlot::Request(claim);
         let asked = self.with_client(|client, now| client.subscribe(to, again, claim, now));
+        self.limiter.requested();
         asked.is_ok().then_some(answer)
     }
 
@@ -142,6 +148,7 @@ impl SharedClient {
         let asked = self.with_client(|client, now| {
             client.unsubscribe(&from, ResponseSlot::Request(claim), now)
         });
+        self.limiter.requested();
         asked.is_ok().then_some(answer)
     }
 

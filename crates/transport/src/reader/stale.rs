@@ -183,6 +183,7 @@ impl<'a> StaleSubscriptions<'a> {
     ) -> Result<(), SubscribeError> {
         let line = &shared.acks.line;
         for batch in self.filters.chunks(MAX_FILTERS_PER_REQUEST) {
+            line.limiter.request_turn().await;
             let answer = line.unsubscribe(batch).ok_or(SubscribeError::Ended)?;
             let answer = line
                 .granted(answer, shared.config.answer_timeout)

@@ -231,9 +231,16 @@ async fn subscribe(
     again: bool,
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let line = &shared.acks.line;
+    // AWS IoT Core does not answer a request for a QoS that it does not support.
+    let highest = shared.config.limits.highest_qos();
+    let mut request = request.to_vec();
+    for subscription in &mut request {
+        subscription.qos = subscription.qos.min(highest);
+    }
+    line.limiter.request_turn().await;
     let _paused = shared.writer.pause().await;
     let answer = line
-        .subscribe(request, again)
+        .subscribe(&request, again)
         .ok_or(SubscribeError::Ended)?;
     let answer = line
         .granted(answer, shared.config.answer_timeout)

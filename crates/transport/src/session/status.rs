@@ -58,7 +58,7 @@ impl StatusPublisher {
             topic: config.status.clone()?,
             delay: config.protocol == Protocol::V5,
             retain: true,
-            qos: QoS::AtLeastOnce,
+            qos: QoS::AtLeastOnce.min(config.limits.highest_qos()),
             without_will: false,
             closes: 0,
             suppressed_until: Duration::ZERO,
@@ -99,6 +99,11 @@ impl StatusPublisher {
             "the broker {what}: the session publishes no status for {SUPPRESS_FOR:?}; allow this client \
              to publish to its status topic"
         );
+    }
+
+    /// The birth message, before the limits of the broker are known.
+    pub(crate) fn birth(&self) -> Message {
+        self.message(&self.topic.online)
     }
 
     /// The birth message, adapted to the limits of the broker.
@@ -167,9 +172,12 @@ impl StatusPublisher {
         limits: &ConnectionLimits,
     ) {
         sleep(BIRTH_REPEAT_DELAY).await;
+        let birth = self.online(limits);
+        let turn = line.limiter.publish_turn(&birth).await;
         if self.is_enabled(line.now())
-            && let Some(answer) = line.publish_status(&self.online(limits), window_permits)
+            && let Some(answer) = line.publish_status(&birth, window_permits)
         {
+            drop(turn);
             self.await_birth_ack(config, answer).await;
         }
     }

@@ -11,7 +11,7 @@ use bridge_transport_kit::{
 };
 
 use super::brokers::broker_key;
-use crate::config::{SessionConfig, SessionKind};
+use crate::config::{Preset, SessionConfig, SessionKind};
 
 /// A session whose own fields are checked.
 pub(super) struct CheckedSession {
@@ -138,7 +138,8 @@ impl CheckedSession {
                 )
             })
             .unzip();
-        if !names.is_empty() {
+        // IoT Hub leaves no choice, so there is nothing to correct.
+        if !names.is_empty() && config.preset != Some(Preset::AzureIotHub) {
             let message = format!(
                 "MQTT {} does not support {}",
                 config.protocol,

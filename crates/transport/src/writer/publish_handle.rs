@@ -8,7 +8,7 @@ use bridge_core::{
     AdmissionError, Answer, AnswerFuture, ConnectionLimits, Message, Properties, QoS, Unanswered,
 };
 use bridge_mqtt::PublishResult;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
 use tracing::warn;
 
 use super::WriterShared;
@@ -60,6 +60,7 @@ impl PublishHandle {
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
         packet::check(config.protocol, &message, &self.limits).map_err(AdmissionError::Refused)?;
+        let rate_turn = self.rate_turn(&shared.line, &message).await?;
         let is_qos0 = message.qos == QoS::AtMostOnce;
         let must_wait =
             self.qos0_order.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
@@ -88,7 +89,10 @@ impl PublishHandle {
             }
             client.publish(&message, claim, now)
         });
-        drop(turn);
+        if matches!(published, PublishResult::Sent) {
+            shared.line.limiter.published(&message);
+        }
+        drop((turn, rate_turn));
         match published {
             PublishResult::Sent => {}
             PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), &shared.counters),
@@ -104,6 +108,19 @@ impl PublishHandle {
             let lost = Answer::Unanswered(Unanswered::MayHaveBeenSent);
             answer.await.unwrap_or(lost)
         }))
+    }
+
+    /// Waits until the declared rates allow `message`, or until the connection has ended.
+    async fn rate_turn<'a>(
+        &self,
+        line: &'a SharedClient,
+        message: &Message,
+    ) -> Result<Option<SemaphorePermit<'a>>, AdmissionError> {
+        tokio::select! {
+            biased;
+            turn = line.limiter.publish_turn(message) => Ok(turn),
+            () = line.until(|_| self.window_permits.is_closed()) => Err(AdmissionError::LinkDown),
+        }
     }
 
     /// Counts how a message was adapted, and logs each kind once for each connection.

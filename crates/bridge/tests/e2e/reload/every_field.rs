@@ -51,6 +51,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("      min: 1s", "      min: 2s"),
     ("      max: 1m", "      max: 2m"),
     ("max_in_flight: 1000\n", "max_in_flight: 900\n"),
+    ("# preset: aws-iot", "preset: aws-iot"),
+    ("# limits:\n", "limits: { rate: 100/s }\n"),
     ("receive_maximum: 256", "receive_maximum: 255"),
     ("max_packet_size: 4 MiB", "max_packet_size: 5 MiB"),
     ("on_too_large: report", "on_too_large: withhold"),
