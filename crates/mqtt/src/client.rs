@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashSet, VecDeque};
 use std::hash::{BuildHasher, Hash, Hasher, RandomState};
+use std::num::NonZeroU32;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -415,7 +416,7 @@ impl<C> Client<C> {
 
     /// Sends a SUBSCRIBE. By default the broker sends retained messages only for new subscriptions;
     /// with `again` it also sends them for existing ones (MQTT 5 §3.8.3.1). On MQTT 3.1.1 it always
-    /// sends them.
+    /// sends them. The `identifier`, at most 268,435,455, is for all of these subscriptions.
     ///
     /// # Errors
     ///
@@ -424,12 +425,13 @@ impl<C> Client<C> {
         &mut self,
         to: &[Subscription],
         again: bool,
+        identifier: Option<NonZeroU32>,
         claim: C,
         now: Duration,
     ) -> Result<(), C> {
         let id = self.send_request(claim)?;
         self.enqueue(now, |out, protocol| {
-            encode::subscribe(out, protocol, id, to, again);
+            encode::subscribe(out, protocol, id, to, again, identifier);
         });
         Ok(())
     }

@@ -147,10 +147,10 @@ impl Decoder {
         let mut rest = PacketReader(&packet);
         let (topic, packet_id, qos) = head(first, &mut rest).ok_or(MALFORMED_PUBLISH)?;
         let mut properties = bridge_core::Properties::default();
-        let (mut alias, mut sound) = (None, true);
+        let (mut alias, mut ids, mut sound) = (None, Vec::new(), true);
         if self.protocol == Protocol::V5 {
             let mut all = PropertyIter::split(&mut rest);
-            sound = read(&mut all, &mut properties, &mut alias) && !all.is_malformed;
+            sound = read(&mut all, &mut properties, &mut alias, &mut ids) && !all.is_malformed;
         }
         let topic = self.topic(topic, alias)?;
         let read = packet.len() - rest.0.len();
@@ -178,6 +178,7 @@ impl Decoder {
             packet_id,
             qos,
             dup: first & 0x08 != 0,
+            subscription_ids: ids,
             content,
         }))
     }
@@ -240,6 +241,7 @@ impl Decoder {
             packet_id,
             qos,
             dup: first & 0x08 != 0,
+            subscription_ids: Vec::new(),
             content: Err(UnusableMessage::TooLarge { topic, size }),
         })))
     }
@@ -334,6 +336,7 @@ impl Decoder {
             retain_available: true,
             wildcards_available: true,
             shared_available: true,
+            subscription_ids_available: self.protocol == Protocol::V5,
             keep_alive: None,
             session_expiry: None,
             client_id: None,
@@ -375,6 +378,7 @@ impl Decoder {
                 id::RETAIN_AVAILABLE => connack.retain_available = number != 0,
                 id::WILDCARDS_AVAILABLE => connack.wildcards_available = number != 0,
                 id::SHARED_AVAILABLE => connack.shared_available = number != 0,
+                id::SUBSCRIPTION_IDS_AVAILABLE => connack.subscription_ids_available = number != 0,
                 id::SERVER_KEEP_ALIVE => connack.keep_alive = Some(short),
                 id::SESSION_EXPIRY => connack.session_expiry = Some(number),
                 _ => {}
@@ -407,11 +411,13 @@ fn head<'a>(first: u8, rest: &mut PacketReader<'a>) -> Option<(&'a [u8], u16, Qo
     Some((topic, packet_id, qos))
 }
 
-/// Reads the properties of the message and its topic alias. Returns whether all texts are valid.
+/// Reads the properties of the message, its topic alias and its subscription identifiers. Returns
+/// whether all texts are valid.
 fn read(
     all: &mut PropertyIter<'_>,
     properties: &mut bridge_core::Properties,
     alias: &mut Option<u16>,
+    subscription_ids: &mut Vec<u32>,
 ) -> bool {
     let mut sound = true;
     let mut text = |bytes: &[u8]| {
@@ -434,6 +440,7 @@ fn read(
                 properties.message_expiry = Some(seconds);
             }
             (id::TOPIC_ALIAS, PropertyValue::Number(number)) => *alias = u16::try_from(number).ok(),
+            (id::SUBSCRIPTION_ID, PropertyValue::Number(number)) => subscription_ids.push(number),
             (id::CONTENT_TYPE, PropertyValue::Text(bytes)) => properties.content_type = text(bytes),
             (id::RESPONSE_TOPIC, PropertyValue::Text(bytes)) => {
                 properties.response_topic = text(bytes);

@@ -1,5 +1,7 @@
 //! Encodes the packets that a client sends.
 
+use std::num::NonZeroU32;
+
 use bridge_core::{Message, Properties, QoS, ReasonCode, Subscription};
 use bytes::{BufMut, BytesMut};
 
@@ -198,8 +200,9 @@ pub(crate) fn subscribe(
     packet_id: u16,
     subscriptions: &[Subscription],
     again: bool,
+    identifier: Option<NonZeroU32>,
 ) {
-    let mut body = begin_request(protocol, packet_id);
+    let mut body = begin_request(protocol, packet_id, identifier);
     for subscription in subscriptions {
         put_text(&mut body, subscription.filter.as_str().as_bytes());
         let mut options = subscription.qos as u8;
@@ -224,18 +227,24 @@ pub(crate) fn unsubscribe(
     packet_id: u16,
     filters: &[&str],
 ) {
-    let mut body = begin_request(protocol, packet_id);
+    let mut body = begin_request(protocol, packet_id, None);
     for filter in filters {
         put_text(&mut body, filter.as_bytes());
     }
     put_packet(out, 0xA2, &body);
 }
 
-fn begin_request(protocol: Protocol, packet_id: u16) -> BytesMut {
+fn begin_request(protocol: Protocol, packet_id: u16, identifier: Option<NonZeroU32>) -> BytesMut {
     let mut body = BytesMut::new();
     body.put_u16(packet_id);
     if protocol == Protocol::V5 {
-        put_length(&mut body, 0);
+        let mut properties = BytesMut::new();
+        if let Some(identifier) = identifier {
+            properties.put_u8(id::SUBSCRIPTION_ID);
+            put_length(&mut properties, identifier.get() as usize);
+        }
+        put_length(&mut body, properties.len());
+        body.put_slice(&properties);
     }
     body
 }

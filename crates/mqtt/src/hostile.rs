@@ -137,7 +137,9 @@ impl FuzzSession {
                     qos: QoS::ExactlyOnce,
                     no_local: false,
                 };
-                let asked = self.client.subscribe(&[wanted], false, REQUEST, self.now);
+                let asked = self
+                    .client
+                    .subscribe(&[wanted], false, None, REQUEST, self.now);
                 asked.expect("it is connected");
                 let asked = self.client.unsubscribe(&["u"], REQUEST, self.now);
                 asked.expect("it is connected");

@@ -42,6 +42,8 @@ pub struct ConnAck {
     pub wildcards_available: bool,
     /// Whether the broker supports shared subscriptions.
     pub shared_available: bool,
+    /// Whether the broker supports subscription identifiers; never on MQTT 3.1.1.
+    pub subscription_ids_available: bool,
     /// The keep-alive in seconds that replaces the client's.
     pub keep_alive: Option<u16>,
     /// How many seconds the broker keeps the session, if this differs from the request.
@@ -63,6 +65,8 @@ pub struct Publish {
     pub qos: QoS,
     /// The broker has marked the packet as sent before.
     pub dup: bool,
+    /// The identifiers of the subscriptions for which the broker sends this copy, MQTT 5 §3.3.4.
+    pub subscription_ids: Vec<u32>,
     /// The message, or why it cannot be used and has to be set aside.
     pub content: Result<Message, UnusableMessage>,
 }

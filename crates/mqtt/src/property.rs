@@ -21,6 +21,7 @@ pub(crate) mod id {
     pub(crate) const CONTENT_TYPE: u8 = 0x03;
     pub(crate) const RESPONSE_TOPIC: u8 = 0x08;
     pub(crate) const CORRELATION_DATA: u8 = 0x09;
+    pub(crate) const SUBSCRIPTION_ID: u8 = 0x0B;
     pub(crate) const SESSION_EXPIRY: u8 = 0x11;
     pub(crate) const ASSIGNED_CLIENT_ID: u8 = 0x12;
     pub(crate) const SERVER_KEEP_ALIVE: u8 = 0x13;
@@ -35,6 +36,7 @@ pub(crate) mod id {
     pub(crate) const USER_PROPERTY: u8 = 0x26;
     pub(crate) const MAXIMUM_PACKET_SIZE: u8 = 0x27;
     pub(crate) const WILDCARDS_AVAILABLE: u8 = 0x28;
+    pub(crate) const SUBSCRIPTION_IDS_AVAILABLE: u8 = 0x29;
     pub(crate) const SHARED_AVAILABLE: u8 = 0x2A;
 }
 

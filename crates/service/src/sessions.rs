@@ -210,8 +210,9 @@ fn audiences<'a>(
 ) -> BTreeMap<String, String> {
     let of = |asked: &Subscription| {
         let takes = |route: &&RouteSpec| {
+            // Of overlapping subscriptions, any one may be the one whose copy is taken.
             let mut wanted = route.subscriptions.iter();
-            wanted.any(|wanted| asked.filter.covers(&wanted.filter))
+            wanted.any(|wanted| asked.filter.overlaps(&wanted.filter))
         };
         let bindings = routes.clone().filter(takes).flat_map(|route| {
             // `except` is part of the line: after a change, the binding needs the retained messages

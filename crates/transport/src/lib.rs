@@ -57,6 +57,7 @@ mod keys;
 mod link;
 mod probe;
 mod reader;
+mod retained_echoes;
 mod role;
 mod session;
 mod settings;

@@ -13,6 +13,7 @@ mod discards;
 mod drain;
 mod inbox;
 mod known_filters;
+mod overlaps;
 mod planner;
 mod receiving;
 mod stale;
@@ -48,6 +49,7 @@ use ack::AckSender;
 use discards::DiscardQueue;
 use inbox::Inbox;
 use known_filters::KnownFilters;
+use overlaps::Overlaps;
 use planner::SubscribePlanner;
 use receiving::DeliveryHandler;
 use stale::StaleSubscriptions;
@@ -110,6 +112,7 @@ struct ReaderShared {
     /// A message was left with the broker, and the next connection has not begun yet.
     leaving: AtomicBool,
     planner: Mutex<SubscribePlanner>,
+    overlaps: Mutex<Overlaps>,
     subscription_status: Mutex<SubscriptionStatus>,
     /// Cancelled when an orderly stop has begun and the broker does not keep the session.
     draining: CancellationToken,
@@ -195,7 +198,10 @@ impl MqttReader {
             counters: Arc::clone(&counters),
             left: Notify::new(),
         };
+        let mut overlaps = Overlaps::default();
+        overlaps.set_wanted(&wanted.subscriptions);
         let shared = Arc::new(ReaderShared {
+            overlaps: Mutex::new(overlaps),
             planner: Mutex::new(SubscribePlanner::new(config.protocol, tuning.resubscribe)),
             config,
             answered: watch::Sender::default(),
@@ -379,6 +385,10 @@ impl ReaderShared {
 
     fn is_wanted(&self, wanted: &Arc<DesiredSubscriptions>) -> bool {
         Arc::ptr_eq(wanted, &self.wanted.borrow())
+    }
+
+    fn overlaps(&self) -> MutexGuard<'_, Overlaps> {
+        self.overlaps.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn subscription_status(&self) -> MutexGuard<'_, SubscriptionStatus> {

@@ -10,7 +10,7 @@
 mod packet;
 mod publish_handle;
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
@@ -24,6 +24,7 @@ use tokio::time::timeout;
 
 use crate::connection::{MessageHandler, SharedClient};
 use crate::link::LinkWatch;
+use crate::retained_echoes::RetainedEchoes;
 use crate::role::{ConnectionRole, WriterGuard};
 use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
@@ -70,6 +71,7 @@ pub(crate) struct WriterShared {
     link: LinkWatch,
     /// Publishes on the current connection; `None` without a connection.
     publish_handle: Mutex<Option<Arc<PublishHandle>>>,
+    retained_echoes: Arc<Mutex<RetainedEchoes>>,
 }
 
 impl MqttWriter {
@@ -185,6 +187,13 @@ impl Sink for MqttWriter {
 }
 
 impl WriterShared {
+    /// The retained values that this connection has published and received.
+    pub(crate) fn retained_echoes(&self) -> MutexGuard<'_, RetainedEchoes> {
+        self.retained_echoes
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
     pub(crate) fn new(
         config: Arc<SessionConfig>,
         counters: Arc<Counters>,
@@ -197,6 +206,7 @@ impl WriterShared {
             counters,
             line,
             link: LinkWatch::new(LinkState::Down),
+            retained_echoes: Arc::default(),
             publish_handle: Mutex::default(),
         })
     }

@@ -80,6 +80,7 @@ fn yes() -> ConnAck {
         retain_available: true,
         wildcards_available: true,
         shared_available: true,
+        subscription_ids_available: true,
         keep_alive: None,
         session_expiry: None,
         client_id: None,
@@ -112,7 +113,11 @@ fn missing_connack_properties_have_the_defaults_of_the_standard() {
         (Protocol::V5, &[0x20, 2, 0, 0]),
         (Protocol::V311, &[0x20, 2, 0, 0]),
     ] {
-        assert_eq!(connack(protocol, bytes), yes());
+        let expected = ConnAck {
+            subscription_ids_available: protocol == Protocol::V5,
+            ..yes()
+        };
+        assert_eq!(connack(protocol, bytes), expected);
     }
 }
 

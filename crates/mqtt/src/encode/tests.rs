@@ -159,7 +159,7 @@ proptest! {
             filters: names().zip(options).collect(),
         });
         let read_back = read(protocol, |output| {
-            subscribe(output, protocol, packet_id, &subscriptions, again);
+            subscribe(output, protocol, packet_id, &subscriptions, again, None);
         });
         prop_assert_eq!(read_back, expected);
 

@@ -1,6 +1,7 @@
 //! The state that a session shares with its connection: the client, and a waker for the task that
 //! transfers its bytes.
 
+use std::num::NonZeroU32;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -130,10 +131,12 @@ impl SharedClient {
         &self,
         to: &[Subscription],
         again: bool,
+        identifier: Option<NonZeroU32>,
     ) -> Option<oneshot::Receiver<SubscribeResponse>> {
         let (claim, answer) = oneshot::channel();
         let claim = ResponseSlot::Request(claim);
-        let asked = self.with_client(|client, now| client.subscribe(to, again, claim, now));
+        let asked =
+            self.with_client(|client, now| client.subscribe(to, again, identifier, claim, now));
         self.limiter.requested();
         asked.is_ok().then_some(answer)
     }

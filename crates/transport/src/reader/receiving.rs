@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge as _, Delivery, SourceState};
+use bridge_core::{Acknowledge as _, Delivery, Message, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
@@ -104,6 +104,20 @@ impl DeliveryHandler {
         }
     }
 
+    /// Whether the bridge has this message anyway: from an overlapping subscription, or as a retained
+    /// value of a two-way route.
+    fn is_repetition(&self, message: &Message, identifiers: &[u32]) -> bool {
+        let shared = &self.shared;
+        if !identifiers.is_empty() && shared.overlaps().is_redundant(&message.topic, identifiers) {
+            return true;
+        }
+        message.retain
+            && shared
+                .writer
+                .retained_echoes()
+                .is_echo(message, shared.clock.monotonic())
+    }
+
     /// Counts a message that was acknowledged but cannot be used, and logs the first one of each
     /// kind.
     fn discard(&mut self, why: &UnusableMessage) {
@@ -162,6 +176,14 @@ impl MessageHandler for DeliveryHandler {
         let _ = self.shared.acks.left.notified().now_or_never();
         let _ = self.shared.overflowed.notified().now_or_never();
         self.shared.leaving.store(false, Ordering::Relaxed);
+        let (connack, now) = (&params.connack, self.shared.clock.monotonic());
+        self.shared
+            .overlaps()
+            .connected(connack.subscription_ids_available);
+        self.shared
+            .writer
+            .retained_echoes()
+            .connected(connack.session_present, now);
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
@@ -223,6 +245,9 @@ impl MessageHandler for DeliveryHandler {
                 return self.discard(&why);
             }
         };
+        if self.is_repetition(&message, &publish.subscription_ids) {
+            return receipt.settled();
+        }
         let counters = &self.shared.counters;
         counters.received.add(1);
         counters.redelivered.add(publish.dup.into());

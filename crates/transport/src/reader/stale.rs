@@ -1,9 +1,11 @@
 //! Handles the state that a broker keeps from an earlier connection: reports a lost session, and
-//! ends subscriptions that are no longer configured.
+//! ends subscriptions that are no longer configured, or that need another No Local option.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use bridge_core::{ReasonCode, TopicFilter};
+use bridge_core::{ReasonCode, Subscription, TopicFilter};
+use bridge_mqtt::Protocol;
 use tracing::{info, warn};
 
 use super::DesiredSubscriptions;
@@ -15,6 +17,9 @@ use crate::session::ConnectedBroker;
 
 /// The broker had no such subscription: MQTT 5 §3.11.3.
 const NO_SUBSCRIPTION_EXISTED: ReasonCode = ReasonCode::new(0x11);
+
+/// The end of the saved audience of a subscription that has No Local at the broker.
+const NO_LOCAL: &str = "\nno_local";
 
 /// Subscriptions at the broker of one connection that are no longer wanted.
 #[derive(Debug)]
@@ -31,6 +36,10 @@ pub(super) struct StaleSubscriptions<'a> {
     /// Filters whose messages now go to more receivers than before, with their old audience. The
     /// new receivers have not received the retained messages yet.
     outdated: FilterAudiences,
+    /// Filters that the broker may have with another No Local option than the wanted one.
+    changed: BTreeSet<String>,
+    /// The broker supports shared subscriptions.
+    shared_available: bool,
     /// A refused UNSUBSCRIBE has been logged.
     logged_refusal: bool,
 }
@@ -46,6 +55,8 @@ impl<'a> StaleSubscriptions<'a> {
             saved: None,
             filters: Vec::new(),
             outdated: FilterAudiences::new(),
+            changed: BTreeSet::new(),
+            shared_available: broker.connack.shared_available,
             logged_refusal: false,
         }
     }
@@ -59,11 +70,26 @@ impl<'a> StaleSubscriptions<'a> {
     /// filter.
     pub(super) async fn find(&mut self, shared: &ReaderShared, wanted: Arc<DesiredSubscriptions>) {
         self.wanted = wanted;
-        let known_filters = match self.saved.take() {
+        let is_first = self.saved.is_none();
+        let mut known_filters = match self.saved.take() {
             Some(saved) => saved,
             None if shared.session_expiry().is_some() => self.of_an_earlier_connection(shared),
             None => FilterAudiences::new(),
         };
+        let is_unknown = is_first && self.resumed && known_filters.is_empty();
+        self.changed.clear();
+        for asked in &self.wanted.subscriptions {
+            let filter = asked.filter.as_str();
+            let had = known_filters.get_mut(filter).map(|audience| {
+                let length = audience.strip_suffix(NO_LOCAL).map(str::len);
+                length
+                    .inspect(|length| audience.truncate(*length))
+                    .is_some()
+            });
+            if had.or(is_unknown.then_some(false)) == Some(!has_no_local(shared, asked)) {
+                self.changed.insert(filter.to_owned());
+            }
+        }
         let is_wanted = |filter: &String| {
             let mut wanted = self.wanted.subscriptions.iter();
             wanted.any(|subscription| subscription.filter.as_str() == filter)
@@ -118,7 +144,10 @@ impl<'a> StaleSubscriptions<'a> {
         let wanted = wanted.map(|subscription| {
             let filter = subscription.filter.as_str();
             let audience = self.outdated.get(filter).cloned();
-            let audience = audience.unwrap_or_else(|| self.wanted.audience(filter));
+            let mut audience = audience.unwrap_or_else(|| self.wanted.audience(filter));
+            if has_no_local(shared, subscription) != self.changed.contains(filter) {
+                audience.push_str(NO_LOCAL);
+            }
             (filter.to_owned(), audience)
         });
         let left = self.filters.iter().cloned();
@@ -145,13 +174,75 @@ impl<'a> StaleSubscriptions<'a> {
         shared: &ReaderShared,
         filters: impl Iterator<Item = &TopicFilter>,
     ) {
-        let before = self.outdated.len();
+        let before = self.outdated.len() + self.changed.len();
         for filter in filters {
             self.outdated.remove(filter.as_str());
+            self.changed.remove(filter.as_str());
         }
-        if self.outdated.len() < before {
+        if self.outdated.len() + self.changed.len() < before {
             self.save(shared).await;
         }
+    }
+
+    /// Ends the subscriptions of `request` whose No Local option has to change, just before they are
+    /// requested again. Mosquitto 2.0 keeps the option of an existing subscription, against MQTT 5
+    /// §3.8.4, and messages of two-way routes would go back and forth.
+    ///
+    /// Meanwhile a shared subscription of this client alone receives the same topics, so that no
+    /// message is missed. It ends like any other stale subscription.
+    pub(super) async fn end_changed(
+        &mut self,
+        shared: &ReaderShared,
+        request: &[Subscription],
+    ) -> Result<(), (&'static str, SubscribeError)> {
+        let (line, timeout) = (&shared.acks.line, shared.config.answer_timeout);
+        let answered = async |what, request: Option<_>| {
+            let request = request.ok_or((what, SubscribeError::Ended))?;
+            let response = line.granted(request, timeout).await;
+            let codes = response.map_err(|why| (what, why))?.answer.codes;
+            Ok(codes.into_iter().find(|code| code.is_refusal()))
+        };
+        for asked in request {
+            let filter = asked.filter.as_str();
+            if !self.changed.contains(filter) {
+                continue;
+            }
+            let group = crc32c::crc32c(self.client_id.as_bytes());
+            let substitute = format!("$share/bridge-{group:08x}/{filter}");
+            // One attempt is made, because a broker may refuse by closing the connection.
+            if self.shared_available
+                && !self.filters.contains(&substitute)
+                && let Ok(parsed) = TopicFilter::parse(&substitute)
+            {
+                self.filters.push(substitute);
+                self.save(shared).await;
+                let substitute = Subscription {
+                    filter: parsed,
+                    qos: asked.qos.min(shared.config.limits.highest_qos()),
+                    no_local: false,
+                };
+                line.limiter.request_turn().await;
+                answered("SUBSCRIBE", line.subscribe(&[substitute], false, None)).await?;
+            }
+            let session = &shared.config.name;
+            match answered("UNSUBSCRIBE", line.unsubscribe(&[filter.to_owned()])).await? {
+                None => info!(
+                    event = "subscription_replaced",
+                    %session,
+                    filter,
+                    "ending a subscription and making it again, to change its No Local option"
+                ),
+                Some(code) => warn!(
+                    event = "subscription_not_replaced",
+                    %session,
+                    filter,
+                    reason = %code,
+                    "the broker does not end a subscription whose No Local option has to change; \
+                     if it keeps the old option, give the session a new client_id"
+                ),
+            }
+        }
+        Ok(())
     }
 
     /// Asks the broker to end these subscriptions. If it refuses one, the reader asks again later.
@@ -220,4 +311,13 @@ impl<'a> StaleSubscriptions<'a> {
         }
         Ok(())
     }
+}
+
+/// Whether the broker leaves out the messages of this client for `subscription`.
+fn has_no_local(shared: &ReaderShared, subscription: &Subscription) -> bool {
+    let is_requested = match shared.config.protocol {
+        Protocol::V5 => subscription.no_local,
+        Protocol::V311 => shared.config.bridge_bit,
+    };
+    is_requested && subscription.filter.share_group().is_none()
 }

@@ -1,5 +1,6 @@
 //! Subscribes, and retries until the broker has granted every subscription.
 
+use std::num::NonZeroU32;
 use std::sync::{Arc, PoisonError};
 
 use bridge_core::{QoS, ReasonCode, SourceState, Subscription, TopicFilter};
@@ -53,11 +54,29 @@ pub(super) async fn keep_subscribed(
     let mut granted = Vec::new();
     loop {
         let wanted = changes.borrow_and_update().clone();
+        set_wanted(shared, &wanted.subscriptions);
         stale.find(shared, Arc::clone(&wanted)).await;
         let planner = serve(shared, connack, stale, &wanted, &mut granted, &mut changes);
         if let Some(disconnect_reason) = planner.await {
             return disconnect_reason;
         }
+    }
+}
+
+/// Prepares the reader for the repeated messages that these subscriptions bring.
+fn set_wanted(shared: &ReaderShared, wanted: &[Subscription]) {
+    shared.writer.retained_echoes().set_wanted(wanted);
+    let mut overlaps = shared.overlaps();
+    overlaps.set_wanted(wanted);
+    if let Some(filters) = overlaps.newly_unidentified() {
+        warn!(
+            event = "subscriptions_overlap",
+            session = %shared.config.name,
+            filters,
+            "these filters overlap, and the broker has no subscription identifiers: if it sends a \
+             message once for each filter, the bridge forwards each copy; use filters that do not \
+             overlap"
+        );
     }
 }
 
@@ -157,6 +176,9 @@ async fn subscribe_all(
     open: &mut Vec<Subscription>,
     status: &mut SubscriptionStatus,
 ) -> Result<(), (&'static str, SubscribeError)> {
+    // No identifier may refer to a subscription that is about to change.
+    refresh_identifiers(shared).await?;
+    open.sort_by_cached_key(|asked| shared.overlaps().rank(asked));
     let now = shared.clock.monotonic();
     let requests = shared.planner(|planner| planner.requests(open, now));
     let mut again = Vec::new();
@@ -185,7 +207,8 @@ async fn subscribe_all(
     let requests: Vec<_> = requests.filter(|(asked, _)| !asked.is_empty()).collect();
     for (request, retained) in requests {
         shared.planner(|planner| planner.sent(&request));
-        let codes = subscribe(shared, &request, retained).await;
+        stale.end_changed(shared, &request).await?;
+        let codes = subscribe_each(shared, &request, retained).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
         shared.planner(SubscribePlanner::answered);
         let answers = request.iter().zip(&codes);
@@ -220,7 +243,52 @@ async fn subscribe_all(
         }
     }
     *open = again;
-    Ok(())
+    refresh_identifiers(shared).await
+}
+
+/// Subscribes again where overlapping subscriptions have changed.
+async fn refresh_identifiers(shared: &ReaderShared) -> Result<(), (&'static str, SubscribeError)> {
+    loop {
+        let Some(outdated) = shared.overlaps().outdated() else {
+            return Ok(());
+        };
+        let answer = subscribe_each(shared, &[outdated], false).await;
+        answer.map_err(|why| ("SUBSCRIBE", why))?;
+    }
+}
+
+/// Like [`subscribe`], but an overlapping subscription gets a SUBSCRIBE of its own, because a packet
+/// has only one identifier.
+async fn subscribe_each(
+    shared: &ReaderShared,
+    request: &[Subscription],
+    again: bool,
+) -> Result<Vec<ReasonCode>, SubscribeError> {
+    if again {
+        shared.writer.retained_echoes().take_all();
+    }
+    let is_plain = |asked: &Subscription| shared.overlaps().rank(asked).is_none();
+    let packets: Vec<_> = request
+        .chunk_by(|a, b| is_plain(a) && is_plain(b))
+        .collect();
+    let mut all = Vec::new();
+    for packet in packets {
+        let identifier = packet
+            .first()
+            .and_then(|asked| shared.overlaps().identifier(asked));
+        let codes = subscribe(shared, packet, again, identifier).await?;
+        for (asked, code) in packet.iter().zip(&codes) {
+            shared
+                .overlaps()
+                .answered(asked, identifier, !code.is_refusal());
+        }
+        shared
+            .writer
+            .retained_echoes()
+            .subscribed(shared.clock.monotonic());
+        all.extend(codes);
+    }
+    Ok(all)
 }
 
 /// Sends one SUBSCRIBE and returns the codes of its SUBACK. The broker sends retained messages for
@@ -229,6 +297,7 @@ async fn subscribe(
     shared: &ReaderShared,
     request: &[Subscription],
     again: bool,
+    identifier: Option<NonZeroU32>,
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let line = &shared.acks.line;
     // AWS IoT Core does not answer a request for a QoS that it does not support.
@@ -240,7 +309,7 @@ async fn subscribe(
     line.limiter.request_turn().await;
     let _paused = shared.writer.pause().await;
     let answer = line
-        .subscribe(&request, again)
+        .subscribe(&request, again, identifier)
         .ok_or(SubscribeError::Ended)?;
     let answer = line
         .granted(answer, shared.config.answer_timeout)

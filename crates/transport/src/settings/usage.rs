@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Diagnostic, DiagnosticLevel, listed};
-use bridge_core::{Name, QoS};
+use bridge_core::{Name, QoS, TopicFilter};
 use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 use bridge_transport_kit::{
     BridgeContext, ConfiguredSession, EchoCause, Identity, Mode, NoLocal, SessionSection, Suffix,
@@ -12,6 +12,9 @@ use bridge_transport_kit::{
 
 use super::brokers::broker_key;
 use crate::config::{Preset, SessionConfig, SessionKind};
+
+/// The largest number of filters that are compared with each other. This is only for a warning.
+const MAX_COMPARED: usize = 1_000;
 
 /// A session whose own fields are checked.
 pub(super) struct CheckedSession {
@@ -91,6 +94,7 @@ impl CheckedSession {
         }
         self.warn_of_protocol(session);
         self.check_no_local(session);
+        self.warn_of_overlaps(session);
         self.warn_of_replicas(session, bridge);
         let (no_local, echoes) = self.no_local(session);
         ConfiguredSession {
@@ -190,6 +194,38 @@ impl CheckedSession {
         let why = "with `client_id_suffix`, each replica receives what the other replicas publish";
         let remedy = "use `session_mode: exclusive` instead of `client_id_suffix`";
         (no_local, self.suffix.and(cause(why, remedy)))
+    }
+
+    /// Warns about filters that overlap on MQTT 3.1.1. A covered filter has no subscription of its
+    /// own, so it brings no second copy.
+    fn warn_of_overlaps(&self, session: &SessionSection<'_>) {
+        if self.config.protocol != Protocol::V311 {
+            return;
+        }
+        let all = session.sources.iter().flat_map(|source| &source.filters);
+        let all: Vec<_> = all.take(MAX_COMPARED).collect();
+        let covers =
+            |a: &TopicFilter, b: &TopicFilter| a.share_group() == b.share_group() && a.covers(b);
+        let mut subscribed: Vec<&TopicFilter> = Vec::new();
+        for (filter, item) in &all {
+            let is_covered = all
+                .iter()
+                .any(|(by, _)| covers(by, filter) && !covers(filter, by));
+            if is_covered || subscribed.contains(&filter) {
+                continue;
+            }
+            let common =
+                |other: &&TopicFilter| Some((other.to_string(), other.intersection(filter)?));
+            if let Some((other, common)) = subscribed.iter().find_map(common) {
+                item.warn(
+                    format_args!(
+                        "`{filter}` and `{other}` both match `{common}`: the broker may send these messages twice, and in MQTT 3.1.1 the bridge cannot tell the copies apart"
+                    ),
+                    "use filters that do not overlap, or one filter that covers both, or `protocol: 5`",
+                );
+            }
+            subscribed.push(filter);
+        }
     }
 
     /// Reports `no_local` where it has no effect.

@@ -103,10 +103,21 @@ impl PublishHandle {
         if given_up != Downgrades::default() {
             self.count(shared, given_up);
         }
+        let retained = message
+            .retain
+            .then(|| shared.retained_echoes().published(&message));
+        let retained = retained
+            .flatten()
+            .map(|digest| (Arc::clone(&shared.retained_echoes), digest));
         Ok(Box::pin(async {
             // The connection always sends an answer, except if its task fails.
             let lost = Answer::Unanswered(Unanswered::MayHaveBeenSent);
-            answer.await.unwrap_or(lost)
+            let answer = answer.await.unwrap_or(lost);
+            if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer) {
+                let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
+                echoes.answered(digest, !code.is_refusal());
+            }
+            answer
         }))
     }
 

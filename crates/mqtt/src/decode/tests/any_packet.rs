@@ -17,11 +17,16 @@ fn publish(protocol: Protocol) -> impl Strategy<Value = Pair> {
         said.dup = dup;
         // These properties belong to the subscription and not to the message.
         said.properties
-            .extend(ids.into_iter().map(RawProperty::SubscriptionId));
+            .extend(ids.iter().copied().map(RawProperty::SubscriptionId));
         let read = Publish {
             packet_id: said.id,
             qos: message.qos,
             dup,
+            subscription_ids: if protocol == Protocol::V5 {
+                ids
+            } else {
+                Vec::new()
+            },
             content: Ok(supported_part(protocol, &message)),
         };
         (codec::RawPacket::Publish(said), Packet::Publish(read))
@@ -137,7 +142,7 @@ prop_compose! {
             option::of(any::<u32>()),
         ),
         maximum_qos in option::of(0_u8..2),
-        flags in vec(option::of(any::<bool>()), 3),
+        flags in vec(option::of(any::<bool>()), 4),
         texts in (option::of(text()), option::of(text()), option::of(text())),
         others in (data(), text(), any::<u16>()),
     ) -> (codec::RawConnAck, ConnAck) {
@@ -148,7 +153,6 @@ prop_compose! {
             RawProperty::AuthenticationData(others.0),
             RawProperty::ResponseInformation(others.1),
             RawProperty::TopicAliasMaximum(others.2),
-            RawProperty::SubscriptionIdAvailable(1),
         ];
         properties.extend(receive_maximum.map(RawProperty::ReceiveMaximum));
         properties.extend(maximum_packet_size.map(RawProperty::MaximumPacketSize));
@@ -158,6 +162,7 @@ prop_compose! {
         properties.extend(flag(0).map(RawProperty::RetainAvailable));
         properties.extend(flag(1).map(RawProperty::WildcardAvailable));
         properties.extend(flag(2).map(RawProperty::SharedAvailable));
+        properties.extend(flag(3).map(RawProperty::SubscriptionIdAvailable));
         properties.extend(texts.0.map(RawProperty::AssignedClientId));
         properties.extend(texts.1.map(RawProperty::ReasonString));
         properties.extend(texts.2.map(RawProperty::ServerReference));
@@ -170,6 +175,7 @@ prop_compose! {
             retain_available: flags[0] != Some(false),
             wildcards_available: flags[1] != Some(false),
             shared_available: flags[2] != Some(false),
+            subscription_ids_available: flags[3] != Some(false),
             keep_alive,
             session_expiry,
             client_id,

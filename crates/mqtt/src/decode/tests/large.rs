@@ -16,6 +16,7 @@ fn too_large(topic: &str, size: usize) -> Packet {
         packet_id: 9,
         qos: QoS::AtLeastOnce,
         dup: false,
+        subscription_ids: Vec::new(),
         content: Err(UnusableMessage::TooLarge { topic, size }),
     })
 }

@@ -1,0 +1,167 @@
+//! Keeps the retained values of two-way routes from going back to the broker that they came from.
+//!
+//! No Local does not apply to the retained messages that a broker sends for a new subscription. So
+//! in each new session the broker would return the values that the bridge has published there, and
+//! they could replace newer values at the other broker. A replay is not taken if it has the value
+//! that the session last knew at this broker (decision 33).
+
+use std::collections::HashMap;
+use std::hash::{BuildHasher as _, RandomState};
+use std::time::Duration;
+
+use bridge_core::{Message, Subscription, TopicFilter};
+
+/// How many topics are remembered. The replays of further topics are taken.
+const MAX_TOPICS: usize = 100_000;
+/// A broker does not mark its replays. They count as over when it has answered no subscription and
+/// has replayed no known topic for this long.
+const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
+
+/// The retained values of one session on the topics of its No Local subscriptions. Topics and
+/// payloads are digests.
+#[derive(Debug, Default)]
+pub(crate) struct RetainedEchoes {
+    filters: Vec<TopicFilter>,
+    digests: RandomState,
+    known: HashMap<u64, KnownValue>,
+    /// The values at the beginning of this session, until their replays arrive.
+    expected: HashMap<u64, KnownValue>,
+    replays_end: Duration,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+struct KnownValue {
+    /// The latest payload that the broker has sent or accepted.
+    payload: Option<u64>,
+    /// A payload that was published and not answered. It is published again, and then replaces
+    /// whatever the broker has.
+    unanswered: Option<u64>,
+}
+
+/// The topic and the payload of a retained message.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RetainedDigest(u64, u64);
+
+impl RetainedEchoes {
+    /// Sets the subscriptions of the session.
+    pub(crate) fn set_wanted(&mut self, wanted: &[Subscription]) {
+        let no_local = wanted.iter().filter(|asked| asked.no_local);
+        self.filters = no_local.map(|asked| asked.filter.clone()).collect();
+    }
+
+    /// A connection begins. In a resumed session the broker replays nothing.
+    pub(crate) fn connected(&mut self, session_present: bool, now: Duration) {
+        self.expected.clear();
+        if !session_present {
+            self.expected.clone_from(&self.known);
+        }
+        self.replays_end = now + REPLAYS_END_AFTER;
+    }
+
+    /// The broker has answered a SUBSCRIBE.
+    pub(crate) fn subscribed(&mut self, now: Duration) {
+        self.replays_end = now + REPLAYS_END_AFTER;
+    }
+
+    /// The session asks for the retained messages on purpose, so all of them are taken.
+    pub(crate) fn take_all(&mut self) {
+        self.expected.clear();
+    }
+
+    /// Records a message that is being published.
+    pub(crate) fn published(&mut self, message: &Message) -> Option<RetainedDigest> {
+        let digest @ RetainedDigest(topic, payload) = self.digest(message)?;
+        self.entry(topic)?.unanswered = Some(payload);
+        Some(digest)
+    }
+
+    /// Records the answer to a published message.
+    pub(crate) fn answered(&mut self, digest: RetainedDigest, is_accepted: bool) {
+        let RetainedDigest(topic, payload) = digest;
+        if let Some(known) = self.known.get_mut(&topic) {
+            known.unanswered.take_if(|latest| *latest == payload);
+            if is_accepted {
+                known.payload = Some(payload);
+            }
+        }
+    }
+
+    /// Records a message that has arrived. Returns whether it is the replay of a known value.
+    pub(crate) fn is_echo(&mut self, message: &Message, now: Duration) -> bool {
+        let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
+            return false;
+        };
+        let expected = self.expected.remove(&topic);
+        if let Some(expected) = expected.filter(|_| now < self.replays_end) {
+            self.replays_end = now + REPLAYS_END_AFTER;
+            if expected.payload == Some(payload) || expected.unanswered.is_some() {
+                return true;
+            }
+        }
+        if let Some(known) = self.entry(topic) {
+            known.payload = Some(payload);
+        }
+        false
+    }
+
+    fn digest(&self, message: &Message) -> Option<RetainedDigest> {
+        let mut filters = self.filters.iter();
+        (message.retain && filters.any(|filter| filter.matches(&message.topic))).then(|| {
+            let topic = self.digests.hash_one(&message.topic);
+            RetainedDigest(topic, self.digests.hash_one(&message.payload))
+        })
+    }
+
+    fn entry(&mut self, topic: u64) -> Option<&mut KnownValue> {
+        let has_room = self.known.len() < MAX_TOPICS || self.known.contains_key(&topic);
+        has_room.then(|| self.known.entry(topic).or_default())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::{QoS, Topic};
+
+    use super::*;
+
+    const NOW: Duration = Duration::from_secs(100);
+
+    fn value(payload: &'static str) -> Message {
+        let mut message = Message::new(Topic::parse("a/1").unwrap(), payload);
+        message.retain = true;
+        message
+    }
+
+    /// A session that has published `on`, and is connected again.
+    fn reconnected(answer: Option<bool>, session_present: bool) -> RetainedEchoes {
+        let mut echoes = RetainedEchoes::default();
+        echoes.set_wanted(&[Subscription {
+            filter: TopicFilter::parse("a/#").unwrap(),
+            qos: QoS::AtLeastOnce,
+            no_local: true,
+        }]);
+        let digest = echoes.published(&value("on")).unwrap();
+        if let Some(is_accepted) = answer {
+            echoes.answered(digest, is_accepted);
+        }
+        echoes.connected(session_present, NOW);
+        echoes
+    }
+
+    #[test]
+    fn only_the_first_replay_of_a_known_value_is_an_echo() {
+        let mut echoes = reconnected(Some(true), false);
+        assert!(echoes.is_echo(&value("on"), NOW));
+        assert!(!echoes.is_echo(&value("on"), NOW), "a live message");
+        let late = NOW + REPLAYS_END_AFTER;
+        assert!(!reconnected(Some(true), false).is_echo(&value("on"), late));
+        assert!(!reconnected(Some(true), false).is_echo(&value("off"), NOW));
+        assert!(!reconnected(Some(true), true).is_echo(&value("on"), NOW));
+        assert!(!reconnected(Some(false), false).is_echo(&value("on"), NOW));
+    }
+
+    #[test]
+    fn a_replay_does_not_go_back_while_a_newer_value_is_unanswered() {
+        assert!(reconnected(None, false).is_echo(&value("older"), NOW));
+    }
+}
