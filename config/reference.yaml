@@ -405,6 +405,10 @@ routes:
           # connected again, or when the queue is full and a new message needs their room. Without this field there is no
           # limit.
           max_age: 7d
+          # What happens to a message that was received with QoS 0, if the destination is not connected:
+          #   keep    it waits like every other message
+          #   drop    it is dropped and counted, so that old commands do not arrive late. Retained messages still wait
+          qos0: keep
 
         # A message from the queue that the broker refuses as not authorized is deferred: the bridge retries it for a
         # while, because the access rules may change. Newer messages of the same topic in the queue wait behind it, but a

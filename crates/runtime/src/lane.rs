@@ -44,6 +44,7 @@ use bridge_core::{
     DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Seq, StoreUsage,
     StoredMessage, View,
 };
+use bridge_trail::DropPolicy;
 
 pub(crate) use self::config::LaneConfig;
 pub(crate) use self::deferrals::DeferralId;
@@ -216,6 +217,11 @@ impl Lane {
         }
         let mut entry = self.new_entry(message.clone(), StorageState::Memory(number));
         (entry.origin, entry.token) = (EntryOrigin::Source, Some(token));
+        if self.link.get() == LinkState::Down && self.config.drops_in_outage(message) {
+            let handle = self.entries.insert(entry);
+            self.drop_message(handle, DropPolicy::Qos0);
+            return (handle, false);
+        }
         entry.live_first = self.passes_the_queue(message);
         let writes = !self.entries.has(EntryGroup::Unwritten)
             && self.writer.is_ready(self.now())

@@ -155,6 +155,7 @@ mod tests {
                 max_bytes: 1_000,
                 on_full: OnFull::Backpressure,
                 max_age: None,
+                qos0: crate::Qos0Policy::Keep,
             },
             deferral: DeferralSpec {
                 window: Duration::from_secs(900),

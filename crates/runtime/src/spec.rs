@@ -180,6 +180,10 @@ pub struct QueueBounds {
     /// no limit if left out.
     #[schemars(transform = duration("1s", "365d"))]
     pub max_age: Option<Duration>,
+    /// What happens to a message that was received with QoS 0 and without the retain flag, if the
+    /// destination is not connected.
+    #[schemars(extend("default" = "keep"))]
+    pub qos0: Qos0Policy,
 }
 
 impl QueueBounds {
@@ -268,6 +272,17 @@ pub enum OnFull {
     DropNewest,
 }
 
+/// Whether messages of QoS 0 outlast an outage of the destination.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Qos0Policy {
+    /// It waits like every other message.
+    #[default]
+    Keep,
+    /// It is dropped and counted, also if it already waits when the connection ends.
+    Drop,
+}
+
 /// What happens to a message whose expiry interval ends while it waits (I08).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -303,6 +318,7 @@ mod tests {
             max_bytes: 100,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: Qos0Policy::Keep,
         };
         for (entries, bytes, size, room) in [
             (0, 0, 10, true),

@@ -63,6 +63,7 @@ fn binding() -> BindingSpec {
             max_bytes,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: bridge_runtime::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(900),

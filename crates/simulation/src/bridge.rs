@@ -163,6 +163,7 @@ fn spec(binding: &Binding) -> BindingSpec {
             max_bytes,
             on_full: binding.on_full,
             max_age: None,
+            qos0: bridge_runtime::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: WINDOW,

@@ -101,15 +101,18 @@ pub enum DropPolicy {
     TooLarge,
     /// The dead letters were full.
     DeadLettersFull,
+    /// The message had QoS 0, the destination was not connected, and `queue.qos0` is `drop`.
+    Qos0,
 }
 
 impl DropPolicy {
-    const ALL: [Self; 5] = [
+    const ALL: [Self; 6] = [
         Self::Oldest,
         Self::Newest,
         Self::Expired,
         Self::TooLarge,
         Self::DeadLettersFull,
+        Self::Qos0,
     ];
 
     /// The name that metrics, the API and the trail use.
@@ -120,6 +123,7 @@ impl DropPolicy {
             Self::Expired => "expired",
             Self::TooLarge => "too_large_for_store",
             Self::DeadLettersFull => "dead_letters_full",
+            Self::Qos0 => "drop_qos0",
         }
     }
 
@@ -131,6 +135,7 @@ impl DropPolicy {
             Self::Expired => "the message had expired",
             Self::TooLarge => "the message was too large for the journal",
             Self::DeadLettersFull => "there was no room for more dead letters",
+            Self::Qos0 => "the destination was not connected, and queue.qos0 is drop",
         }
     }
 }

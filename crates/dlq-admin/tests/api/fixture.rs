@@ -186,6 +186,7 @@ fn binding(name_of: &str) -> BindingSpec {
             max_bytes: 1 << 30,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: bridge_runtime::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(900),

@@ -18,6 +18,8 @@ pub(super) struct LinkTracker {
     link: LinkState,
     /// When the latest connection began, on the monotonic clock.
     up_since: Duration,
+    /// When the latest outage ended, on the monotonic clock. An overload is no outage.
+    outage_ended: Duration,
     /// The connection of the latest offer, and when it began.
     offered_on: (LinkState, Duration),
     /// The latest refusal, if no message was accepted since.
@@ -39,6 +41,7 @@ impl LinkTracker {
         Self {
             link: LinkState::Down,
             up_since: Duration::ZERO,
+            outage_ended: Duration::ZERO,
             offered_on: (LinkState::Down, Duration::ZERO),
             refusal: None,
             accepted: None,
@@ -51,6 +54,12 @@ impl LinkTracker {
 
     pub(super) const fn up_since(&self) -> Duration {
         self.up_since
+    }
+
+    /// Whether a message that came at the monotonic time `since` has waited through an outage. The
+    /// time of a stored message is rounded down to milliseconds.
+    pub(super) fn had_outage_after(&self, since: Duration) -> bool {
+        since + Duration::from_millis(2) < self.outage_ended
     }
 
     /// Whether the latest offer was made on the present connection.
@@ -91,6 +100,9 @@ impl LinkTracker {
             return None;
         };
         self.up_since = now;
+        if before != LinkState::Overloaded {
+            self.outage_ended = now;
+        }
         let refusal = self.refusal.take();
         match before {
             LinkState::Overloaded => None,

@@ -8,6 +8,7 @@ use std::time::Duration;
 use bridge_core::{
     DeliveryPath, LinkState, Message, Outgoing, QoS, StoredMessage, Timestamp, Topic,
 };
+use bridge_trail::DropPolicy;
 
 use super::entries::{EntryGroup, EntryHandle};
 use super::entry::{DeliveryState, EntryOrigin, LaneEntry, Offer, OfferKind};
@@ -256,6 +257,10 @@ impl Lane {
             return None;
         };
         let stored = &entry.message;
+        if self.config.drops_in_outage(stored) && self.link.had_outage_after(entry.since) {
+            self.drop_message(handle, DropPolicy::Qos0);
+            return None;
+        }
         // For a deferred message, its window decides how long it may wait.
         let mapped = if entry.origin != EntryOrigin::Deferred
             && self.exceeds_max_age(stored.id.created_at())

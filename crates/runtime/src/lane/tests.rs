@@ -62,6 +62,7 @@ fn spec() -> BindingSpec {
             max_bytes: 1 << 20,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: crate::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(900),

@@ -1,4 +1,8 @@
-use bridge_runtime::{DeliveryMode, OnFull};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{Clock as _, ManualClock, Message, QoS, SystemClock};
+use bridge_runtime::{DeliveryMode, OnFull, Qos0Policy};
 
 use crate::fixture::{Setup, wait_until};
 
@@ -118,4 +122,56 @@ async fn i20_a_dead_letter_that_cannot_be_written_is_held_until_it_can() {
         wait_until("quiet", || fixture.binding(0).open == 0).await;
         fixture.ledger_balances(0).await;
     }
+}
+
+fn at_most_once(message: &mut Message) {
+    message.qos = QoS::AtMostOnce;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_102_qos_0_is_dropped_and_counted_during_an_outage_unless_it_is_retained() {
+    for mode in [DeliveryMode::StoreAndForward, DeliveryMode::Outbox] {
+        let fixture = Setup::new(mode)
+            .adjust(|spec| spec.queue.qos0 = Qos0Policy::Drop)
+            .start();
+        for _ in 0..50 {
+            fixture.source.arrive_with("relay", at_most_once);
+        }
+        let reading = fixture.source.arrive("reading");
+        let state = fixture.source.arrive_with("state", |message| {
+            (message.qos, message.retain) = (QoS::AtMostOnce, true);
+        });
+        fixture.acknowledges(52).await;
+        assert_eq!(fixture.depth(0), 2);
+        fixture.sink().connect();
+        wait_until("the queue", || fixture.sink().accepted().len() == 2).await;
+        let live = fixture.source.arrive_with("relay", at_most_once);
+        wait_until("all", || fixture.sink().accepted().len() == 3).await;
+        assert_eq!(fixture.sink().accepted(), [reading, state, live]);
+        let policy = Some(("policy", "drop_qos0"));
+        assert_eq!(fixture.metric("dropped_total", 0, policy), 50);
+        fixture.ledger_balances(0).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_102_qos_0_that_is_already_queued_does_not_outlast_an_outage() {
+    let clock = Arc::new(ManualClock::new(SystemClock::new().wall()));
+    let setup = || Setup::new(DeliveryMode::StoreAndForward).clock(&clock);
+    let first = setup().start();
+    first.source.arrive_with("relay", at_most_once);
+    let reading = first.source.arrive("reading");
+    first.acknowledges(2).await;
+    let (_, data, _) = first.stop().await;
+
+    clock.advance(Duration::from_secs(1));
+    let second = setup()
+        .adjust(|spec| spec.queue.qos0 = Qos0Policy::Drop)
+        .data(data)
+        .start();
+    second.go_live().await;
+    assert_eq!(second.sink().accepted(), [reading]);
+    let policy = Some(("policy", "drop_qos0"));
+    assert_eq!(second.metric("dropped_total", 0, policy), 1);
+    second.ledger_balances(0).await;
 }

@@ -132,6 +132,7 @@ impl Setup {
                     max_bytes: 1 << 30,
                     on_full: OnFull::Backpressure,
                     max_age: None,
+                    qos0: bridge_runtime::Qos0Policy::Keep,
                 },
                 deferral: DeferralSpec {
                     window: Duration::from_secs(900),

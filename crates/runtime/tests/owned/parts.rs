@@ -164,6 +164,7 @@ impl Running {
                 max_bytes: 1 << 20,
                 on_full: OnFull::Backpressure,
                 max_age: None,
+                qos0: bridge_runtime::Qos0Policy::Keep,
             },
             deferral: DeferralSpec {
                 window: Duration::from_secs(900),

@@ -116,6 +116,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("    max_bytes: 1 GiB", "    max_bytes: 2 GiB"),
     ("on_full: backpressure", "on_full: drop_oldest"),
     ("max_age: 7d", "max_age: 6d"),
+    ("qos0: keep", "qos0: drop"),
     ("window: 15m", "window: 16m"),
     ("retry_interval: 2m", "retry_interval: 3m"),
     ("on_full: discard_newest", "on_full: hold"),

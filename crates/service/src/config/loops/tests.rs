@@ -26,6 +26,7 @@ fn binding(number: usize, sink: &str, topic: &str) -> BindingSpec {
             max_bytes: 1,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: bridge_runtime::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(1),
