@@ -172,13 +172,28 @@ sessions:
     # Write IPv6 addresses in brackets: mqtt://[::1], mqtts://[fe80::1%25eth0].
     url: mqtt://localhost:1883
 
+    # A cloud service: aws-iot, azure-iot-hub, azure-event-grid or thingsboard. The limits and settings that its vendor
+    # documents fill the fields that this session leaves out. `mqtt-bridge check` shows the values.
+    # preset: aws-iot
+
+    # Limits that the broker enforces but does not announce. A limit that is left out does not apply.
+    # limits:
+    #   rate: 100/s                 published messages, of all bindings together
+    #   bandwidth: 512 KiB/s        bytes of these messages
+    #   max_message_size: 128 KiB   with topic and properties. A larger message becomes a dead letter
+    #   max_qos: 1                  for subscriptions and messages: see on_qos_unavailable
+    #   max_filters: 50             more topic filters are an error in this file
+    #   subscribe_rate: 5/s         SUBSCRIBE and UNSUBSCRIBE packets
+    #   connect_interval: 1s        between two attempts to connect
+
     # The version of MQTT: 5 or 3.1.1. On MQTT 3.1.1 a broker cannot refuse a message. Some brokers acknowledge a
     # message that they do not allow, and drop it. Nobody can see that loss. These fields are only for MQTT 5:
-    # session_expiry, receive_maximum, on_too_large, on_qos_unavailable, on_retain_unavailable and no_local.
+    # session_expiry, receive_maximum, on_too_large, on_qos_unavailable and on_retain_unavailable.
     protocol: 5
 
     # Only with `protocol: 3.1.1`: true tells the broker that this client is a bridge. Mosquitto then keeps the retain
-    # flag of the messages that it sends.
+    # flag of the messages that it sends, and does not send the session its own messages. The default is true only for a
+    # session with two-way routes.
     # bridge_bit: false
 
     # Required. The client id. If the session has two connections, this is the one that reads.
@@ -333,10 +348,15 @@ routes:
       except: ["sensors/test/#"]
       # The highest QoS with which messages reach the bridge: 0, 1 or 2. For QoS 2 from end to end, set 2.
       qos: 1
-      # true: the broker does not send the status of this session back to it. This works only with MQTT 5, for a session
-      # that is only read from, without shared subscriptions, and if all routes with these topics set it. Otherwise,
-      # exclude the status topic with `except`.
+      # true: the broker does not send this route what its own session publishes: the status, and the messages of other
+      # routes. Routes in opposite directions get this option without the field. It needs one connection, no shared
+      # subscription, on MQTT 3.1.1 the bridge bit, and all routes with these topics have to set it.
       no_local: false
+
+    # forward   from the source to the destinations
+    # both      also back, as the route telemetry-back with the binding `back`. This needs exactly one binding, without
+    #           `topic`, and MQTT on both sides. The way back removes add_prefix and adds strip_prefix
+    direction: forward
 
     # When the bridge acknowledges a message to the source:
     #   store_and_forward    when each destination has accepted the message, or it is on disk for that destination
@@ -388,6 +408,10 @@ routes:
           # connected again, or when the queue is full and a new message needs their room. Without this field there is no
           # limit.
           max_age: 7d
+          # What happens to a message that was received with QoS 0, if the destination is not connected:
+          #   keep    it waits like every other message
+          #   drop    it is dropped and counted, so that old commands do not arrive late. Retained messages still wait
+          qos0: keep
 
         # A message from the queue that the broker refuses as not authorized is deferred: the bridge retries it for a
         # while, because the access rules may change. Newer messages of the same topic in the queue wait behind it, but a

@@ -2,6 +2,7 @@
 //! before.
 
 use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{duration, rate, size};
@@ -12,6 +13,8 @@ use bridge_core::{
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
 use serde::Deserialize;
+
+use crate::response_topic::ResponseTopic;
 
 /// One route: what it reads from its source, and where it sends it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,6 +42,14 @@ impl RouteSpec {
     pub fn keys(&self) -> impl Iterator<Item = BindingKey> {
         let bindings = self.bindings.iter();
         bindings.map(|binding| BindingKey::new(self.name.clone(), binding.name.clone()))
+    }
+
+    /// The response topics that `binding` of this route carries, for requests that go the other way.
+    pub fn response_topics(&self, binding: &BindingSpec) -> impl Iterator<Item = ResponseTopic> {
+        self.subscriptions.iter().flat_map(|asked| {
+            let names = (&self.source, &self.name);
+            ResponseTopic::of(names, (&asked.filter, &self.except), &binding.topic)
+        })
     }
 
     /// Whether the route takes messages of this topic.
@@ -86,6 +97,9 @@ pub struct BindingSpec {
     pub max_hops: Option<NonZeroU8>,
     /// What the binding adds to each message.
     pub envelope: Envelope,
+    /// The response topics that a route carries back from the destination to the source. The first
+    /// one that fits is used.
+    pub response_topics: Arc<[ResponseTopic]>,
 }
 
 /// How waiting messages are sent after an outage.
@@ -166,6 +180,10 @@ pub struct QueueBounds {
     /// no limit if left out.
     #[schemars(transform = duration("1s", "365d"))]
     pub max_age: Option<Duration>,
+    /// What happens to a message that was received with QoS 0 and without the retain flag, if the
+    /// destination is not connected.
+    #[schemars(extend("default" = "keep"))]
+    pub qos0: Qos0Policy,
 }
 
 impl QueueBounds {
@@ -254,6 +272,17 @@ pub enum OnFull {
     DropNewest,
 }
 
+/// Whether messages of QoS 0 outlast an outage of the destination.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Qos0Policy {
+    /// It waits like every other message.
+    #[default]
+    Keep,
+    /// It is dropped and counted, also if it already waits when the connection ends.
+    Drop,
+}
+
 /// What happens to a message whose expiry interval ends while it waits (I08).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -289,6 +318,7 @@ mod tests {
             max_bytes: 100,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: Qos0Policy::Keep,
         };
         for (entries, bytes, size, room) in [
             (0, 0, 10, true),

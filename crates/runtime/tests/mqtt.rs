@@ -63,6 +63,7 @@ fn binding() -> BindingSpec {
             max_bytes,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: bridge_runtime::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(900),
@@ -81,6 +82,7 @@ fn binding() -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 

@@ -1,8 +1,9 @@
 //! MQTT sessions: connect, subscribe, publish and report the answers, acknowledge in order.
 //!
 //! A [`MqttReader`] is a [`Source`](bridge_core::Source), a [`MqttWriter`] is a
-//! [`Sink`](bridge_core::Sink). Each has one connection and reconnects whenever it is lost. A
-//! session that both receives and publishes has one of each, with two client ids.
+//! [`Sink`](bridge_core::Sink). They reconnect whenever their connection is lost. A session that
+//! both receives and publishes has one connection: [`MqttReader::writer`] publishes on the
+//! connection of the reader.
 //!
 //! This crate never gives up a message, never counts attempts and never sends a message again by
 //! itself: it only reports the answers of the broker.
@@ -22,6 +23,7 @@
 //! | passwords, certificates, and their renewal | `keys` |
 //! | the life of a session: back-off, collisions, failover, lease | `session` |
 //! | one connection: reading, writing, keep-alive | `connection` |
+//! | declared limits and presets | [`SessionLimits`], [`Preset`], `connection::rate_limiter` |
 //! | subscriptions and received messages | `reader` |
 //! | publishing, and the window | `writer` |
 //!
@@ -55,6 +57,8 @@ mod keys;
 mod link;
 mod probe;
 mod reader;
+mod retained_echoes;
+mod role;
 mod session;
 mod settings;
 mod stats;
@@ -64,8 +68,8 @@ pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionStats};
 pub use config::{
     Address, BrokerAddress, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint,
-    HttpProxy, Network, Oversized, Password, QosUnavailable, RetainUnavailable, Secret,
-    SessionConfig, SessionKind, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
+    HttpProxy, Network, Oversized, Password, Preset, QosUnavailable, RetainUnavailable, Secret,
+    SessionConfig, SessionKind, SessionLimits, StatusTopic, Tls, TlsVersion, Trust, WebSocket,
 };
 pub use connect_check::ConnectCheck;
 pub use reader::{DowngradedSubscription, MqttReader, ReaderTuning, RefusedSubscription};

@@ -186,6 +186,7 @@ fn binding(name_of: &str) -> BindingSpec {
             max_bytes: 1 << 30,
             on_full: OnFull::Backpressure,
             max_age: None,
+            qos0: bridge_runtime::Qos0Policy::Keep,
         },
         deferral: DeferralSpec {
             window: Duration::from_secs(900),
@@ -204,6 +205,7 @@ fn binding(name_of: &str) -> BindingSpec {
         catch_up: CatchUp::default(),
         max_hops: None,
         envelope: bridge_core::Envelope::default(),
+        response_topics: [].into(),
     }
 }
 

@@ -164,6 +164,7 @@ impl Running {
                 max_bytes: 1 << 20,
                 on_full: OnFull::Backpressure,
                 max_age: None,
+                qos0: bridge_runtime::Qos0Policy::Keep,
             },
             deferral: DeferralSpec {
                 window: Duration::from_secs(900),
@@ -182,6 +183,7 @@ impl Running {
             catch_up: CatchUp::default(),
             max_hops: None,
             envelope: bridge_core::Envelope::default(),
+            response_topics: [].into(),
         };
         adjust(&mut binding);
         let runtime = Runtime::start(RuntimeParts {

@@ -1,6 +1,7 @@
 //! The state that a session shares with its connection: the client, and a waker for the task that
 //! transfers its bytes.
 
+use std::num::NonZeroU32;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,13 +13,11 @@ use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout;
 
+use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
 use crate::stats::Counters;
 
-/// The window of a connection that receives: it only publishes its status.
-const READER_WINDOW: u16 = 16;
-
-/// The client of one side of a session, over all of its connections.
+/// One client of a broker, over all of its connections.
 #[derive(Debug)]
 pub(crate) struct SharedClient {
     client: Mutex<Client<ResponseSlot>>,
@@ -29,6 +28,8 @@ pub(crate) struct SharedClient {
     pub(super) progress: Notify,
     /// The wait before the next attempt to connect.
     pub(crate) delay: ReconnectDelay,
+    /// The declared rates.
+    pub(crate) limiter: RateLimiter,
     /// How many messages have arrived.
     pub(super) received_count: AtomicU64,
     /// How many reads have brought only a part of a packet.
@@ -68,17 +69,8 @@ pub(crate) enum SubscribeError {
 }
 
 impl SharedClient {
-    /// For a connection that publishes.
-    pub(crate) fn writing(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
-        Self::new(config, clock, config.max_in_flight.get())
-    }
-
-    /// For a connection that receives.
-    pub(crate) fn reading(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
-        Self::new(config, clock, READER_WINDOW)
-    }
-
-    fn new(config: &SessionConfig, clock: Arc<dyn Clock>, window: u16) -> Self {
+    pub(crate) fn new(config: &SessionConfig, clock: Arc<dyn Clock>) -> Self {
+        let window = config.max_in_flight.get();
         let client = Client::new(config.protocol, window, config.receive_maximum.get())
             .with_timeouts(Timeouts {
                 answer: config.answer_timeout,
@@ -86,6 +78,7 @@ impl SharedClient {
             });
         Self {
             client: Mutex::new(client),
+            limiter: RateLimiter::new(config, Arc::clone(&clock)),
             clock,
             io_waker: AtomicWaker::new(),
             progress: Notify::new(),
@@ -128,6 +121,7 @@ impl SharedClient {
         let published = self.with_client(|client, now| {
             client.publish(message, ResponseSlot::Own(claim, place), now)
         });
+        self.limiter.published(message);
         matches!(published, PublishResult::Sent).then_some(answer)
     }
 
@@ -137,10 +131,13 @@ impl SharedClient {
         &self,
         to: &[Subscription],
         again: bool,
+        identifier: Option<NonZeroU32>,
     ) -> Option<oneshot::Receiver<SubscribeResponse>> {
         let (claim, answer) = oneshot::channel();
         let claim = ResponseSlot::Request(claim);
-        let asked = self.with_client(|client, now| client.subscribe(to, again, claim, now));
+        let asked =
+            self.with_client(|client, now| client.subscribe(to, again, identifier, claim, now));
+        self.limiter.requested();
         asked.is_ok().then_some(answer)
     }
 
@@ -154,6 +151,7 @@ impl SharedClient {
         let asked = self.with_client(|client, now| {
             client.unsubscribe(&from, ResponseSlot::Request(claim), now)
         });
+        self.limiter.requested();
         asked.is_ok().then_some(answer)
     }
 
@@ -179,6 +177,19 @@ impl SharedClient {
     /// See [`Client::is_congested`].
     pub(crate) fn is_congested(&self) -> bool {
         self.lock().is_congested()
+    }
+
+    /// Whether a publisher or a request waits for a packet of the broker.
+    pub(crate) fn awaits_answer(&self) -> bool {
+        let client = self.lock();
+        client.unanswered() + client.requests() > 0 || client.is_congested()
+    }
+
+    /// Completes when the broker has answered a ping behind everything that was sent, or when the
+    /// connection has ended.
+    pub(crate) async fn round_trip(&self) {
+        self.with_client(Client::ping);
+        self.until(Client::is_confirmed).await;
     }
 
     /// Completes when the broker has confirmed all written QoS 0 messages, or when the connection

@@ -4,14 +4,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Diagnostic, DiagnosticLevel, listed};
-use bridge_core::{Name, QoS};
+use bridge_core::{Name, QoS, TopicFilter};
 use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
 use bridge_transport_kit::{
-    BridgeContext, ConfiguredSession, Identity, Mode, SessionSection, Suffix,
+    BridgeContext, ConfiguredSession, EchoCause, Identity, Mode, NoLocal, SessionSection, Suffix,
 };
 
 use super::brokers::broker_key;
-use crate::config::{SessionConfig, SessionKind};
+use crate::config::{Preset, SessionConfig, SessionKind};
+
+/// The largest number of filters that are compared with each other. This is only for a warning.
+const MAX_COMPARED: usize = 1_000;
 
 /// A session whose own fields are checked.
 pub(super) struct CheckedSession {
@@ -61,7 +64,7 @@ impl CheckedSession {
     ) -> ConfiguredSession {
         let (config, section, roles) = (&self.config, &session.section, session.roles());
         let servers: Vec<String> = config.brokers.iter().map(broker_key).collect();
-        let publisher = (roles.source && roles.destination).then_some(&config.publisher_client_id);
+        let publisher = config.second_client_id(roles);
         for (name, id) in [
             ("client_id", Some(&config.client_id)),
             ("publisher_client_id", publisher),
@@ -91,8 +94,12 @@ impl CheckedSession {
         }
         self.warn_of_protocol(session);
         self.check_no_local(session);
+        self.warn_of_overlaps(session);
         self.warn_of_replicas(session, bridge);
+        let (no_local, echoes) = self.no_local(session);
         ConfiguredSession {
+            no_local,
+            echoes,
             identity: Some(Identity {
                 mode: self.mode,
                 suffix: self.suffix,
@@ -112,7 +119,7 @@ impl CheckedSession {
             let is_used = match feature.name {
                 "refusals" => session.published_qos > Some(QoS::AtMostOnce),
                 "retain_as_published" => !config.bridge_bit,
-                "no_local" => config.status.is_some() && !roles.destination,
+                "no_local" => config.status.is_some() && !config.bridge_bit,
                 "shared_subscriptions" => session
                     .sources
                     .iter()
@@ -135,7 +142,8 @@ impl CheckedSession {
                 )
             })
             .unzip();
-        if !names.is_empty() {
+        // IoT Hub leaves no choice, so there is nothing to correct.
+        if !names.is_empty() && config.preset != Some(Preset::AzureIotHub) {
             let message = format!(
                 "MQTT {} does not support {}",
                 config.protocol,
@@ -164,17 +172,67 @@ impl CheckedSession {
         }
     }
 
-    /// Reports `no_local` where it has no effect. It leaves out messages that were published with
-    /// the client id of the subscriber (MQTT 5 §3.8.3.1), and the connection that reads publishes
-    /// nothing but a status.
+    /// Whether the broker leaves out the messages of this session, and why echoes remain. A broker
+    /// compares the client id of the publisher with that of the subscriber (MQTT 5 §3.8.3.1).
+    fn no_local(&self, session: &SessionSection<'_>) -> (NoLocal, Option<EchoCause>) {
+        let cause = |why, remedy| Some(EchoCause { why, remedy });
+        if session.roles().destination && self.config.publisher_client_id.is_some() {
+            let why = "the session publishes with its `publisher_client_id`, and a broker leaves \
+                       out only the messages of the client id that reads";
+            let remedy = "remove `publisher_client_id`, so that the session has one connection";
+            return (NoLocal::Unavailable, cause(why, remedy));
+        }
+        let no_local = match self.config.protocol {
+            Protocol::V5 => NoLocal::OnRequest,
+            Protocol::V311 if self.config.bridge_bit => NoLocal::Always,
+            Protocol::V311 => {
+                let why = "MQTT 3.1.1 does not support No Local without the bridge bit";
+                let remedy = "use `protocol: 5` or `bridge_bit: true`, if the broker supports one";
+                return (NoLocal::Unavailable, cause(why, remedy));
+            }
+        };
+        let why = "with `client_id_suffix`, each replica receives what the other replicas publish";
+        let remedy = "use `session_mode: exclusive` instead of `client_id_suffix`";
+        (no_local, self.suffix.and(cause(why, remedy)))
+    }
+
+    /// Warns about filters that overlap on MQTT 3.1.1. A covered filter has no subscription of its
+    /// own, so it brings no second copy.
+    fn warn_of_overlaps(&self, session: &SessionSection<'_>) {
+        if self.config.protocol != Protocol::V311 {
+            return;
+        }
+        let all = session.sources.iter().flat_map(|source| &source.filters);
+        let all: Vec<_> = all.take(MAX_COMPARED).collect();
+        let covers =
+            |a: &TopicFilter, b: &TopicFilter| a.share_group() == b.share_group() && a.covers(b);
+        let mut subscribed: Vec<&TopicFilter> = Vec::new();
+        for (filter, item) in &all {
+            let is_covered = all
+                .iter()
+                .any(|(by, _)| covers(by, filter) && !covers(filter, by));
+            if is_covered || subscribed.contains(&filter) {
+                continue;
+            }
+            let common =
+                |other: &&TopicFilter| Some((other.to_string(), other.intersection(filter)?));
+            if let Some((other, common)) = subscribed.iter().find_map(common) {
+                item.warn(
+                    format_args!(
+                        "`{filter}` and `{other}` both match `{common}`: the broker may send these messages twice, and in MQTT 3.1.1 the bridge cannot tell the copies apart"
+                    ),
+                    "use filters that do not overlap, or one filter that covers both, or `protocol: 5`",
+                );
+            }
+            subscribed.push(filter);
+        }
+    }
+
+    /// Reports `no_local` where it has no effect.
     fn check_no_local(&self, session: &SessionSection<'_>) {
-        let why = if self.config.protocol == Protocol::V311 {
-            "MQTT 3.1.1 does not support it"
-        } else if session.roles().destination {
-            "messages to this session are published with its `publisher_client_id`, and a broker \
-             leaves out only messages from the client id that reads; to bridge both ways, give \
-             each direction topics that the other one does not take"
-        } else if !session.section.has("status") {
+        let why = if let (NoLocal::Unavailable, Some(cause)) = self.no_local(session) {
+            cause.why
+        } else if !session.roles().destination && !session.section.has("status") {
             "nothing is published with the client id of this session: no binding uses it, and \
              it has no `status`"
         } else {

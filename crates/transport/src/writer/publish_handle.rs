@@ -8,7 +8,7 @@ use bridge_core::{
     AdmissionError, Answer, AnswerFuture, ConnectionLimits, Message, Properties, QoS, Unanswered,
 };
 use bridge_mqtt::PublishResult;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SemaphorePermit, oneshot};
 use tracing::warn;
 
 use super::WriterShared;
@@ -60,6 +60,7 @@ impl PublishHandle {
         };
         let given_up = packet::adapt(&mut message, &self.limits, policies);
         packet::check(config.protocol, &message, &self.limits).map_err(AdmissionError::Refused)?;
+        let rate_turn = self.rate_turn(&shared.line, &message).await?;
         let is_qos0 = message.qos == QoS::AtMostOnce;
         let must_wait =
             self.qos0_order.available_permits() == 0 || (is_qos0 && shared.line.is_congested());
@@ -88,7 +89,10 @@ impl PublishHandle {
             }
             client.publish(&message, claim, now)
         });
-        drop(turn);
+        if matches!(published, PublishResult::Sent) {
+            shared.line.limiter.published(&message);
+        }
+        drop((turn, rate_turn));
         match published {
             PublishResult::Sent => {}
             PublishResult::Finished(claim, ack) => claim.complete(answer_of(ack), &shared.counters),
@@ -99,11 +103,35 @@ impl PublishHandle {
         if given_up != Downgrades::default() {
             self.count(shared, given_up);
         }
+        let retained = message
+            .retain
+            .then(|| shared.retained_echoes().published(&message));
+        let retained = retained
+            .flatten()
+            .map(|digest| (Arc::clone(&shared.retained_echoes), digest));
         Ok(Box::pin(async {
             // The connection always sends an answer, except if its task fails.
             let lost = Answer::Unanswered(Unanswered::MayHaveBeenSent);
-            answer.await.unwrap_or(lost)
+            let answer = answer.await.unwrap_or(lost);
+            if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer) {
+                let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
+                echoes.answered(digest, !code.is_refusal());
+            }
+            answer
         }))
+    }
+
+    /// Waits until the declared rates allow `message`, or until the connection has ended.
+    async fn rate_turn<'a>(
+        &self,
+        line: &'a SharedClient,
+        message: &Message,
+    ) -> Result<Option<SemaphorePermit<'a>>, AdmissionError> {
+        tokio::select! {
+            biased;
+            turn = line.limiter.publish_turn(message) => Ok(turn),
+            () = line.until(|_| self.window_permits.is_closed()) => Err(AdmissionError::LinkDown),
+        }
     }
 
     /// Counts how a message was adapted, and logs each kind once for each connection.
@@ -146,10 +174,15 @@ impl PublishHandle {
         if line.is_abandoned() {
             return;
         }
-        let _ = self
-            .window_permits
-            .acquire_many(u32::from(self.limits.window))
-            .await;
+        drop(self.whole_window().await);
         line.confirm_qos0().await;
+    }
+
+    /// Waits until no message is unanswered. Returns all places, or `None` if the connection has
+    /// ended.
+    pub(super) async fn whole_window(&self) -> Option<OwnedSemaphorePermit> {
+        let places = u32::from(self.limits.window);
+        let permits = Arc::clone(&self.window_permits);
+        permits.acquire_many_owned(places).await.ok()
     }
 }

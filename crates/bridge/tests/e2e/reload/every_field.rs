@@ -51,6 +51,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("      min: 1s", "      min: 2s"),
     ("      max: 1m", "      max: 2m"),
     ("max_in_flight: 1000\n", "max_in_flight: 900\n"),
+    ("# preset: aws-iot", "preset: aws-iot"),
+    ("# limits:\n", "limits: { rate: 100/s }\n"),
     ("receive_maximum: 256", "receive_maximum: 255"),
     ("max_packet_size: 4 MiB", "max_packet_size: 5 MiB"),
     ("on_too_large: report", "on_too_large: withhold"),
@@ -114,6 +116,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("    max_bytes: 1 GiB", "    max_bytes: 2 GiB"),
     ("on_full: backpressure", "on_full: drop_oldest"),
     ("max_age: 7d", "max_age: 6d"),
+    ("qos0: keep", "qos0: drop"),
     ("window: 15m", "window: 16m"),
     ("retry_interval: 2m", "retry_interval: 3m"),
     ("on_full: discard_newest", "on_full: hold"),
@@ -140,6 +143,8 @@ const WITHOUT_EFFECT: &[&str] = &[
     // These fields only allow something that this file does not do.
     "allow_plaintext_credentials: false",
     "assert_stable_client_identity: false",
+    // This route has several bindings. The tests of two-way routes reload the direction.
+    "direction: forward",
     // This has no effect, because nothing is published with the client id that reads.
     "no_local: false",
     "session: plant",
