@@ -6,7 +6,7 @@ import { duration, number, setClock, visible } from './format.js';
 import { inject } from './inject.js';
 import { jobs } from './jobs.js';
 import { letter } from './letter.js';
-import { letters } from './letters.js';
+import { forgetLetters, letters } from './letters.js';
 import { messages, search } from './messages.js';
 import { overview } from './overview.js';
 import { tail } from './tail.js';
@@ -67,8 +67,8 @@ function nowhere() {
 /** Loads new data, and does so again after a while as long as the page is visible. `hasChanged`
     says that the user has just changed something. */
 async function refresh(hasChanged = false) {
-  clearTimeout(timer);
   if (!loggedIn) return;
+  clearTimeout(timer);
   turns += 1;
   const turn = turns;
   const isOver = () => !loggedIn || turn !== turns;
@@ -137,6 +137,7 @@ function enter(who) {
 function leave(why) {
   loggedIn = false;
   clearTimeout(timer);
+  forgetLetters();
   for (const dialog of document.querySelectorAll('dialog')) dialog.remove();
   at('nav').hidden = true;
   at('find').hidden = true;

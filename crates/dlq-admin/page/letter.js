@@ -101,9 +101,12 @@ function asJson(text) {
   return indented(text);
 }
 
+/** Without a limit, the indented text of a deeply nested payload freezes the browser. */
+const MAX_INDENT = 32;
+
 function indented(text) {
   let depth = 0;
-  const line = () => `\n${'  '.repeat(depth)}`;
+  const line = () => `\n${'  '.repeat(Math.min(depth, MAX_INDENT))}`;
   const tokens = text.match(/"(?:[^"\\]|\\.)*"|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
   return tokens.map((token, place) => {
     const next = tokens[place + 1];

@@ -23,6 +23,7 @@ export const latestList = () => latest;
 /** The rows of the latest list. A role that may not read payloads gets a dead letter only in a list. */
 let listed = [];
 export const listedLetter = (id) => listed.find((letter) => letter.id === id);
+export const forgetLetters = () => { listed = []; };
 
 export function letters(hash) {
   latest = location.hash;
@@ -37,12 +38,13 @@ export function letters(hash) {
   const here = { cursor: undefined, before: [], page: undefined, asked: undefined, all: undefined };
   const root = h('section', {}, h('h1', {}, 'Dead letters'), form, h('div', { class: 'list-head' }, count, whole, newer, tools.root), list, tools.paging);
 
-  async function load(cursor) {
+  /** The filter changes only together with the list, because "Delete all" uses it. */
+  async function load(cursor, kept = here.asked) {
     list.setAttribute('aria-busy', 'true');
     try {
       // Use the clock of the bridge, because the clock of this machine may be wrong.
       const { now, dead_letters: known } = await get('/api/v1/bridge');
-      const asked = here.asked ?? filterOf(wanted, now);
+      const asked = kept ?? filterOf(wanted, now);
       const page = await get(`/api/v1/dead-letters${query({ ...asked, limit: PAGE, cursor })}`);
       Object.assign(here, { cursor, page, asked, known, until: asked.until ?? now });
       listed = page.items;
@@ -169,8 +171,8 @@ export function letters(hash) {
 
   /** Loads the newest page. Ages in the filter count from now. */
   function again() {
-    Object.assign(here, { asked: undefined, before: [] });
-    return load();
+    here.before = [];
+    return load(undefined, null);
   }
 
   async function step(by) {
