@@ -23,6 +23,8 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_BUFFERED_RECORDS: usize = 4 * MAX_RECORDS;
 /// How many bytes of payloads may wait for their digests and keys.
 const MAX_BUFFERED_BYTES: usize = 32 << 20;
+/// How many bytes of topics may wait. Further records are lost. One block can hold all of them.
+const MAX_BUFFERED_TOPIC_BYTES: usize = 64 << 20;
 /// How many bytes of events may wait. Further ones are lost.
 const MAX_BUFFERED_EVENT_BYTES: usize = 16 << 20;
 
@@ -41,6 +43,8 @@ struct RecordBuffer {
     records: VecDeque<(TrailRecord, Option<UnreadPayload>)>,
     /// The size of their payloads in bytes.
     bytes: usize,
+    /// The size of their topics in bytes.
+    topic_bytes: usize,
     events: VecDeque<Vec<u8>>,
     /// Their size in bytes.
     event_bytes: usize,
@@ -117,13 +121,21 @@ impl Drop for WriterExitGuard<'_> {
     }
 }
 
+fn topic_bytes(record: &TrailRecord) -> usize {
+    let path = &record.message_path;
+    let topics = path.sent_to.iter().chain([&path.topic]);
+    topics.map(|topic| topic.as_str().len()).sum()
+}
+
 impl RecordBuffer {
     /// Whether to write at once. After a failure, the next attempt waits for its time.
     fn should_flush(&self) -> bool {
         self.closing
             || !self.flushes.is_empty()
             || self.problem.is_none()
-                && (self.records.len() >= MAX_RECORDS || self.bytes >= MAX_BUFFERED_BYTES / 2)
+                && (self.records.len() >= MAX_RECORDS
+                    || self.bytes >= MAX_BUFFERED_BYTES / 2
+                    || self.topic_bytes >= MAX_BUFFERED_TOPIC_BYTES / 4)
     }
 
     fn is_idle(&self) -> bool {
@@ -139,10 +151,14 @@ impl Recorder {
     /// Adds a record. The thread reads its payload, unless too many payloads wait already.
     pub(crate) fn add(&self, mut record: TrailRecord, mut payload: Option<UnreadPayload>) {
         let mut waiting = self.lock();
-        if waiting.records.len() >= MAX_BUFFERED_RECORDS || waiting.has_ended {
+        if waiting.records.len() >= MAX_BUFFERED_RECORDS
+            || waiting.topic_bytes >= MAX_BUFFERED_TOPIC_BYTES
+            || waiting.has_ended
+        {
             waiting.lost += 1;
             return;
         }
+        waiting.topic_bytes += topic_bytes(&record);
         let size = payload.as_ref().map_or(0, |(bytes, _)| bytes.len());
         if waiting.bytes + size <= MAX_BUFFERED_BYTES {
             waiting.bytes += size;
@@ -273,6 +289,8 @@ impl Recorder {
             let taken: Vec<_> = waiting.records.drain(..count).collect();
             let payloads = taken.iter().flat_map(|(_, payload)| payload);
             waiting.bytes -= payloads.map(|(bytes, _)| bytes.len()).sum::<usize>();
+            let topics = taken.iter().map(|(record, _)| topic_bytes(record));
+            waiting.topic_bytes -= topics.sum::<usize>();
             let lost = std::mem::take(&mut waiting.lost);
             waiting.lost_earlier += lost;
             drop(waiting);

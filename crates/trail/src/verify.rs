@@ -59,7 +59,7 @@ pub struct VerifyReport {
     pub foreign_checkpoints: u64,
     /// Whether the retention has deleted a segment before its `keep` was over.
     pub has_expired_early: bool,
-    /// The name of each chain, with the time of the newest of them that belongs to it.
+    /// The name of each chain, with the time of its newest checkpoint.
     pub chains: BTreeMap<String, Option<Timestamp>>,
     /// The number of segments that are intact, and signed with one of the keys.
     pub signed_segments: u64,

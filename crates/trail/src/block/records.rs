@@ -29,6 +29,9 @@ use crate::record::{MessageOutcome, MessagePath, OutcomeKind, PayloadDigest, Tra
 pub(crate) const MAX_RECORDS: usize = 1 << 16;
 /// The highest length of a column. A damaged length must not cause a larger allocation.
 const MAX_COLUMN_BYTES: u64 = 256 << 20;
+/// More paths than the writer puts into a segment. A damaged number must not cause a larger
+/// allocation.
+const MAX_PATHS: usize = 1 << 21;
 /// Fast, and for columns like these nearly as small as the best level.
 const COMPRESSION_LEVEL: u8 = 3;
 
@@ -349,12 +352,15 @@ impl<'a> RecordBlock<'a> {
             return Ok(());
         }
         let first = usize::try_from(self.first_path).unwrap_or(usize::MAX);
-        if first < paths.len() || first - paths.len() > MAX_RECORDS * 16 {
+        if first < paths.len() || first > MAX_PATHS {
             return Err(DecodeError("the paths of a block are not the next ones"));
         }
         paths.resize(first, None);
         let mut reader = ByteReader::new(&bytes);
         while !reader.is_empty() {
+            if paths.len() - first == self.summary.records {
+                return Err(DecodeError("a block has more new paths than records"));
+            }
             paths.push(Some(read_path(&mut reader)?).filter(&wanted));
         }
         Ok(())
