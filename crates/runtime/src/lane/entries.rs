@@ -65,7 +65,7 @@ struct Membership {
     size: u64,
 }
 
-// === impl Entries ===
+// === impl LaneEntries ===
 
 impl LaneEntries {
     /// The number for a message that has just arrived.

@@ -73,7 +73,7 @@ pub(super) struct Offer {
 /// The purpose of an offer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OfferKind {
-    /// Nothing. Later messages of the key do not wait for the answer.
+    /// A normal offer. Later messages of the key do not wait for its answer.
     Pipelined,
     /// Whether the destination accepts the key again.
     Retry,
@@ -141,7 +141,7 @@ impl OfferKind {
     }
 }
 
-// === impl Entry ===
+// === impl LaneEntry ===
 
 impl LaneEntry {
     /// A message of the queue that waits for its turn.

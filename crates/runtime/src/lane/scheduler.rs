@@ -21,7 +21,7 @@ const CLOSING_RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// What the messages of a key wait for. Times are monotonic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) enum KeyGate {
-    /// Nothing: they are sent in their order, before the queue.
+    /// They do not wait: they are sent in their order, before the queue.
     #[default]
     Open,
     /// This time. Then the first message is offered, and the others wait for its answer.
@@ -46,7 +46,7 @@ pub(super) struct KeyRefusal {
 /// What the next offer of a key risks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum KeyClass {
-    /// Nothing.
+    /// The offer has no known risk.
     Safe,
     /// The connection has ended on the key, but the key may not be the cause.
     Suspect,
@@ -239,15 +239,23 @@ impl Scheduler {
         });
     }
 
-    /// Parks a deferred message. It is not offered until it is parked as `saved`.
-    pub(super) fn park_deferred(&mut self, key: &Topic, seq: Seq, reason: Reason, saved: bool) {
+    /// Parks a deferred message. It is not offered until it is parked as `saved`. Returns whether
+    /// it was [overtaken](Self::overtake) while it waited in the queue.
+    pub(super) fn park_deferred(
+        &mut self,
+        key: &Topic,
+        seq: Seq,
+        reason: Reason,
+        saved: bool,
+    ) -> bool {
         self.queued.remove(&SendOrder::Stored(seq));
         self.update(key, |queue| {
             let closes = false;
             queue.refusal.get_or_insert(KeyRefusal { reason, closes });
-            queue.queued.remove(&SendOrder::Stored(seq));
             queue.deferred.insert(seq, saved);
-        });
+            let parked = queue.queued.remove(&SendOrder::Stored(seq));
+            parked.is_some_and(|parked| parked.overtaken)
+        })
     }
 
     /// Removes a message, and its key if nothing else waits there. Returns whether the message was

@@ -527,7 +527,8 @@ impl Lane {
             self.config.metrics.deferred_overflow.inc();
             return self.give_up(handle, reason, reason_string);
         }
-        self.scheduler
+        let overtaken = self
+            .scheduler
             .park_deferred(entry.key(), seq, reason, before.is_some());
         self.join_queue(handle);
         self.leave_queue(handle);
@@ -540,7 +541,7 @@ impl Lane {
             first_refusal: wall,
             last_refusal: wall,
             attempts: 0,
-            overtaken: entry.retain.overtaken,
+            overtaken: overtaken || entry.retain.overtaken,
         });
         (info.reason, info.last_refusal) = (reason, wall);
         info.attempts = info.attempts.saturating_add(offered.into());
