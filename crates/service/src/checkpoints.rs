@@ -51,12 +51,16 @@ impl CheckpointTask {
             ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
                 let is_last = stopped.run_until_cancelled(ticks.tick()).await.is_none();
-                let wait = if fails && !is_last {
-                    RECOVERY_TIMEOUT
+                let sent = if fails && !is_last {
+                    let sending = send(&bridge, &settings, &control, RECOVERY_TIMEOUT);
+                    stopped
+                        .run_until_cancelled(sending)
+                        .await
+                        .unwrap_or(Ok(false))
                 } else {
-                    RESULT_TIMEOUT
+                    send(&bridge, &settings, &control, RESULT_TIMEOUT).await
                 };
-                match send(&bridge, &settings, &control, wait).await {
+                match sent {
                     Err(error) => {
                         let binding = &settings.binding;
                         observer
