@@ -164,6 +164,25 @@ async fn a_common_name_does_not_get_around_any_other_check() {
 }
 
 #[tokio::test]
+async fn a_trusted_certificate_that_is_no_authority_issues_no_others() {
+    let folder = Folder::new();
+    folder.create(
+        "device",
+        P256,
+        "localhost",
+        "-config /dev/null -addext basicConstraints=CA:FALSE",
+    );
+    folder
+        .try_server("device", &[("ca_file: device.pem", "")])
+        .await;
+    for extension in ["", "subjectAltName=DNS:localhost"] {
+        folder.issue("server", P256, "localhost", "device", extension);
+        let cases = [("ca_file: device.pem", "unknown authority")];
+        folder.try_server("server", &cases).await;
+    }
+}
+
+#[tokio::test]
 async fn case_100_an_unsupported_key_is_named_with_the_command_that_repairs_it() {
     let folder = Folder::new();
     let name = "subjectAltName=DNS:localhost";

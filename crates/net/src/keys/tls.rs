@@ -18,7 +18,7 @@ use tokio_rustls::rustls::{
 
 use super::expiry;
 use super::files::FileContents;
-use super::verifier::{Accepted, Verifier, key_of_unusual};
+use super::verifier::{Accepted, Verifier, legacy_public_key, may_issue};
 use super::{ClientCertificate, TlsVersion, Trust};
 use super::{KeyError, Reloading, Tls};
 
@@ -54,11 +54,11 @@ pub fn client_config(
     let accepted = match &tls.trust {
         Trust::System => None,
         Trust::File(path) => {
-            let roots = roots(path, contents)?.into();
-            let web = WebPkiServerVerifier::builder_with_provider(roots, Arc::clone(&provider));
-            let web = web.build();
-            let web = web.map_err(|_| KeyError::NoCertificate { path: path.clone() })?;
-            Some(Accepted::IssuedBy(web, certificates(path, contents)?))
+            let trusted = certificates(path, contents)?;
+            let issuers = roots(path, trusted.iter().filter(|one| may_issue(one)))?.into();
+            let web = WebPkiServerVerifier::builder_with_provider(issuers, Arc::clone(&provider));
+            // This fails only without issuers.
+            Some(Accepted::IssuedBy(web.build().ok(), trusted))
         }
         Trust::Pinned(path) => Some(Accepted::Pinned(certificates(path, contents)?)),
         Trust::InsecureSkipVerify => Some(Accepted::Any),
@@ -97,7 +97,7 @@ fn server_config(tls: &Tls, contents: &FileContents) -> Result<ServerConfig, Key
     let provider = Arc::new(ring::default_provider());
     let clients = match &tls.trust {
         Trust::File(path) | Trust::Pinned(path) => WebPkiClientVerifier::builder_with_provider(
-            roots(path, contents)?.into(),
+            roots(path, &certificates(path, contents)?)?.into(),
             Arc::clone(&provider),
         )
         .build()
@@ -139,7 +139,7 @@ pub(crate) fn certified_key(
     key: Arc<dyn SigningKey>,
 ) -> Result<CertifiedKey, rustls::Error> {
     let pair = CertifiedKey::new(chain, key);
-    match key_of_unusual(pair.end_entity_cert()?) {
+    match legacy_public_key(pair.end_entity_cert()?) {
         None => pair.keys_match()?,
         Some(public) if pair.key.public_key().as_ref() == Some(&public) => {}
         Some(_) => return Err(InconsistentKeys::KeyMismatch.into()),
@@ -174,11 +174,14 @@ fn certificates(
 }
 
 /// The trusted certificates of a file. An invalid one is an error, so that a mistake is noticed.
-fn roots(path: &Path, contents: &FileContents) -> Result<RootCertStore, KeyError> {
+fn roots<'a>(
+    path: &Path,
+    certificates: impl IntoIterator<Item = &'a CertificateDer<'static>>,
+) -> Result<RootCertStore, KeyError> {
     let mut store = RootCertStore::empty();
-    for certificate in certificates(path, contents)? {
+    for certificate in certificates {
         store
-            .add(certificate)
+            .add(certificate.clone())
             .map_err(|error| KeyError::Certificate {
                 path: path.to_owned(),
                 error,

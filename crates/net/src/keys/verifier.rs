@@ -24,13 +24,18 @@ use x509_cert::Certificate;
 use x509_cert::der::oid::db::rfc4519::COMMON_NAME;
 use x509_cert::der::oid::db::rfc5280::{ID_CE_NAME_CONSTRAINTS, ID_CE_SUBJECT_ALT_NAME};
 use x509_cert::der::{Decode as _, Encode as _};
+use x509_cert::ext::pkix::BasicConstraints;
 use x509_cert::spki::ObjectIdentifier;
 
 /// The certificates that a client accepts.
 #[derive(Debug)]
 pub(super) enum Accepted {
-    /// Those that the authorities of a file have issued, and those of the file themselves.
-    IssuedBy(Arc<WebPkiServerVerifier>, Vec<CertificateDer<'static>>),
+    /// Those that the authorities of a file have issued, and those of the file themselves. There is no
+    /// verifier if none of them [`may_issue`].
+    IssuedBy(
+        Option<Arc<WebPkiServerVerifier>>,
+        Vec<CertificateDer<'static>>,
+    ),
     /// Exactly these, under any name.
     Pinned(Vec<CertificateDer<'static>>),
     /// All of them.
@@ -46,9 +51,9 @@ pub(super) struct Verifier {
 }
 
 impl Verifier {
-    /// The rules of OpenSSL for a certificate that the rules of the web reject with `rejection`. They
-    /// apply only if the certificate is one of `trusted`, or if one of these has signed it directly.
-    fn verify_as_openssl(
+    /// The second check of a certificate that the rules of the web reject with `rejection`. It
+    /// passes only if the certificate is one of `trusted`, or if one of these has signed it directly.
+    fn verify_legacy(
         &self,
         presented: &CertificateDer<'_>,
         trusted: &[CertificateDer<'_>],
@@ -60,16 +65,16 @@ impl Verifier {
             return Err(rejection);
         };
         let has_alt_names = has_extension(&certificate, ID_CE_SUBJECT_ALT_NAME);
-        // The name is checked last, so this rejection means that all extensions were accepted.
+        // The name is checked last, so this rejection means that all other checks have passed.
         let only_name_is_wrong = matches!(
             rejection,
             Error::InvalidCertificate(CertificateError::NotValidForNameContext { .. })
         );
-        let is_plain = certificate.tbs_certificate.extensions.is_none()
+        let is_legacy = certificate.tbs_certificate.extensions.is_none()
             || (only_name_is_wrong && !has_alt_names);
-        let mut issuers = trusted.iter();
+        let mut issuers = trusted.iter().filter(|issuer| may_issue(issuer));
         let is_trusted = trusted.contains(presented)
-            || (is_plain && issuers.any(|issuer| self.has_signed(issuer, &certificate).is_some()));
+            || (is_legacy && issuers.any(|issuer| self.has_signed(issuer, &certificate).is_some()));
         if !is_trusted {
             return Err(rejection);
         }
@@ -114,10 +119,14 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<ServerCertVerified, Error> {
         match &self.accepted {
             Accepted::IssuedBy(web, trusted) => {
-                let verified =
-                    web.verify_server_cert(presented, intermediates, name, ocsp_response, now);
+                let verified = match web {
+                    Some(web) => {
+                        web.verify_server_cert(presented, intermediates, name, ocsp_response, now)
+                    }
+                    None => Err(CertificateError::UnknownIssuer.into()),
+                };
                 if let Err(rejection) = verified {
-                    self.verify_as_openssl(presented, trusted, name, rejection, now)?;
+                    self.verify_legacy(presented, trusted, name, rejection, now)?;
                 }
             }
             Accepted::Pinned(pinned) if pinned.contains(presented) => {
@@ -138,7 +147,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        let Some(key) = key_of_unusual(certificate) else {
+        let Some(key) = legacy_public_key(certificate) else {
             return verify_tls12_signature(message, certificate, signed, &self.algorithms);
         };
         let mut schemes = self.algorithms.mapping.iter();
@@ -155,7 +164,7 @@ impl ServerCertVerifier for Verifier {
         certificate: &CertificateDer<'_>,
         signed: &DigitallySignedStruct,
     ) -> Result<HandshakeSignatureValid, Error> {
-        match key_of_unusual(certificate) {
+        match legacy_public_key(certificate) {
             Some(key) => {
                 verify_tls13_signature_with_raw_key(message, &key, signed, &self.algorithms)
             }
@@ -168,8 +177,18 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
+/// Whether a trusted certificate may issue others. The TLS library does not look at `CA:FALSE` there.
+pub(super) fn may_issue(certificate: &CertificateDer<'_>) -> bool {
+    let certificate = Certificate::from_der(certificate);
+    let constraints = certificate.and_then(|parsed| parsed.tbs_certificate.get());
+    !matches!(
+        constraints,
+        Ok(Some((_, BasicConstraints { ca: false, .. })))
+    )
+}
+
 /// The public key of a certificate that the TLS library does not read, such as one of version 1.
-pub(super) fn key_of_unusual(
+pub(super) fn legacy_public_key(
     certificate: &CertificateDer<'_>,
 ) -> Option<SubjectPublicKeyInfoDer<'static>> {
     ParsedCertificate::try_from(certificate).err()?;
