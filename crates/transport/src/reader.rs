@@ -199,7 +199,7 @@ impl MqttReader {
             left: Notify::new(),
         };
         let mut overlaps = Overlaps::default();
-        overlaps.set_wanted(&wanted.subscriptions);
+        overlaps.set_wanted(&wanted.subscriptions, &[]);
         let shared = Arc::new(ReaderShared {
             overlaps: Mutex::new(overlaps),
             planner: Mutex::new(SubscribePlanner::new(config.protocol, tuning.resubscribe)),

@@ -40,8 +40,9 @@ impl Overlaps {
         self.granted.clear();
     }
 
-    /// Sets the subscriptions that the session should have.
-    pub(super) fn set_wanted(&mut self, wanted: &[Subscription]) {
+    /// Sets the subscriptions that the session should have. The broker may still have the `stale`
+    /// filters.
+    pub(super) fn set_wanted(&mut self, wanted: &[Subscription], stale: &[TopicFilter]) {
         self.granted.retain(|_, (known, _)| wanted.contains(known));
         let mut sorted: Vec<_> = wanted.iter().collect();
         // The copy with the highest QoS is taken. Replicas have to agree on the order.
@@ -54,7 +55,11 @@ impl Overlaps {
         let wide: Vec<_> = sorted.iter().filter(|asked| is_wide(asked)).collect();
         let overlap = |a: &Subscription, b: &Subscription| a != b && a.filter.overlaps(&b.filter);
         let overlaps = |asked: &&Subscription| {
-            if is_wide(asked) {
+            // The identifier of a stale subscription may refer to this one, which then has to be
+            // named in a common copy.
+            if self.available && stale.iter().any(|old| old.overlaps(&asked.filter)) {
+                true
+            } else if is_wide(asked) {
                 sorted.iter().any(|other| overlap(asked, other))
             } else {
                 wide.iter().any(|other| overlap(asked, other))
@@ -219,7 +224,7 @@ mod tests {
 
     #[test]
     fn case_94_no_change_of_subscriptions_loses_a_message_and_afterwards_one_copy_is_taken() {
-        for seed in 0..200 {
+        for seed in 0..500 {
             let mut random = StdRng::seed_from_u64(seed);
             let (mut broker, mut overlaps) = (Broker::default(), Overlaps::default());
             overlaps.connected(true);
@@ -239,7 +244,12 @@ mod tests {
                     overlaps = Overlaps::default();
                     overlaps.connected(true);
                 }
-                overlaps.set_wanted(&wanted);
+                let is_wanted = |filter: &TopicFilter| wanted.iter().any(|w| w.filter == *filter);
+                let stale = broker
+                    .subscriptions
+                    .keys()
+                    .filter(|filter| !is_wanted(filter));
+                overlaps.set_wanted(&wanted, &stale.cloned().collect::<Vec<_>>());
                 broker.refresh(&mut overlaps);
                 let mut open = wanted.clone();
                 open.retain(|asked| !overlaps.granted.contains_key(&asked.filter));
@@ -249,7 +259,6 @@ mod tests {
                     broker.subscribe(&mut overlaps, asked, is_known || random.random_bool(0.8));
                 }
                 broker.refresh(&mut overlaps);
-                let is_wanted = |filter: &TopicFilter| wanted.iter().any(|w| w.filter == *filter);
                 broker.subscriptions.retain(|filter, _| is_wanted(filter));
                 for message in &broker.sent {
                     let lost = taken(&overlaps, message).is_empty();
@@ -287,7 +296,7 @@ mod tests {
             });
             let mut overlaps = Overlaps::default();
             overlaps.connected(true);
-            overlaps.set_wanted(&wanted);
+            overlaps.set_wanted(&wanted, &[]);
             let identifier = overlaps.identifier(&wanted[0]);
             overlaps.answered(&wanted[0], identifier, true);
             let copy = [overlaps.identifier(&wanted[1]).unwrap().get()];

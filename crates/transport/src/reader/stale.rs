@@ -65,6 +65,12 @@ impl<'a> StaleSubscriptions<'a> {
         self.filters.is_empty()
     }
 
+    /// The filters that are no longer wanted.
+    pub(super) fn filters(&self) -> Vec<TopicFilter> {
+        let filters = self.filters.iter();
+        filters.filter_map(|text| text.parse().ok()).collect()
+    }
+
     /// Finds the subscriptions that are no longer wanted, and saves the filters that the broker
     /// will have. This happens before the reader subscribes, so that a crash in between loses no
     /// filter.

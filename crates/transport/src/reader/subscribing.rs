@@ -54,8 +54,8 @@ pub(super) async fn keep_subscribed(
     let mut granted = Vec::new();
     loop {
         let wanted = changes.borrow_and_update().clone();
-        set_wanted(shared, &wanted.subscriptions);
         stale.find(shared, Arc::clone(&wanted)).await;
+        set_wanted(shared, &wanted.subscriptions, &stale.filters());
         let planner = serve(shared, connack, stale, &wanted, &mut granted, &mut changes);
         if let Some(disconnect_reason) = planner.await {
             return disconnect_reason;
@@ -64,10 +64,10 @@ pub(super) async fn keep_subscribed(
 }
 
 /// Prepares the reader for the repeated messages that these subscriptions bring.
-fn set_wanted(shared: &ReaderShared, wanted: &[Subscription]) {
+fn set_wanted(shared: &ReaderShared, wanted: &[Subscription], stale: &[TopicFilter]) {
     shared.writer.retained_echoes().set_wanted(wanted);
     let mut overlaps = shared.overlaps();
-    overlaps.set_wanted(wanted);
+    overlaps.set_wanted(wanted, stale);
     if let Some(filters) = overlaps.newly_unidentified() {
         warn!(
             event = "subscriptions_overlap",
