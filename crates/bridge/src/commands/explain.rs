@@ -71,6 +71,8 @@ struct RouteMatch<'a> {
     route: &'a RouteSpec,
     /// The topic filters of the route that match the topic.
     filters: Vec<String>,
+    /// Whether all of these filters have No Local.
+    no_local: bool,
     bindings: Vec<BindingMatch<'a>>,
 }
 
@@ -159,6 +161,13 @@ impl<'a> Explanation<'a> {
                 taken.filters.join(" and "),
                 acknowledged(route.mode),
             );
+            if taken.no_local {
+                let session = &route.source;
+                let _ = writeln!(
+                    out,
+                    "  No Local: it does not take what {session} itself has published"
+                );
+            }
             for BindingMatch {
                 binding,
                 topic,
@@ -199,6 +208,14 @@ impl<'a> Explanation<'a> {
                 }
                 for (name, value) in headers {
                     let _ = writeln!(out, "      header {name}: {}", output::escape(value));
+                }
+                for (original, mapped, back) in response_topics(binding) {
+                    let _ = writeln!(
+                        out,
+                        "      response topic {} becomes {}, and {back} carries the response",
+                        output::escape(&original),
+                        output::escape(mapped),
+                    );
                 }
                 if !matches!(route.mode, DeliveryMode::DirectHold { .. }) {
                     let _ = writeln!(
@@ -303,6 +320,9 @@ impl<'a> Explanation<'a> {
                             },
                         },
                         "max_hops": binding.max_hops,
+                        "response_topics": response_topics(binding)
+                            .map(|(from, to, back)| json!({ "from": from, "to": to, "route": back.as_str() }))
+                            .collect::<Value>(),
                         "max_attempts": binding.max_attempts,
                         "parameters": parameters.iter().cloned().collect::<Value>(),
                         "headers": headers.iter().cloned().collect::<Value>(),
@@ -319,6 +339,7 @@ impl<'a> Explanation<'a> {
             "session": route.source.as_str(),
             "broker": self.broker(&route.source),
             "filters": taken.filters,
+            "no_local": taken.no_local,
             "delivery": match route.mode {
                 DeliveryMode::StoreAndForward => "store_and_forward",
                 DeliveryMode::Outbox => "outbox",
@@ -327,6 +348,24 @@ impl<'a> Explanation<'a> {
             "bindings": bindings,
         })
     }
+}
+
+/// The response topics that a binding changes, as filters: at the source, at the destination, and
+/// the route that carries the response.
+fn response_topics(binding: &BindingSpec) -> impl Iterator<Item = (String, &str, &Name)> {
+    let all = binding.response_topics.iter();
+    let changed = all.filter(|topics| topics.source != topics.destination);
+    changed.filter_map(|topics| {
+        let mapped = topics.filter.pattern();
+        let levels = mapped.strip_prefix(&topics.destination)?;
+        let mut others = binding.response_topics.iter();
+        let is_covered = others.any(|by| {
+            by.filter != topics.filter
+                && by.filter.covers(&topics.filter)
+                && by.route == topics.route
+        });
+        (!is_covered).then(|| (format!("{}{levels}", topics.source), mapped, &topics.route))
+    })
 }
 
 /// How a binding sends its waiting messages after an outage. `None` if `catch_up` is not
@@ -382,9 +421,11 @@ impl<'a> RouteMatch<'a> {
                     .collect(),
             })
             .collect();
+        let mut subscriptions = route.subscriptions.iter();
         Some(Self {
             route,
             filters,
+            no_local: subscriptions.all(|asked| asked.no_local || !asked.filter.matches(topic)),
             bindings,
         })
     }

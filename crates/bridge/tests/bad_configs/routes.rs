@@ -50,8 +50,8 @@ fn no_local_where_it_cannot_be_or_does_nothing() {
             asked(&format!("    protocol: 3.1.1\n{status}")),
         ),
         (
-            "where the session is written to as well",
-            asked(status).replace("session: cloud", "session: plant"),
+            "where another client id publishes",
+            asked("    publisher_client_id: writer").replace("session: cloud", "session: plant"),
         ),
         ("where nothing is published", asked("    keep_alive: 30s")),
         (
@@ -146,6 +146,143 @@ fn back(filter: &str, topic: &str) -> String {
     )
 }
 
+/// A session at a third broker, to put before the routes.
+const THIRD: &str = "  third: { url: \"mqtt://localhost:1885\", client_id: third }\nroutes:";
+
+/// Sessions `a`, `b` and `c` at three brokers, with more fields for the first two, and routes.
+fn sites([a, b]: [&str; 2], routes: &[&str]) -> String {
+    let routes: Vec<_> = routes.iter().map(|route| format!("  {route}\n")).collect();
+    let c = match routes.concat() {
+        all if all.contains("session: c") => {
+            "  c: { url: \"mqtt://localhost:1885\", client_id: c }\n"
+        }
+        _ => "",
+    };
+    format!(
+        "bridge: {{ id: x }}\ndata_dir: data\nsessions:\n  \
+         a: {{ url: \"mqtt://localhost:1883\", client_id: a, {a} }}\n  \
+         b: {{ url: \"mqtt://localhost:1884\", client_id: b, {b} }}\n{c}routes:\n{}",
+        routes.concat()
+    )
+}
+
+const XYZ: &str = "xyz: { direction: both, from: { session: a, topics: [xyz/#] }, bindings: { b: { session: b } } }";
+const ARCHIVE: &str =
+    "archive: { from: { session: b, topics: [\"#\"] }, bindings: { c: { session: c } } }";
+
+#[test]
+fn case_92_what_cannot_go_in_both_directions() {
+    let xyz = |from: &str, to: &str| sites(["", ""], &[&XYZ.replace(from, to)]);
+    let second = "publisher_client_id: second";
+    let forward = XYZ.replace("direction: both, ", "");
+    let cases = [
+        (
+            "a template",
+            xyz("session: b", "session: b, topic: \"p/{topic}\""),
+        ),
+        (
+            "two bindings",
+            xyz("bindings: {", "bindings: { c: { session: c },"),
+        ),
+        (
+            "one session",
+            xyz("session: b", "session: a, add_prefix: p/"),
+        ),
+        ("a long name", xyz("xyz:", &format!("{}:", "x".repeat(60)))),
+        (
+            "the name of the way back",
+            sites(["", ""], &[XYZ, &forward.replace("xyz:", "xyz-back:")]),
+        ),
+        ("two connections on both sides", sites([second; 2], &[XYZ])),
+        ("replicas", sites(["client_id_suffix: nonce"; 2], &[XYZ])),
+        (
+            "a route that would miss messages",
+            sites(["", ""], &[XYZ, ARCHIVE]),
+        ),
+    ];
+    insta::assert_snapshot!("both_directions", refused(cases));
+    let http = sites(["", ""], &[XYZ]).replace(
+        "mqtt://localhost:1884\", client_id: b",
+        "http://localhost/\"",
+    );
+    let chain = sites(
+        ["", "protocol: 3.1.1, bridge_bit: true"],
+        &[&forward, ARCHIVE],
+    );
+    for (text, words) in [
+        (
+            http,
+            if cfg!(feature = "http") {
+                "needs MQTT on both sides"
+            } else {
+                "built without"
+            },
+        ),
+        (
+            chain,
+            "archive/c would miss the messages that xyz/b publishes",
+        ),
+        (
+            xyz("xyz/#", "$share/g/xyz/#"),
+            "a shared subscription cannot have No Local",
+        ),
+    ] {
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(!satisfied && said.contains(words), "{said}");
+    }
+}
+
+#[test]
+fn case_92_an_echo_from_one_broker_is_a_warning_and_so_is_an_overlap_on_mqtt_3_1_1() {
+    let overlapping = XYZ.replace("xyz/#", "s/line1/#, s/+/alarm");
+    for (fields, route, words) in [
+        (
+            "publisher_client_id: second",
+            XYZ,
+            "remove `publisher_client_id`",
+        ),
+        (
+            "protocol: 3.1.1, bridge_bit: false",
+            XYZ,
+            "appear again at `a`",
+        ),
+        ("client_id_suffix: nonce", XYZ, "each replica receives"),
+        (
+            "protocol: 3.1.1",
+            &overlapping,
+            "both match `s/line1/alarm`",
+        ),
+    ] {
+        let (said, satisfied) = check(sites(["", fields], &[route]).as_bytes());
+        assert!(satisfied && said.contains(words), "{said}");
+    }
+}
+
+#[test]
+fn case_92_two_way_routes_that_need_no_warning() {
+    let meant = ARCHIVE.replace("topics:", "no_local: true, topics:");
+    let mesh = [("a", "b", "c"), ("b", "c", "a"), ("c", "a", "b")].map(|(from, x, y)| {
+        format!("{from}: {{ from: {{ session: {from}, topics: [\"#\"] }}, bindings: {{ x: {{ session: {x} }}, y: {{ session: {y} }} }} }}")
+    });
+    let second_session = sites(
+        ["", ""],
+        &[XYZ, &ARCHIVE.replace("session: b", "session: b2")],
+    )
+    .replace(
+        "routes:",
+        "  b2: { url: \"mqtt://localhost:1884\", client_id: b2 }\nroutes:",
+    );
+    for text in [
+        sites(["", ""], &[XYZ]),
+        sites(["", ""], &[XYZ, &meant]),
+        sites(["", ""], &mesh.each_ref().map(String::as_str)),
+        second_session,
+    ] {
+        let (said, satisfied) = check(text.as_bytes());
+        assert!(satisfied && !said.contains("warning"), "{text}{said}");
+    }
+}
+
 #[test]
 fn case_10_loops() {
     let both = back("#", "{topic}")
@@ -154,7 +291,6 @@ fn case_10_loops() {
     let own =
         |topic: &str| with("session: cloud", "session: plant").replace("plants/7/{topic}", topic);
     let cases = [
-        ("# in both directions", both.clone()),
         (
             "the same broker by another name",
             both.replace("session: cloud, topics", "session: alias, topics")
@@ -166,13 +302,21 @@ fn case_10_loops() {
         ("into its own filter", own("sensors/again/{topic}")),
         ("onto its own topic", own("{topic}")),
         (
-            "a prefix taken off again",
-            back("plants/7/#", "{topic[2..]}"),
+            "a ring of three brokers",
+            both.replace("{ plant: { session: plant,", "{ third: { session: third,")
+                .replace("routes:", THIRD)
+                + "  on: { from: { session: third, topics: [\"#\"] }, bindings: { plant: { session: plant } } }\n",
         ),
-        ("prefixes that grow", back("#", "sensors/{topic}")),
     ];
     insta::assert_snapshot!("loops", refused(cases));
     for (name, text) in [
+        // No Local ends these.
+        ("# in both directions", both.clone()),
+        (
+            "a prefix taken off again",
+            back("plants/7/#", "{topic[2..]}"),
+        ),
+        ("prefixes that would grow", back("#", "sensors/{topic}")),
         ("apart by topics", back("commands/#", "{topic}")),
         ("apart by a prefix", back("commands/#", "sensors/{topic}")),
         ("to another topic of the same broker", own("copies/{topic}")),

@@ -46,6 +46,7 @@ mod shutdown;
 mod sources;
 mod suspicion;
 mod told;
+mod two_way;
 mod verdicts;
 mod views;
 mod window;

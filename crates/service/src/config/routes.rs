@@ -28,6 +28,8 @@ const SHARED: EchoCause = EchoCause {
 /// The valid routes, before their sessions are read.
 pub(super) struct PendingRoutes<'a> {
     routes: Vec<PendingRoute<'a>>,
+    /// The sessions with routes in opposite directions, and the handovers at these sessions.
+    opposite: BTreeSet<Name>,
     handovers: Vec<Handover>,
 }
 
@@ -62,7 +64,8 @@ pub(super) fn read<'a>(section: &Cursor<'a>, sessions: &mut SessionTable<'a>) ->
         sessions.warn_of_unused();
     }
     let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
-    let handovers = two_way::handovers(&specs, |name| sessions.has_no_local(name));
+    let opposite = two_way::opposite_sessions(&specs, |name| sessions.has_no_local(name));
+    let handovers = two_way::handovers(&specs, |name| opposite.contains(name));
     let mut echoes: BTreeMap<Name, Vec<&TopicShape>> = BTreeMap::new();
     for handover in handovers.iter().filter(|one| !one.ways_back.is_empty()) {
         if let Some(reader) = specs.get(handover.reader) {
@@ -78,7 +81,11 @@ pub(super) fn read<'a>(section: &Cursor<'a>, sessions: &mut SessionTable<'a>) ->
             session.two_way = true;
         }
     }
-    PendingRoutes { routes, handovers }
+    PendingRoutes {
+        routes,
+        opposite,
+        handovers,
+    }
 }
 
 /// Completes the routes with their sessions, and reports loops, echoes and messages that a route
@@ -108,13 +115,17 @@ pub(super) fn connect(
         sessions.get(name)?.echoes.or(shared.map(|_| SHARED))
     };
     let no_local = |name: &Name, topics: &TopicShape| {
-        own.returning(name, topics).is_none() && echo_cause(name, topics).is_none()
+        own.has_no_local(name)
+            && own.returning(name, topics).is_none()
+            && echo_cause(name, topics).is_none()
     };
     for found in loops::find(&specs, &servers.collect(), &no_local) {
         pending.report_loop(&found, sessions);
     }
     let mut warned = BTreeSet::new();
-    for handover in &pending.handovers {
+    let is_other = |name: &Name| own.has_no_local(name) && !pending.opposite.contains(name);
+    let others = two_way::handovers(&specs, is_other);
+    for handover in pending.handovers.iter().chain(&others) {
         let route = |index| pending.routes.get(index);
         let Some((publisher, reader)) = route(handover.publisher).zip(route(handover.reader))
         else {

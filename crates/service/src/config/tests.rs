@@ -442,8 +442,9 @@ routes:
         ("", ""),
         (r#", except: ["west/a"]"#, r#", except: ["east/+"]"#),
     ] {
-        let (config, report) = validate(&both(east, west));
-        assert!(config.is_none(), "{}", report.render(ColorMode::Plain));
+        // Without these exceptions, the routes need No Local.
+        let routes = good(&both(east, west)).routes;
+        assert!(routes.iter().all(|route| route.subscriptions[0].no_local));
     }
 }
 
@@ -522,4 +523,26 @@ fn an_error_in_a_text_that_is_sent_shows_no_value_of_a_variable() {
         assert!(shown.contains("sessions.two.client_id"), "{shown}");
         assert!(!shown.contains(&secret), "{shown}");
     }
+}
+
+#[test]
+fn case_92_both_directions_are_the_two_routes_that_one_would_write() {
+    let routes = |routes: &str| {
+        let sessions =
+            "sessions:\n  a: { url: mqtt://a, client_id: x }\n  b: { url: mqtt://b, client_id: x }";
+        good(&format!(
+            "bridge: {{ id: x }}\ndata_dir: data\n{sessions}\nroutes:\n{routes}"
+        ))
+        .routes
+    };
+    let forward = r#"
+    from: { session: a, topics: [s/#, s/+/state], except: ["+/test/#", s/x], qos: 2 }
+    bindings: { b: { session: b, strip_prefix: s/, add_prefix: p/7/, max_attempts: 3 } }"#;
+    let back = r#"
+    from: { session: b, topics: [p/7/#, p/7/+/state], except: [p/7/test/#, p/7/x], qos: 2 }
+    bindings: { back: { session: a, strip_prefix: p/7/, add_prefix: s/, max_attempts: 3 } }"#;
+    let both = routes(&format!("  r:\n    direction: both{forward}"));
+    assert_eq!(both, routes(&format!("  r:{forward}\n  r-back:{back}")));
+    let mut subscriptions = both.iter().flat_map(|route| &route.subscriptions);
+    assert!(subscriptions.all(|asked| asked.no_local));
 }

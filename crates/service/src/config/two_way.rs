@@ -5,7 +5,7 @@
 //! and would send a message back and forth for ever. `direction: both` only adds a route before
 //! this, so it means the same as two routes that are written by hand.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use bridge_core::{Name, Subscription, TopicShape};
@@ -24,6 +24,22 @@ pub(super) struct Handover {
     pub(super) topics: Vec<TopicShape>,
     /// The bindings of `reader` that are a two-way pair with `binding`.
     pub(super) ways_back: Vec<usize>,
+}
+
+/// The sessions between which routes go in both directions, if `has_no_local` is true for both.
+pub(super) fn opposite_sessions(
+    routes: &[&RouteSpec],
+    has_no_local: impl Fn(&Name) -> bool,
+) -> BTreeSet<Name> {
+    let links = routes.iter().flat_map(|route| {
+        let sinks = route.bindings.iter().map(|binding| &binding.sink);
+        sinks.map(|sink| (&route.source, sink))
+    });
+    let links: BTreeSet<_> = links.collect();
+    let opposite = links.iter().filter(|&&(from, to)| {
+        from != to && links.contains(&(to, from)) && has_no_local(from) && has_no_local(to)
+    });
+    opposite.map(|&(from, _)| from.clone()).collect()
 }
 
 /// The handovers at the sessions for which `has_no_local` is true.
@@ -108,33 +124,44 @@ fn meets(asked: &Subscription, topics: &TopicShape) -> bool {
     TopicShape::of(&asked.filter).intersection(topics).is_some()
 }
 
-/// For each session, its subscriptions. `no_local` says whether the broker really leaves out the
-/// messages of the session.
-pub(super) struct OwnMessages(BTreeMap<Name, Vec<Subscription>>);
+/// The subscriptions of the sessions with No Local or with a shared subscription. `no_local` says
+/// whether the broker really leaves out the messages of the session.
+pub(super) struct OwnMessages(BTreeMap<Name, Vec<(Subscription, TopicShape)>>);
 
 impl OwnMessages {
     pub(super) fn of(routes: &[&RouteSpec], sessions: &BTreeMap<Name, ConfiguredSession>) -> Self {
         let of = |(name, session): (&Name, &ConfiguredSession)| {
-            let routes = routes.iter().filter(|route| route.source == *name);
-            let mut subscriptions = subscriptions_of(routes.copied());
-            for asked in &mut subscriptions {
-                asked.no_local = match session.no_local {
-                    NoLocal::Unavailable => false,
-                    NoLocal::OnRequest => asked.no_local,
-                    NoLocal::Always => asked.filter.share_group().is_none(),
-                };
-            }
-            (name.clone(), subscriptions)
+            let routes = routes.iter().copied().filter(|route| route.source == *name);
+            let is_shared = |asked: &Subscription| asked.filter.share_group().is_some();
+            let has_no_local = |asked: &Subscription| match session.no_local {
+                NoLocal::Unavailable => false,
+                NoLocal::OnRequest => asked.no_local,
+                NoLocal::Always => !is_shared(asked),
+            };
+            let mut all = routes.clone().flat_map(|route| &route.subscriptions);
+            all.find(|asked| has_no_local(asked) || is_shared(asked))?;
+            let subscriptions = subscriptions_of(routes).into_iter().map(|mut asked| {
+                asked.no_local = has_no_local(&asked);
+                let shape = TopicShape::of(&asked.filter);
+                (asked, shape)
+            });
+            Some((name.clone(), subscriptions.collect()))
         };
-        Self(sessions.iter().map(of).collect())
+        Self(sessions.iter().filter_map(of).collect())
+    }
+
+    /// Whether a subscription of `session` has No Local.
+    pub(super) fn has_no_local(&self, session: &Name) -> bool {
+        let mut subscriptions = self.0.get(session).into_iter().flatten();
+        subscriptions.any(|(asked, _)| asked.no_local)
     }
 
     fn meeting(&self, session: &Name, topics: &TopicShape) -> impl Iterator<Item = &Subscription> {
         let subscriptions = self.0.get(session).into_iter().flatten();
-        subscriptions.filter(move |asked| meets(asked, topics))
+        subscriptions.filter_map(move |(asked, shape)| shape.intersection(topics).map(|_| asked))
     }
 
-    /// A subscription through which `session` gets back some of its messages with these topics.
+    /// One of these subscriptions through which `session` gets back its messages with these topics.
     pub(super) fn returning(&self, session: &Name, topics: &TopicShape) -> Option<Subscription> {
         let mut meeting = self.meeting(session, topics);
         meeting.find(|asked| !asked.no_local).cloned()

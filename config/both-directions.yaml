@@ -1,0 +1,15 @@
+# The same topics at both brokers. A message that is published at one of them appears once at the other.
+bridge: { id: plant-7 }
+data_dir: /var/lib/bridge
+
+sessions:
+  plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
+  cloud: { url: "mqtt://localhost:1884", client_id: plant-7 }
+
+routes:
+  # devices/pump at the plant is plants/7/devices/pump in the cloud. The way back is the route devices-back.
+  devices:
+    direction: both
+    from: { session: plant, topics: ["devices/#"] }
+    bindings:
+      cloud: { session: cloud, add_prefix: "plants/7/" }

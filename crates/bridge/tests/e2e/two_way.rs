@@ -1,0 +1,486 @@
+//! Routes in both directions, response topics and overlapping filters, between real brokers.
+
+use std::fs;
+
+use bridge_testkit::{
+    Behaviour, BindingLedger, BridgeProcess, CutMode, Installation, Mosquitto, Nats, Proxy,
+    RawClient, RawPacket, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for,
+    wait_until,
+};
+
+use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber};
+
+const PLANT: usize = 0;
+const CLOUD: usize = 1;
+const PROTOCOLS: [&str; 2] = ["protocol: 5", "protocol: 3.1.1"];
+
+const FORWARD: &str =
+    "xyz: { from: { session: plant, topics: [xyz/#] }, bindings: { out: { session: cloud } } }";
+const BOTH: &str = "xyz: { direction: both, from: { session: plant, topics: [xyz/#] }, \
+                    bindings: { out: { session: cloud } } }";
+const BY_HAND: &str = "\
+    up: { from: { session: plant, topics: [xyz/#] }, bindings: { out: { session: cloud } } }, \
+    down: { from: { session: cloud, topics: [xyz/#] }, bindings: { out: { session: plant } } }";
+const PREFIXED: &str = "xyz: { direction: both, from: { session: plant, topics: [xyz/#] }, \
+                        bindings: { out: { session: cloud, strip_prefix: xyz/, add_prefix: p/7/ } } }";
+
+/// Two brokers with a subscriber each, and a bridge that reaches the cloud through a proxy.
+struct Site {
+    brokers: [Mosquitto; 2],
+    subscribers: [RawClient; 2],
+    /// The prefix of the bridged topics at each broker.
+    prefixes: [&'static str; 2],
+    markers: u32,
+    line: Proxy,
+    installation: Installation,
+    bridge: BridgeProcess,
+}
+
+impl Site {
+    /// Starts the bridge with these fields in both sessions.
+    async fn start(session: &str, routes: &str) -> Self {
+        Self::with_retained(session, routes, []).await
+    }
+
+    async fn with_retained(
+        session: &str,
+        routes: &str,
+        values: impl IntoIterator<Item = (usize, RawPublish)>,
+    ) -> Self {
+        let brokers = [Mosquitto::start().await, Mosquitto::start().await];
+        let subscribers = [
+            subscriber(brokers[PLANT].port()).await,
+            subscriber(brokers[CLOUD].port()).await,
+        ];
+        for (side, value) in values {
+            publish(brokers[side].port(), [value.retained()]).await;
+        }
+        let line = Proxy::start(brokers[CLOUD].port()).await;
+        let (plant, cloud) = (brokers[PLANT].url(), line.url());
+        let common = format!("reconnect: {{ min: 20ms, max: 200ms }}, {session}");
+        let installation = Installation::with(|port| {
+            format!(
+                "bridge: {{ id: test }}\n\
+                 data_dir: data\n\
+                 monitor: {{ listen: \"127.0.0.1:{port}\" }}\n\
+                 sessions:\n\
+                 \x20 plant: {{ url: \"{plant}\", client_id: bridge, {common} }}\n\
+                 \x20 cloud: {{ url: \"{cloud}\", client_id: bridge, {common} }}\n\
+                 routes: {{ {routes} }}\n"
+            )
+        });
+        let bridge = installation.bridge(BRIDGE).start().await;
+        let is_prefixed = routes.contains("p/7/");
+        Self {
+            brokers,
+            subscribers,
+            prefixes: ["xyz/", if is_prefixed { "p/7/" } else { "xyz/" }],
+            markers: 0,
+            line,
+            installation,
+            bridge,
+        }
+    }
+
+    fn set_routes(&self, routes: &str) {
+        let path = self.installation.config_path();
+        let yaml = fs::read_to_string(&path).unwrap();
+        let (head, _) = yaml.split_once("routes:").unwrap();
+        let new = path.with_extension("new");
+        fs::write(&new, format!("{head}routes: {{ {routes} }}\n")).unwrap();
+        fs::rename(new, path).unwrap();
+    }
+
+    async fn stop(&mut self) {
+        self.bridge.sigterm();
+        self.bridge.wait().await;
+    }
+
+    async fn start_again(&mut self) {
+        self.bridge = self.installation.bridge(BRIDGE).start().await;
+    }
+
+    /// A message on a bridged topic of one broker.
+    fn message(&self, side: usize, name: &str, payload: impl ToString) -> RawPublish {
+        RawPublish::new(
+            format!("{}{name}", self.prefixes[side]),
+            payload.to_string(),
+        )
+    }
+
+    async fn publish(&self, side: usize, messages: impl IntoIterator<Item = RawPublish>) {
+        publish(self.brokers[side].port(), messages).await;
+    }
+
+    /// Sends a marker from each of `sides` in turn. Returns what each subscriber has received before
+    /// the last one, as sorted `name=payload`. An echo would arrive before the next marker.
+    async fn seen_after_markers(&mut self, sides: &[usize]) -> [Vec<String>; 2] {
+        let mut seen = [Vec::new(), Vec::new()];
+        for &from in sides {
+            self.markers += 1;
+            let marker = format!("marker {}", self.markers);
+            self.publish(from, [self.message(from, "line1/marker", &marker)])
+                .await;
+            for side in [PLANT, CLOUD] {
+                loop {
+                    let message = self.subscribers[side].recv(TIMEOUT).await;
+                    let message = message.unwrap_or_else(|_| panic!("{}", self.bridge.output()));
+                    let name = message.topic.trim_start_matches(self.prefixes[side]);
+                    if message.text() == marker {
+                        break;
+                    } else if name != "line1/marker" {
+                        seen[side].push(format!("{name}={}", message.text()));
+                    }
+                }
+            }
+        }
+        seen.map(sorted)
+    }
+
+    async fn seen(&mut self) -> [Vec<String>; 2] {
+        self.seen_after_markers(&[PLANT, CLOUD, PLANT]).await
+    }
+
+    /// How many messages, without markers, the cloud has received from the bridge and sent to it.
+    fn on_the_line(&self) -> [usize; 2] {
+        let log = self.brokers[CLOUD].log();
+        [
+            "Received PUBLISH from bridge ",
+            "Sending PUBLISH to bridge ",
+        ]
+        .map(|packet| {
+            let packets = log.lines().filter(|line| line.contains(packet));
+            packets.filter(|line| !line.contains("marker")).count()
+        })
+    }
+
+    /// Cuts the line to the cloud, and keeps it down.
+    async fn cut(&mut self) {
+        // An unanswered message would be sent again.
+        let (binding, is_drained) = (("xyz", "out"), BindingLedger::is_drained);
+        BindingLedger::until(&self.bridge, binding, "drained", TIMEOUT, is_drained).await;
+        self.line.refuse().await;
+        self.line.cut(CutMode::Reset);
+        wait_for("the bridge notices the cut", TIMEOUT, async || {
+            let ready = self.bridge.get("/readyz").await.unwrap();
+            (ready.status != 200).then_some(())
+        })
+        .await;
+    }
+
+    async fn repair(&mut self) {
+        self.line.accept().await;
+        self.bridge.ready().await;
+    }
+
+    async fn until_queued(&self, binding: (&str, &str), count: u64) {
+        let is_queued = |ledger: &BindingLedger| ledger.queued == count;
+        BindingLedger::until(&self.bridge, binding, "queued", TIMEOUT, is_queued).await;
+    }
+}
+
+fn sorted(texts: impl IntoIterator<Item = impl ToString>) -> Vec<String> {
+    let mut texts: Vec<_> = texts.into_iter().map(|text| text.to_string()).collect();
+    texts.sort();
+    texts
+}
+
+fn numbers(name: &str, count: usize) -> impl Iterator<Item = String> {
+    (0..count).map(move |number| format!("{name}={number}"))
+}
+
+/// Publishes 50 messages at each broker, and expects each one once at both, and once on the line.
+async fn expect_each_message_once(site: &mut Site, case: &str) {
+    let before = site.on_the_line();
+    for (side, name) in [(PLANT, "up"), (CLOUD, "down")] {
+        let messages = (0..50).map(|n| site.message(side, name, n).qos(n % 2));
+        site.publish(side, messages).await;
+    }
+    let all = sorted(numbers("up", 50).chain(numbers("down", 50)));
+    assert_eq!(site.seen().await, [all.clone(), all], "{case}");
+    assert_eq!(site.on_the_line(), before.map(|count| count + 50), "{case}");
+}
+
+#[tokio::test]
+async fn case_92_each_message_appears_once_at_each_broker_and_crosses_the_line_once() {
+    for protocol in PROTOCOLS {
+        for routes in [BOTH, BY_HAND, PREFIXED] {
+            let mut site = Site::start(protocol, routes).await;
+            expect_each_message_once(&mut site, &format!("{protocol}: {routes}")).await;
+        }
+    }
+}
+
+/// Mosquitto keeps the options of a subscription that exists.
+#[tokio::test]
+async fn case_92_a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
+    for protocol in PROTOCOLS {
+        let mut site = Site::start(protocol, FORWARD).await;
+        site.stop().await;
+        site.publish(PLANT, [site.message(PLANT, "waited", 1)])
+            .await;
+        site.set_routes(BOTH);
+        site.start_again().await;
+        assert_eq!(site.seen().await, [["waited=1"], ["waited=1"]]);
+        expect_each_message_once(&mut site, protocol).await;
+        site.stop().await;
+        site.start_again().await;
+        let log = site.brokers[PLANT].log();
+        assert_eq!(log.matches("Received UNSUBSCRIBE").count(), 2, "{log}");
+    }
+}
+
+#[tokio::test]
+async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
+    let mut site = Site::start("protocol: 5", FORWARD).await;
+    let mut publisher = RawClient::connect(site.brokers[PLANT].port(), "busy")
+        .await
+        .unwrap();
+    site.set_routes(BOTH);
+    site.bridge.sighup();
+    let (mut count, mut arrived) = (0, Vec::new());
+    let is_done = |site: &Site| site.bridge.stderr().contains("leftover_subscription_ended");
+    while !is_done(&site) {
+        let batch = (count..count + 200).map(|n| site.message(PLANT, "busy", n));
+        publisher.publish_all(batch, 20).await.expect_all_accepted();
+        count += 200;
+        assert!(count < 200_000, "{}", site.bridge.output());
+        let [_, at_cloud] = site.seen_after_markers(&[PLANT]).await;
+        arrived.extend(at_cloud);
+    }
+    let [_, at_cloud] = site.seen().await;
+    let mut arrived = sorted(arrived.into_iter().chain(at_cloud));
+    arrived.dedup();
+    assert_eq!(arrived, sorted(numbers("busy", count)));
+    expect_each_message_once(&mut site, "after the reload").await;
+}
+
+#[tokio::test]
+async fn case_92_retained_values_do_not_go_back_after_a_reconnect() {
+    for protocol in PROTOCOLS {
+        for mode in ["ephemeral", "persistent"] {
+            let case = format!("{protocol}, session_mode: {mode}");
+            let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
+            let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
+            let mut site = Site::with_retained(&case, BOTH, values).await;
+            let first = ["down=1", "up=1"];
+            assert_eq!(site.seen().await, [first, first], "{case}");
+
+            // The cloud still has the old values when the bridge returns.
+            site.cut().await;
+            let newer = ["up", "down"].map(|name| site.message(PLANT, name, 2).retained());
+            site.publish(PLANT, newer).await;
+            site.publish(CLOUD, [site.message(CLOUD, "new", 2).retained()])
+                .await;
+            site.until_queued(("xyz", "out"), 2).await;
+            site.repair().await;
+            let second = ["down=2", "new=2", "up=2"];
+            assert_eq!(site.seen().await, [second, second], "{case}");
+
+            site.cut().await;
+            site.repair().await;
+            assert_eq!(site.seen().await, [[""; 0]; 2], "{case}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_chain_through_one_session_gets_the_messages_that_the_session_publishes() {
+    let chain = format!(
+        "{BOTH}, there: {{ from: {{ session: plant, topics: [in/#] }}, bindings: {{ out: {{ session: cloud }} }} }}, \
+         on: {{ from: {{ session: cloud, topics: [in/#] }}, bindings: {{ out: {{ session: plant, add_prefix: done/ }} }} }}"
+    );
+    let mut site = Site::start("protocol: 5", &chain).await;
+    site.publish(PLANT, [RawPublish::new("in/1", "x")]).await;
+    let at_plant = site.subscribers[PLANT].collect(2, TIMEOUT).await.unwrap();
+    assert_eq!(at_plant[1].topic, "done/in/1");
+}
+
+#[tokio::test]
+async fn a_broker_that_refuses_the_bridge_bit_is_named_with_the_remedy() {
+    let (plant, cloud) = (Mosquitto::start().await, Nats::start().await);
+    let config = TestConfig::between(plant.url(), format!("mqtt://127.0.0.1:{}", cloud.port()))
+        .route("direction: both")
+        .cloud("protocol: 3.1.1");
+    let installation = Installation::new(&config);
+    let bridge = installation.bridge(BRIDGE).spawn();
+    wait_until("the log has the remedy", TIMEOUT, || {
+        bridge.stderr().contains("bridge_bit: false")
+    })
+    .await;
+}
+
+fn response_topic(message: &RawPublish) -> &str {
+    let topic = message.properties.iter().find_map(|p| match p {
+        RawProperty::ResponseTopic(topic) => Some(topic),
+        _ => None,
+    });
+    topic.unwrap()
+}
+
+#[tokio::test]
+async fn case_93_responses_arrive_across_a_prefix_in_both_directions_also_after_an_outage() {
+    let mut site = Site::start("protocol: 5", PREFIXED).await;
+    for (requester, responder, has_outage) in [
+        (PLANT, CLOUD, false),
+        (CLOUD, PLANT, false),
+        (PLANT, CLOUD, true),
+    ] {
+        if has_outage {
+            site.cut().await;
+        }
+        let requests = (0..20).map(|n| {
+            let topic = format!("{}response/{n}", site.prefixes[requester]);
+            site.message(requester, "request", n)
+                .with(RawProperty::ResponseTopic(topic))
+        });
+        site.publish(requester, requests).await;
+        if has_outage {
+            site.until_queued(("xyz", "out"), 20).await;
+            site.bridge.kill().await;
+            site.line.accept().await;
+            site.start_again().await;
+        }
+        let requests = site.subscribers[responder].collect(20, TIMEOUT).await;
+        let requests = requests.unwrap();
+        let responses = requests
+            .iter()
+            .map(|request| RawPublish::new(response_topic(request), request.payload.clone()));
+        site.publish(responder, responses).await;
+        let mut seen = site.seen().await[requester].clone();
+        seen.retain(|message| !message.starts_with("request="));
+        // The kill may repeat a request that was not acknowledged yet.
+        seen.dedup();
+        assert_eq!(seen, sorted((0..20).map(|n| format!("response/{n}={n}"))));
+    }
+    let elsewhere = RawProperty::ResponseTopic("no/route".to_owned());
+    site.publish(PLANT, [site.message(PLANT, "request", 0).with(elsewhere)])
+        .await;
+    let request = site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap();
+    assert_eq!(response_topic(&request), "no/route");
+
+    let config = site.installation.config_path();
+    let command = format!("explain xyz/request --config {}", config.display());
+    let explained = said(&site.installation, &command).await;
+    for line in [
+        "No Local: it does not take what plant itself has published",
+        "response topic xyz/# becomes p/7/#, and xyz-back carries the response",
+    ] {
+        assert!(explained.contains(line), "{explained}");
+    }
+}
+
+/// A route from the plant to the cloud.
+fn route(name: &str, filters: &str, qos: u8, prefix: &str) -> String {
+    format!(
+        "{name}: {{ from: {{ session: plant, topics: [{filters}], qos: {qos} }}, \
+         bindings: {{ out: {{ session: cloud, add_prefix: \"{prefix}\" }} }} }}"
+    )
+}
+
+const OVERLAPPING: &str = "xyz/line1/#, xyz/+/alarm";
+
+#[tokio::test]
+async fn case_94_overlapping_filters_deliver_once_for_each_binding() {
+    let one = route("one", OVERLAPPING, 1, "");
+    let two = [
+        route("line", "xyz/line1/#", 1, ""),
+        route("alarms", "xyz/+/alarm", 2, "all/"),
+    ];
+    for (routes, names) in [
+        (one, &["line1/alarm"][..]),
+        (two.join(", "), &["line1/alarm", "all/xyz/line1/alarm"]),
+    ] {
+        let value = (PLANT, RawPublish::new("xyz/line1/alarm", "0"));
+        let mut site = Site::with_retained("protocol: 5", &routes, [value]).await;
+        let live = (1..100).map(|n| site.message(PLANT, "line1/alarm", n));
+        site.publish(PLANT, live).await;
+        let [_, mut arrived] = site.seen_after_markers(&[PLANT]).await;
+        site.stop().await;
+        // These wait at the broker, and arrive before the bridge has subscribed again.
+        let waiting = (100..200).map(|n| site.message(PLANT, "line1/alarm", n));
+        site.publish(PLANT, waiting).await;
+        site.start_again().await;
+        arrived.extend(site.seen_after_markers(&[PLANT]).await[CLOUD].clone());
+        site.stop().await;
+        let expected = sorted(names.iter().flat_map(|name| numbers(name, 200)));
+        assert_eq!(site.on_the_line()[0], expected.len(), "{routes}");
+        let late = site.subscribers[CLOUD].collect(expected.len() - arrived.len(), TIMEOUT);
+        let late = late.await.unwrap().into_iter();
+        arrived.extend(late.map(|message| format!("{}={}", message.topic, message.text())));
+        assert_eq!(sorted(arrived), expected, "{routes}");
+    }
+}
+
+#[tokio::test]
+async fn case_94_messages_that_waited_for_other_subscriptions_are_not_lost() {
+    let mut site = Site::start("protocol: 5", &route("r", "xyz/line1/#", 1, "")).await;
+    // Each new filter comes before the others, and the last step removes the first one again.
+    for (filters, at_most) in [
+        (OVERLAPPING, 20),
+        ("xyz/line1/#, xyz/+/alarm, +/line1/alarm", 40),
+        (OVERLAPPING, 60),
+    ] {
+        site.stop().await;
+        let waiting = (0..20).map(|n| site.message(PLANT, "line1/alarm", n));
+        site.publish(PLANT, waiting).await;
+        site.set_routes(&route("r", filters, 1, ""));
+        site.start_again().await;
+        let [_, mut arrived] = site.seen_after_markers(&[PLANT]).await;
+        assert!(arrived.len() <= at_most, "{filters}: {arrived:?}");
+        arrived.dedup();
+        assert_eq!(arrived, sorted(numbers("line1/alarm", 20)), "{filters}");
+
+        site.publish(PLANT, [site.message(PLANT, "line1/alarm", "live")])
+            .await;
+        let [_, arrived] = site.seen_after_markers(&[PLANT]).await;
+        assert_eq!(arrived, ["line1/alarm=live"], "{filters}");
+    }
+}
+
+#[tokio::test]
+async fn case_94_a_reload_that_adds_an_overlapping_route_gives_it_the_retained_value_and_one_copy()
+{
+    let alarms = route("alarms", "xyz/+/alarm", 1, "all/");
+    let value = (PLANT, RawPublish::new("xyz/line1/alarm", "kept"));
+    let mut site = Site::with_retained("protocol: 5", &alarms, [value]).await;
+    site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap();
+    site.set_routes(&format!(
+        "{alarms}, {}",
+        route("line", "xyz/line1/#", 1, "")
+    ));
+    site.bridge.sighup();
+    while site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap().topic != "xyz/line1/alarm" {}
+    site.bridge.ready().await;
+    site.publish(PLANT, [site.message(PLANT, "line1/alarm", "live")])
+        .await;
+    let [_, mut arrived] = site.seen_after_markers(&[PLANT, PLANT]).await;
+    arrived.retain(|message| message.ends_with("=live"));
+    assert_eq!(arrived, ["all/xyz/line1/alarm=live", "line1/alarm=live"]);
+}
+
+#[tokio::test]
+async fn case_94_without_subscription_identifiers_the_log_warns_and_nothing_is_lost() {
+    let mut site = Site::start("protocol: 3.1.1", &route("r", OVERLAPPING, 1, "")).await;
+    let alarms = (0..20).map(|n| site.message(PLANT, "line1/alarm", n));
+    site.publish(PLANT, alarms).await;
+    let [_, mut arrived] = site.seen_after_markers(&[PLANT]).await;
+    arrived.dedup();
+    assert_eq!(arrived, sorted(numbers("line1/alarm", 20)));
+    assert!(site.bridge.stderr().contains("subscriptions_overlap"));
+
+    let without = Behaviour::new().connack([RawProperty::SubscriptionIdAvailable(0)]);
+    let source = ScriptedBroker::behaving(without).await;
+    let config = TestConfig::between(source.url(), site.brokers[CLOUD].url());
+    let installation = Installation::new(&config.topics(&["s/line1/#", "s/+/alarm"]));
+    let bridge = installation.bridge(BRIDGE).start().await;
+    wait_until("the log warns", TIMEOUT, || {
+        bridge.stderr().contains("subscriptions_overlap")
+    })
+    .await;
+    for (_, packet) in source.packets() {
+        if let RawPacket::Subscribe(subscribe) = packet {
+            assert_eq!(subscribe.properties, []);
+        }
+    }
+}
