@@ -14,7 +14,7 @@ use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundStat
 use crate::output::OutputBuffer;
 use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck};
 use crate::progress::{ConnectionProgress, Timeouts};
-use crate::unknown_ids::UnknownIds;
+use crate::unknown_ids::{RELEASE_TIMEOUT, UnknownIds};
 use crate::{AckKind, Connect, Protocol, encode};
 
 /// How long after the CONNACK a published QoS 2 message may be the repetition of a message that an
@@ -289,8 +289,14 @@ impl<C> Client<C> {
     /// Ends the QoS 2 exchanges that nobody will continue, before a message with `qos` is published.
     /// In a session that the broker keeps, they would stay for ever.
     fn release_leftovers(&mut self, qos: QoS, now: Duration) {
-        if qos == QoS::ExactlyOnce {
-            for packet_id in self.unknown_ids.release(self.outbound.ids_in_turn()) {
+        if qos == QoS::ExactlyOnce && self.unknown_ids.is_due() {
+            let ping = (self.protocol == Protocol::V311).then(|| {
+                self.ping(now);
+                self.progress.latest_request()
+            });
+            let count = self.outbound.ids_in_turn();
+            self.unknown_ids.released(count, ping);
+            for packet_id in 1..=count {
                 self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
             }
         }
@@ -641,6 +647,14 @@ impl<C> Client<C> {
             return KeepAliveStatus::Alive(Duration::MAX);
         }
         let heard = self.keep_alive.last_received();
+        let silence = now.saturating_sub(heard);
+        if listen
+            && silence >= RELEASE_TIMEOUT
+            && (self.unknown_ids.ping()).is_some_and(|ping| self.progress.has_read(ping))
+        {
+            self.unknown_ids.give_up();
+            return KeepAliveStatus::Dead(silence);
+        }
         let probe = if listen {
             self.progress.probe(heard, self.timeouts)
         } else {

@@ -112,8 +112,9 @@ impl FuzzSession {
                 .check_deadlines(self.now, self.published.is_multiple_of(2));
             self.write();
             // The client answers each packet, and publishes 8 messages of 8 bytes in each round.
+            // Once, it releases the 1,024 packet ids of an earlier process.
             assert!(
-                self.written <= 1000 + 100 * heard,
+                self.written <= 1000 + 4 * 1024 + 100 * heard,
                 "{} for {heard}",
                 self.written
             );

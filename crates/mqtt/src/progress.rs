@@ -225,6 +225,14 @@ impl ConnectionProgress {
         self.answer_timer_start = now;
     }
 
+    pub(crate) const fn latest_request(&self) -> u64 {
+        self.sent.requests
+    }
+
+    pub(crate) const fn has_read(&self, request: u64) -> bool {
+        request <= self.confirmed.requests
+    }
+
     /// Whether the broker has read every request.
     pub(crate) fn is_confirmed(&self) -> bool {
         self.in_transit.is_empty()

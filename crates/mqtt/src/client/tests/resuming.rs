@@ -157,11 +157,90 @@ fn an_equal_message_much_later_is_another_one() {
     let mut talk = half_released(Protocol::V5);
     talk.hears_ack(PubComp, 1, 0);
     talk.now += REPUBLISH_WITHIN + SECOND;
-    let said = talk.publish_all(QOS_2, 1..=3);
+    for number in 1..=3 {
+        talk.publish(QOS_2, number);
+    }
+    let (mut released, said) = released_and_published(&mut talk);
+    released.sort_unstable();
+    assert_eq!(released, [3, 4], "the broker would keep them for ever");
     assert_eq!(said.len(), 3);
     assert!(said.iter().all(|publish| !publish.dup));
     // The broker may still know these packet ids.
     assert!(said.iter().all(|publish| ![2, 3, 4].contains(&publish.id)));
+}
+
+/// The ids of the PUBREL packets that the client has sent, and the messages behind them.
+fn released_and_published(talk: &mut ClientHarness) -> (Vec<u16>, Vec<codec::RawPublish>) {
+    let (mut released, mut published) = (Vec::new(), Vec::new());
+    for packet in talk.said() {
+        match packet {
+            codec::RawPacket::Ack(ack) if ack.kind == PubRel && published.is_empty() => {
+                released.push(ack.id);
+            }
+            codec::RawPacket::Publish(publish) => published.push(publish),
+            codec::RawPacket::PingReq => {}
+            other => panic!("{other:?}"),
+        }
+    }
+    (released, published)
+}
+
+/// A new process that has resumed the session of an earlier one.
+fn restarted(protocol: Protocol) -> ClientHarness {
+    let mut talk = ClientHarness::before(protocol);
+    let again = Connect {
+        clean_start: false,
+        ..Connect::new("c")
+    };
+    talk.client.connect(&again, false, talk.now);
+    talk.said();
+    talk.hears(&codec::RawPacket::ConnAck(codec::RawConnAck::with_session(
+        true,
+    )));
+    talk
+}
+
+#[test]
+fn the_ids_of_an_earlier_process_are_released_once_before_the_first_qos_2_message() {
+    let mut talk = restarted(Protocol::V5);
+    assert_eq!(
+        talk.publish_all(QoS::AtLeastOnce, [1]).len(),
+        1,
+        "QoS 1 needs no PUBREL"
+    );
+    talk.publish(QOS_2, 2);
+    let (released, said) = released_and_published(&mut talk);
+    assert_eq!(released, (1..=1_024).collect::<Vec<_>>());
+    for id in released {
+        assert!(
+            matches!(talk.hears_ack(PubComp, id, 0x92), ClientEvent::Nothing),
+            "{id}"
+        );
+    }
+    assert_eq!(
+        talk.client.unanswered(),
+        2,
+        "these are no answers to the messages"
+    );
+    talk.resume();
+    assert_eq!(talk.publish_all(QOS_2, [2])[0].id, said[0].id);
+}
+
+#[test]
+fn the_ids_are_released_again_until_the_broker_has_answered_or_has_shown_to_lack_qos_2() {
+    for (protocol, attempts) in [(Protocol::V5, 10), (Protocol::V311, 3)] {
+        let mut talk = restarted(protocol);
+        for attempt in 0..10 {
+            talk.publish(QOS_2, attempt);
+            let (released, _) = released_and_published(&mut talk);
+            assert_eq!(
+                !released.is_empty(),
+                attempt < attempts,
+                "{protocol}, {attempt}"
+            );
+            talk.resume();
+        }
+    }
 }
 
 #[test]
