@@ -6,8 +6,9 @@ use bridge_core::{Answer, BoxFuture, Clock, Outgoing, Permit};
 use tokio::time::Instant;
 
 use crate::{
-    BatchSink, BatchSlot, LinkFault, ProbeReport, ReceiverSource, Roles, Sender, Session,
-    SessionInfo, SessionReader, SessionSettings, SessionUse, SessionWriter, Side, Transport,
+    BatchSink, BatchSlot, LinkFault, ProbeOptions, ProbeReport, ReceiverSource, Roles, Sender,
+    Session, SessionInfo, SessionReader, SessionSettings, SessionUse, SessionWriter, Side,
+    Transport,
 };
 
 /// A session that writes with a [`BatchSink`], and reads with a [`ReceiverSource`].
@@ -67,7 +68,7 @@ impl<T: Transport> Session for BatchSession<T> {
         &'a self,
         usage: &'a SessionUse,
         tests: &'a [Outgoing],
-        publish: bool,
+        options: ProbeOptions,
     ) -> BoxFuture<'a, Vec<ProbeReport>> {
         Box::pin(async move {
             let advice = self.transport.advice(usage.roles).map(str::to_owned);
@@ -76,7 +77,7 @@ impl<T: Transport> Session for BatchSession<T> {
                 advice: advice.into_iter().collect(),
                 ..ProbeReport::default()
             };
-            let probed = self.fill(&mut report, usage, tests, publish).await;
+            let probed = self.fill(&mut report, usage, tests, options.publish).await;
             report.failure = probed.err().map(|fault| fault.to_string());
             vec![report]
         })

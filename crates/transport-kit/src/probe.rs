@@ -4,6 +4,15 @@ use std::time::Duration;
 
 use bridge_core::QoS;
 
+/// What a test of a session may do.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct ProbeOptions {
+    /// Send the test messages.
+    pub publish: bool,
+    /// A bridge with this configuration may be connected, and must stay so.
+    pub spares_bridge: bool,
+}
+
 /// The result of testing a session at one server.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ProbeReport {
@@ -13,6 +22,10 @@ pub struct ProbeReport {
     pub steps: Vec<(&'static str, Duration)>,
     /// Why the session cannot connect.
     pub failure: Option<String>,
+    /// The server was reached, but the session did not log in.
+    pub skipped_login: bool,
+    /// What the test has left out, why, and how to try it.
+    pub not_tried: Option<String>,
     /// The limits that the server has announced.
     pub limits: Option<BrokerLimits>,
     /// Each filter, and why it is not granted, if it is not.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Sink, Source};
 
-use crate::{DesiredSubscriptions, ProbeReport, SessionStats};
+use crate::{DesiredSubscriptions, ProbeOptions, ProbeReport, SessionStats};
 
 /// The checked settings of one session, from which its connections are started.
 pub trait Session: Any + Send + Sync + fmt::Debug {
@@ -36,12 +36,12 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
     ) -> Arc<dyn SessionWriter>;
 
     /// Tests whether the session can connect and read, without disturbing a running bridge. The
-    /// messages in `tests` are sent only with `publish`.
+    /// messages in `tests` are sent only with [`ProbeOptions::publish`].
     fn probe<'a>(
         &'a self,
         usage: &'a SessionUse,
         tests: &'a [Outgoing],
-        publish: bool,
+        options: ProbeOptions,
     ) -> BoxFuture<'a, Vec<ProbeReport>>;
 }
 

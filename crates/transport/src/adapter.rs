@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
 use bridge_transport_kit::{
-    DesiredSubscriptions, ProbeReport, Roles, Session, SessionInfo, SessionReader, SessionStats,
-    SessionUse, SessionWriter, Side,
+    DesiredSubscriptions, ProbeOptions, ProbeReport, Roles, Session, SessionInfo, SessionReader,
+    SessionStats, SessionUse, SessionWriter, Side,
 };
 use futures_util::future::join_all;
 
@@ -92,11 +92,11 @@ impl Session for SessionConfig {
         &'a self,
         usage: &'a SessionUse,
         tests: &'a [Outgoing],
-        publish: bool,
+        options: ProbeOptions,
     ) -> BoxFuture<'a, Vec<ProbeReport>> {
         let brokers = self.brokers.iter();
         Box::pin(join_all(
-            brokers.map(|broker| probe(self, broker, usage, tests, publish)),
+            brokers.map(|broker| probe(self, broker, usage, tests, options)),
         ))
     }
 }

@@ -230,6 +230,18 @@ pub enum SessionKind {
     },
 }
 
+impl SessionKind {
+    /// How many seconds the broker keeps the session; `None` if it does not.
+    pub(crate) fn expiry_seconds(self) -> Option<u32> {
+        match self {
+            Self::Ephemeral => None,
+            Self::Persistent { expiry } => {
+                Some(u32::try_from(expiry.as_secs()).unwrap_or(u32::MAX))
+            }
+        }
+    }
+}
+
 /// User name and password.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Credentials {

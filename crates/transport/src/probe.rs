@@ -1,7 +1,10 @@
 //! Tests whether a session can connect, subscribe and publish.
 //!
-//! Each connection has a client id of its own, no will, and no session that the broker keeps. So it
-//! does not disturb a running bridge with the same configuration.
+//! A broker may allow one connection for each login, or replace the client id by the user name. So
+//! no login is safe while a bridge may be connected with it: then the test only opens the connection.
+//! Otherwise it logs in with a client id of its own, or with that of the session if the broker
+//! accepts no other. It has no will. It resumes what the broker keeps, acknowledges nothing, and
+//! changes no subscription of a session that may be that of the bridge (decision 32).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,13 +13,10 @@ use bridge_core::{
     AdmissionError, Answer, Clock, Message, Outgoing, QoS, Sink as _, Source as _, Subscription,
     SystemClock, Topic, TopicFilter,
 };
-use bridge_transport_kit::{ProbeReport, SessionUse};
-use tokio::time::timeout;
+use bridge_transport_kit::{ProbeOptions, ProbeReport, SessionUse};
+use tokio::time::{sleep, timeout};
 
-use crate::{
-    Brokers, ConnectCheck, Endpoint, MqttReader, MqttWriter, SessionConfig, SessionKind,
-    WriterIdentity,
-};
+use crate::{Brokers, ConnectCheck, Endpoint, MqttReader, MqttWriter, SessionConfig, SessionKind};
 
 /// How long the broker may take to answer to the subscriptions, and to each test message.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -24,6 +24,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const FOR_VERSION: Duration = Duration::from_millis(500);
 /// The topic where some brokers publish their name and version.
 const VERSION: &str = "$SYS/broker/version";
+/// What the operator can do if the test has left out the login.
+const LOGIN_REMEDY: &str = "`mqtt-bridge status` shows whether the bridge is connected; to try it here, stop \
+                            the bridge, or add --force-login, which may disconnect it once";
 
 /// Tests a session at one of its brokers.
 pub(crate) async fn probe(
@@ -31,40 +34,91 @@ pub(crate) async fn probe(
     broker: &Endpoint,
     usage: &SessionUse,
     tests: &[Outgoing],
-    publish: bool,
+    options: ProbeOptions,
 ) -> ProbeReport {
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
-    let test_session = SessionConfig {
-        client_id: format!("{}-check-{}", session.client_id, std::process::id()),
-        kind: SessionKind::Ephemeral,
+    let own = SessionConfig {
         status: None,
         filters_file: None,
         brokers: Brokers::one(broker.clone()),
         ..session.clone()
     };
-    let trial = ConnectCheck::run(test_session.clone(), clock.clone()).await;
     let mut report = ProbeReport {
         server: broker.to_string(),
-        steps: trial.steps,
-        limits: trial.result.as_ref().ok().copied(),
-        failure: trial.result.err(),
         ..ProbeReport::default()
     };
-    if report.failure.is_some() {
-        return report;
+    let has_certificate = broker.tls.as_ref().is_some_and(|tls| tls.client.is_some());
+    if options.spares_bridge && (own.credentials.is_some() || has_certificate) {
+        (report.steps, report.failure) = ConnectCheck::reach(own, clock).await;
+        return skip_login(report, "some brokers allow one connection for each login");
+    }
+    let mut test_session = SessionConfig {
+        client_id: format!("{}-check-{}", own.client_id, std::process::id()),
+        ..own.clone()
+    };
+    let mut trial = ConnectCheck::run(test_session.clone(), clock.clone()).await;
+    let needs_own_id = trial.is_refused;
+    if needs_own_id && options.spares_bridge {
+        report.steps = trial.steps;
+        let why = trial.result.err().unwrap_or_default();
+        return skip_login(report, &format!("another client id did not work ({why})"));
+    }
+    if needs_own_id {
+        test_session = own;
+        pause(session).await;
+        trial = ConnectCheck::run(test_session.clone(), clock.clone()).await;
+    }
+    report.steps = trial.steps;
+    match trial.result {
+        Ok(limits) => report.limits = Some(limits),
+        Err(why) => {
+            report.failure = Some(why);
+            return report;
+        }
     }
     let asked = &usage.wanted.subscriptions;
-    let (filters, version) = subscribe(test_session.clone(), asked, &clock).await;
-    report.filters = filters;
+    // A broker has a session for a new client id only if it has replaced this id.
+    let is_kept = session.kind != SessionKind::Ephemeral && (needs_own_id || trial.session_present);
+    let mut version = None;
+    if is_kept {
+        report.not_tried = (!asked.is_empty()).then(|| {
+            "the topic filters: the broker allows only the session of the bridge, and a subscription \
+             would change it; start the bridge, and `mqtt-bridge status` names each refused filter"
+                .to_owned()
+        });
+    } else {
+        // This also removes the session of the first connection.
+        test_session.kind = SessionKind::Ephemeral;
+        (report.filters, version) = subscribe(test_session.clone(), asked, &clock).await;
+    }
     if usage.roles.destination || (usage.roles.source && session.kind != SessionKind::Ephemeral) {
         report.advice.push(advice(version.as_deref()));
     }
     let topics = tests.iter().map(|test| test.message.topic.clone());
-    report.topics = if publish && usage.roles.destination {
+    report.topics = if options.publish && usage.roles.destination {
         publish_to(test_session, topics.collect(), clock).await
     } else {
         topics.map(|topic| (topic.to_string(), None)).collect()
     };
+    report
+}
+
+/// Waits until the broker allows the next connection.
+async fn pause(session: &SessionConfig) {
+    if let Some(interval) = session.limits.connect_interval {
+        sleep(interval).await;
+    }
+}
+
+/// The report of a test that has reached the broker at most.
+fn skip_login(mut report: ProbeReport, why: &str) -> ProbeReport {
+    if report.failure.is_none() {
+        report.skipped_login = true;
+        report.not_tried = Some(format!(
+            "the login, the topic filters and the topics: a bridge with this configuration may be \
+             running, and {why}. {LOGIN_REMEDY}"
+        ));
+    }
     report
 }
 
@@ -74,7 +128,11 @@ async fn publish_to(
     topics: Vec<Topic>,
     clock: Arc<dyn Clock>,
 ) -> Vec<(String, Option<String>)> {
-    let writer = MqttWriter::start(test_session, WriterIdentity::ClientId, clock);
+    pause(&test_session).await;
+    // The connection of a closed reader resumes a persistent session, and takes no message.
+    let reader = MqttReader::start(test_session, Vec::new(), clock);
+    let writer = reader.writer(None);
+    reader.close().await;
     let mut answers = Vec::new();
     for topic in topics {
         let answer = timeout(TIMEOUT, why_not_accepted(&writer, topic.clone())).await;
@@ -116,11 +174,15 @@ async fn subscribe(
         })
     };
     let mut subscriptions: Vec<_> = asked.iter().filter_map(without_group).collect();
-    subscriptions.extend(TopicFilter::parse(VERSION).map(|filter| Subscription {
+    // Clouds close the connection on a filter that they do not know, or on one too many.
+    let may_ask = test_session.preset.is_none() && test_session.limits.max_filters.is_none();
+    let version = TopicFilter::parse(VERSION).ok().filter(|_| may_ask);
+    subscriptions.extend(version.map(|filter| Subscription {
         filter,
         qos: QoS::AtMostOnce,
         no_local: false,
     }));
+    pause(&test_session).await;
     let reader = MqttReader::start(test_session, subscriptions, clock.clone());
     let answered = timeout(TIMEOUT, reader.answered()).await.is_ok();
     let version = async {

@@ -43,7 +43,7 @@ use crate::session::task::SessionTask;
 use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
 use crate::writer::{WriterRole, WriterShared};
-use crate::{MqttWriter, SessionConfig, SessionKind, SessionStats};
+use crate::{MqttWriter, SessionConfig, SessionStats};
 
 use ack::AckSender;
 use discards::DiscardQueue;
@@ -375,12 +375,7 @@ impl ReaderShared {
 
     /// How many seconds the broker keeps the session; `None` if it does not.
     fn session_expiry(&self) -> Option<u32> {
-        match self.config.kind {
-            SessionKind::Ephemeral => None,
-            SessionKind::Persistent { expiry } => {
-                Some(u32::try_from(expiry.as_secs()).unwrap_or(u32::MAX))
-            }
-        }
+        self.config.kind.expiry_seconds()
     }
 
     fn is_wanted(&self, wanted: &Arc<DesiredSubscriptions>) -> bool {
@@ -417,7 +412,7 @@ async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: Cancellati
             state = shared.state.changed(state).await;
         }
         shared.close();
-        pending().await
+        pending::<()>().await;
     };
     tokio::select! {
         biased;

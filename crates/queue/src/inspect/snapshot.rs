@@ -86,6 +86,11 @@ impl JournalSnapshot {
         Self::on(Arc::new(RealFileSystem::default()), folder, holder)
     }
 
+    /// The process that works in a data folder. This reads no journal.
+    pub fn holder_of(folder: &Path) -> LockHolder {
+        holder(&FolderLayout::new(folder).lock())
+    }
+
     pub(crate) fn on(
         disk: Arc<dyn FileSystem>,
         folder: &Path,

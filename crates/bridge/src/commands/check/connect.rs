@@ -9,8 +9,9 @@ use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
 use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
 use bridge_postgres::{ConnectError, Connector};
+use bridge_queue::{JournalSnapshot, LockHolder};
 use bridge_service::{Config, session_use};
-use bridge_transport_kit::{BrokerLimits, ProbeReport};
+use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport};
 use clap::Args;
 use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
@@ -34,6 +35,10 @@ pub(crate) struct ConnectArgs {
     /// broker accepts the topic. Subscribers of these topics receive the messages
     #[arg(long, requires = "connect")]
     publish: bool,
+    /// Log in even if a bridge with this configuration may be running. A broker that allows one
+    /// connection for each login, or one client id, then disconnects that bridge once
+    #[arg(long, requires = "connect")]
+    force_login: bool,
 }
 
 /// The results of all sessions, and of the database with the queue.
@@ -66,9 +71,13 @@ impl ConnectArgs {
             .enable_all()
             .build()
             .context("cannot start connecting")?;
+        let options = ProbeOptions {
+            publish: self.publish,
+            spares_bridge: !self.force_login && may_be_running(config),
+        };
         let sessions = config.sessions.iter().map(async |(name, session)| {
             let (usage, tests) = (session_use(config, name), test_messages(config, name));
-            let probes = session.probe(&usage, &tests, self.publish).await;
+            let probes = session.probe(&usage, &tests, options).await;
             probes.into_iter().map(|probe| SessionReport {
                 session: name.clone(),
                 probe,
@@ -89,6 +98,14 @@ impl ConnectArgs {
         let sessions = sessions.into_iter().flatten().collect();
         Ok(Some(ConnectReport { sessions, database }))
     }
+}
+
+/// Whether a process works in the data folder, or the configuration is for replicas, which may run
+/// on other machines.
+fn may_be_running(config: &Config) -> bool {
+    config.lease.is_some()
+        || config.shared_queue().is_some()
+        || JournalSnapshot::holder_of(&config.data_dir) != LockHolder::Nobody
 }
 
 /// The test messages: one for each binding of the session and each topic filter of its route.
@@ -175,6 +192,9 @@ impl SessionReport {
             };
             line("publish", &format!("{topic}  {answer}"));
         }
+        if let Some(what) = &self.probe.not_tried {
+            line("not tried", &output::escape(what));
+        }
         for advice in &self.probe.advice {
             line("advice", &output::escape(advice));
         }
@@ -196,7 +216,8 @@ impl SessionReport {
             "session": self.session.as_str(),
             "broker": self.probe.server,
             "steps": steps.collect::<Vec<_>>(),
-            "connected": self.probe.failure.is_none(),
+            "connected": (!self.probe.skipped_login).then_some(self.probe.failure.is_none()),
+            "not_tried": self.probe.not_tried,
             "why_not": self.probe.failure,
             "limits": limits.map(|limits| json!({
                 "maximum_qos": limits.maximum_qos as u8,
