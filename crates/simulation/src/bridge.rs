@@ -33,7 +33,7 @@ use crate::database::{DatabaseLine, SimDatabase};
 use crate::disk;
 use crate::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::{SimNetwork, Uplink};
-use crate::plan::{Binding, Plan, ROUTES, SOURCE};
+use crate::plan::{BACK, Binding, Plan, ROUTES, SOURCE};
 use crate::storage::{SimJournal, SimStore};
 use crate::trace::Trace;
 use crate::world::Surroundings;
@@ -191,11 +191,12 @@ impl Bridge {
     pub fn new(plan: &Plan, around: &Surroundings, instance: u32) -> Self {
         let spare = plan.spare && instance > 0;
         let filters = if spare { ["no/t", "no/u"] } else { FILTERS };
-        let subscriptions = filters.map(|filter| Subscription {
+        let subscription = |filter| Subscription {
             filter: TopicFilter::parse(filter).unwrap(),
             qos: QoS::ExactlyOnce,
             no_local: false,
-        });
+        };
+        let subscriptions = filters.map(subscription);
         let single = plan
             .messages
             .iter()
@@ -231,6 +232,23 @@ impl Bridge {
                 session(binding.host, &sink, plan.protocols[at]),
             );
         }
+        let mut routes: Vec<_> = routes.filter(|route| !route.bindings.is_empty()).collect();
+        if let Some(back) = &plan.way_back
+            && let Some(forward) = plan.bindings.iter().find(|one| one.host == back.host)
+        {
+            let filter = if spare { "no/c" } else { "c/#" };
+            routes.push(RouteSpec {
+                name: name(BACK),
+                source: name(&sink_of(forward)),
+                subscriptions: vec![subscription(filter)],
+                mode: bridge_runtime::DeliveryMode::StoreAndForward,
+                bindings: vec![BindingSpec {
+                    sink: name(READER),
+                    ..spec(&back.binding)
+                }],
+                ..routes[0].clone()
+            });
+        }
         for session in sessions.values_mut().filter(|_| spare) {
             session.client_id = format!("{SPARE}{}", session.client_id);
         }
@@ -251,7 +269,7 @@ impl Bridge {
                 ..JournalOptions::default()
             },
             chance: SeededRng::new(plan.seed),
-            routes: routes.filter(|route| !route.bindings.is_empty()).collect(),
+            routes,
             longest_sync: plan.longest_sync,
             samples: Vec::new(),
             conditions: Arc::default(),

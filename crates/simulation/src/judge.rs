@@ -12,6 +12,7 @@ mod metrics;
 mod order;
 mod pair;
 mod verdicts;
+mod way_back;
 mod whereabouts;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -27,6 +28,7 @@ use crate::plan::{Binding, Plan, SOURCE};
 use crate::world::Surroundings;
 use history::MessageHistory;
 pub use pair::judge_pair;
+pub use way_back::judge_way_back;
 
 /// How long a message may take if nothing holds it up. A session can wait up to a minute before it
 /// reconnects.

@@ -1,6 +1,7 @@
 //! The plan of a world: its settings, messages and faults, all generated from a seed.
 
 mod load;
+mod way_back;
 mod without;
 
 use std::collections::BTreeMap;
@@ -16,6 +17,7 @@ use bytes::Bytes;
 use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
 pub use load::{Bottleneck, CONGESTED};
+pub use way_back::{BACK, TWO_WAY, WayBack};
 pub use without::{InvalidWithout, Without};
 
 /// The host of the source broker.
@@ -81,6 +83,8 @@ pub struct Plan {
     pub messages: Vec<(Duration, RawPublish)>,
     /// The faults.
     pub faults: Vec<Fault>,
+    /// The traffic from a destination to the source, on the same connections.
+    pub way_back: Option<WayBack>,
 }
 
 /// One binding.
@@ -287,6 +291,9 @@ impl Plan {
 
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
+        if seed >= TWO_WAY {
+            return Self::of(seed % TWO_WAY).with_way_back(seed);
+        }
         if let Some(bottleneck) = Bottleneck::of(seed) {
             return bottleneck.plan(seed);
         }
@@ -349,6 +356,7 @@ impl Plan {
             bindings,
             messages,
             faults,
+            way_back: None,
         };
         if seed % 32 == 18 {
             draw.halted_beside_a_spare(plan)
@@ -673,6 +681,9 @@ impl fmt::Display for Plan {
         }
         if let Some(size) = self.max_packet_size {
             writeln!(f, "  the destinations take packets of up to {size} bytes")?;
+        }
+        if let Some(WayBack { host, messages, .. }) = &self.way_back {
+            writeln!(f, "  {} messages go back from {host}", messages.len())?;
         }
         for binding in &self.bindings {
             writeln!(f, "  {binding:?}")?;

@@ -82,6 +82,7 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     bridges.iter_mut().for_each(Bridge::count_writes_from_now);
     tokio::join!(
         around.publish(plan, start),
+        around.publish_back(plan, start),
         around.disturb(plan, start, &mut bridges)
     );
     around.note(format_args!("all faults have ended"));
@@ -95,10 +96,11 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     }
     let quiet = plan.bottleneck.map_or(QUIET, |_| QUIET_AFTER_LOAD);
     attend(&mut bridges, Instant::now() + quiet).await;
-    let findings = match &bridges[..] {
+    let mut findings = match &bridges[..] {
         [bridge] => judge::judge(plan, bridge, &around, times).await,
         pair => judge::judge_pair(plan, pair, &around, times).await,
     };
+    findings.extend(judge::judge_way_back(plan, &bridges, &around, times).await);
     WorldOutcome {
         findings,
         lasted: BEFORE + start.elapsed(),
@@ -169,6 +171,16 @@ impl Surroundings {
         for (at, publish) in &plan.messages {
             sleep_until(start + *at).await;
             self.publish_one(publish);
+        }
+    }
+
+    /// Publishes every message of the way back when it is due.
+    async fn publish_back(&self, plan: &Plan, start: Instant) {
+        let Some(back) = &plan.way_back else { return };
+        for (at, publish) in &back.messages {
+            sleep_until(start + *at).await;
+            self.trace.note("publisher", format_args!("{publish:?}"));
+            self.brokers[back.host].publish(publish);
         }
     }
 

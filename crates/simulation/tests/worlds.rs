@@ -6,7 +6,7 @@ use std::thread;
 use std::time::Duration;
 
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
-use bridge_simulation::plan::{Bottleneck, Fault, Plan, Trouble};
+use bridge_simulation::plan::{Bottleneck, Fault, Plan, TWO_WAY, Trouble};
 
 /// Enough for one world under load with each bottleneck.
 const WORLDS: u64 = 96;
@@ -47,6 +47,11 @@ fn keep_the_promises(seeds: impl Iterator<Item = u64> + Send) {
 #[test]
 fn every_world_keeps_the_promises() {
     keep_the_promises((0..WORLDS).filter(|seed| Bottleneck::of(*seed).is_none()));
+}
+
+#[test]
+fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
+    keep_the_promises(TWO_WAY..TWO_WAY + 24);
 }
 
 #[test]

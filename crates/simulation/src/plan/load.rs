@@ -223,6 +223,7 @@ impl Bottleneck {
             pair: false,
             spare: false,
             unfenced: false,
+            way_back: None,
             shared,
             longest_sync: draw.pick(&[Duration::from_millis(2), slow_sync]),
             segment_bytes: 1 << 20,
