@@ -97,6 +97,10 @@ fn i16_identities() {
         (
             "a client id that another session publishes with",
             GOOD.replace("localhost:1884", "localhost.:1883")
+                .replace(
+                    "client_id: plant-7\n",
+                    "client_id: plant-7\n    publisher_client_id: plant-7-pub\n",
+                )
                 .replace("plant-7-up", "plant-7-pub")
                 .replace(
                     "        session: cloud",

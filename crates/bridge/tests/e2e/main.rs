@@ -30,6 +30,7 @@ mod judged;
 mod log;
 mod mapping;
 mod monitor;
+mod one_connection;
 mod overload;
 mod policy;
 mod reach;

@@ -96,7 +96,7 @@ impl Replicas {
     }
 
     /// The client ids of each replica from its log, the reading one first.
-    fn client_ids(&self) -> Vec<[String; 2]> {
+    fn client_ids(&self) -> Vec<String> {
         let of = |bridge: &BridgeProcess| {
             let log = bridge.stderr();
             let line = log.lines().find(|line| line.contains("session_identity"));
@@ -106,7 +106,7 @@ impl Replicas {
                 let value = rest.split(' ').next().unwrap();
                 value.trim_matches('"').to_owned()
             };
-            [field("client_id"), field("publisher_client_id")]
+            field("client_id")
         };
         self.bridges.iter().map(of).collect()
     }
@@ -157,7 +157,7 @@ fn namespace() -> Option<(PathBuf, Vec<&'static str>)> {
 async fn share_the_work(
     suffix: &str,
     program: impl Fn(usize, &Path) -> BridgeProcessBuilder,
-) -> Vec<[String; 2]> {
+) -> Vec<String> {
     let broker = Mosquitto::builder().terse().start().await;
     let replicas = Replicas::start(
         &file(&broker, &format!("client_id_suffix: {suffix}")),
@@ -165,8 +165,8 @@ async fn share_the_work(
     )
     .await;
     let ids = replicas.client_ids();
-    let distinct: BTreeSet<_> = ids.iter().flatten().collect();
-    assert_eq!(distinct.len(), 2 * REPLICAS, "{ids:?}");
+    let distinct: BTreeSet<_> = ids.iter().collect();
+    assert_eq!(distinct.len(), REPLICAS, "{ids:?}");
 
     let collector = MessageCollector::start(broker.port(), "out/#").await;
     let mut client = RawClient::connect(broker.port(), "publisher")
@@ -206,10 +206,9 @@ async fn share_the_work(
 #[tokio::test]
 async fn i15_three_replicas_with_nonces_share_the_work() {
     let ids = share_the_work("nonce", plain).await;
-    for [reads, writes] in ids {
-        let nonce = reads.strip_prefix("bridge-").unwrap();
-        assert_eq!(nonce.len(), 8, "{reads}");
-        assert_eq!(writes, format!("{reads}-pub"));
+    for id in ids {
+        let nonce = id.strip_prefix("bridge-").unwrap();
+        assert_eq!(nonce.len(), 8, "{id}");
     }
 }
 
@@ -217,12 +216,7 @@ async fn i15_three_replicas_with_nonces_share_the_work() {
 async fn i15_three_replicas_on_three_hosts_share_the_work() {
     let ids = share_the_work("hostname", on_edge).await;
     let expected: Vec<_> = (0..REPLICAS)
-        .map(|number| {
-            [
-                format!("bridge-edge-{number}"),
-                format!("bridge-edge-{number}-pub"),
-            ]
-        })
+        .map(|number| format!("bridge-edge-{number}"))
         .collect();
     assert_eq!(ids, expected);
 }

@@ -18,6 +18,7 @@ mod places;
 mod plan;
 mod source;
 mod traffic;
+mod two_way;
 
 use bridge_testkit::ProtocolLevel;
 
@@ -96,4 +97,32 @@ async fn i27_permitted_routes_are_served_by_rabbitmq() {
 #[tokio::test]
 async fn i27_permitted_routes_are_served_by_nats() {
     source::permitted_routes_are_served_by(Kind::Nats).await;
+}
+
+#[tokio::test]
+async fn i06_i27_both_directions_flow_on_one_connection_to_mosquitto_by_mqtt_5() {
+    two_way::both_directions_flow(mosquitto(ProtocolLevel::V5, 0)).await;
+}
+
+#[tokio::test]
+#[ignore = "`cargo xtask refusals` runs it"]
+async fn i06_i27_both_directions_flow_on_one_connection_to_mosquitto_by_mqtt_3_1_1() {
+    two_way::both_directions_flow(mosquitto(ProtocolLevel::V311, 0)).await;
+}
+
+#[tokio::test]
+async fn i06_i27_both_directions_flow_on_one_connection_to_aedes() {
+    two_way::both_directions_flow(Kind::Aedes).await;
+}
+
+#[tokio::test]
+#[ignore = "`cargo xtask refusals` runs it"]
+async fn i06_i27_both_directions_flow_on_one_connection_to_rabbitmq() {
+    two_way::both_directions_flow(Kind::Rabbitmq).await;
+}
+
+#[tokio::test]
+#[ignore = "`cargo xtask refusals` runs it"]
+async fn i06_i27_both_directions_flow_on_one_connection_to_nats() {
+    two_way::both_directions_flow(Kind::Nats).await;
 }

@@ -100,9 +100,14 @@ pub(crate) struct Subscriber {
 impl Subscriber {
     /// Subscribes to all permitted topics.
     pub(crate) async fn start(port: u16, protocol: ProtocolLevel) -> Self {
+        Self::of("permitted/#", port, protocol).await
+    }
+
+    /// Subscribes to one filter.
+    pub(crate) async fn of(filter: &str, port: u16, protocol: ProtocolLevel) -> Self {
         let options = ClientOptions::new("subscriber").protocol(protocol);
         let mut client = options.connect(port).await.unwrap();
-        let codes = client.subscribe(&[("permitted/#", 1)]).await;
+        let codes = client.subscribe(&[(filter, 1)]).await;
         assert_eq!(codes.unwrap(), [1]);
         let arrivals = Arc::new(Mutex::new(HashMap::new()));
         let noted = Arc::clone(&arrivals);

@@ -37,4 +37,5 @@ mod stale_subscriptions;
 mod status;
 mod subscriptions;
 mod takeovers;
+mod two_way;
 mod version_311;

@@ -1,0 +1,270 @@
+//! A reader and a writer on one connection.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use bridge_core::{Answer, Permission, QoS, Sink, Source, SourceState, Unanswered};
+use bridge_testkit::{
+    Behaviour, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, PublishReply, Rabbitmq,
+    RawClient, RawPacket, RawPublish, ScriptedBroker, ScriptedPermit, wait_until,
+};
+use bridge_transport::{MqttReader, MqttWriter, Protocol, SessionConfig, SessionKind};
+
+use crate::common::{
+    DEADLINE, admit, code, config, message, next, publish, reader, subscribed, subscription, take,
+    up, within,
+};
+
+async fn both(config: SessionConfig) -> (MqttReader, MqttWriter) {
+    let reader = reader(config, "in");
+    let writer = reader.writer(None);
+    subscribed(&reader).await;
+    up(&writer, 0).await;
+    (reader, writer)
+}
+
+async fn is_accepted(writer: &MqttWriter) -> bool {
+    let answer = publish(writer, message("out", "x", QoS::AtLeastOnce)).await;
+    !code(&answer).is_refusal()
+}
+
+async fn send(broker: &Mosquitto, messages: impl IntoIterator<Item = RawPublish>) {
+    let mut client = RawClient::connect(broker.port(), "sender").await.unwrap();
+    client.publish_all(messages, 20).await.expect_all_accepted();
+    client.ping().await.unwrap();
+}
+
+/// Messages of 1 MiB, more than the inbox takes. Each begins with its number.
+fn too_many_bytes() -> impl Iterator<Item = RawPublish> {
+    (0..40).map(|number| RawPublish::new("in", vec![number; 1 << 20]))
+}
+
+#[tokio::test]
+async fn i31_a_full_inbox_delays_no_answer_for_long_and_loses_nothing() {
+    let broker = Mosquitto::builder().terse().start().await;
+    let (reader, writer) = both(config(broker.port(), "both")).await;
+    send(&broker, too_many_bytes()).await;
+    assert!(is_accepted(&writer).await);
+    let stats = reader.stats();
+    assert!(stats.left > 0 && stats.received <= 33, "{stats:?}");
+    assert_eq!(stats.connects, 1, "no reconnect while there is no room");
+    for number in 0..40 {
+        assert_eq!(take(&reader).await.payload[0], number);
+    }
+    assert_eq!(reader.stats().connection_losses, 0);
+}
+
+#[tokio::test]
+async fn i29_an_ephemeral_session_counts_what_it_drops_to_get_an_answer() {
+    let broker = Mosquitto::builder().terse().start().await;
+    let (reader, writer) = both(SessionConfig {
+        kind: SessionKind::Ephemeral,
+        keep_alive: Duration::from_secs(2),
+        ..config(broker.port(), "both")
+    })
+    .await;
+    send(&broker, too_many_bytes()).await;
+    assert!(is_accepted(&writer).await);
+    let stats = reader.stats();
+    assert!(stats.dropped_overflow > 0, "{stats:?}");
+    assert_eq!(stats.received + stats.dropped_overflow, 40);
+}
+
+#[tokio::test]
+async fn i31_a_flood_of_qos_0_delays_no_answer_for_long() {
+    let broker = Mosquitto::builder().terse().start().await;
+    // Without a writer, the reader would wait for half of the keep-alive.
+    let (reader, writer) = both(SessionConfig {
+        keep_alive: Duration::from_secs(600),
+        ..config(broker.port(), "both")
+    })
+    .await;
+    let flood = (0..6_000).map(|_| RawPublish::new("in", vec![0; 200]).qos(0));
+    send(&broker, flood).await;
+    assert!(is_accepted(&writer).await);
+    assert!(reader.stats().dropped_qos0 > 0);
+}
+
+#[tokio::test]
+async fn i31_a_source_that_is_held_back_does_not_keep_the_writer_from_reconnecting() {
+    let broker = Mosquitto::builder().max_inflight_messages(0).start().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let (reader, writer) = both(SessionConfig {
+        protocol: Protocol::V311,
+        ..config(proxy.port(), "both")
+    })
+    .await;
+    send(&broker, (0..200).map(|_| RawPublish::new("in", "x"))).await;
+    wait_until("all have arrived", DEADLINE, || {
+        reader.stats().received == 200
+    })
+    .await;
+    proxy.cut(CutMode::Reset);
+    up(&writer, 1).await;
+    assert!(is_accepted(&writer).await);
+}
+
+#[tokio::test]
+async fn a_packet_id_that_a_killed_process_has_left_swallows_no_message() {
+    for (protocol, level) in [
+        (Protocol::V5, ProtocolLevel::V5),
+        (Protocol::V311, ProtocolLevel::V311),
+    ] {
+        let broker = Mosquitto::start().await;
+        let mut receiver = RawClient::connect(broker.port(), "receiver").await.unwrap();
+        receiver.subscribe(&[("out", 1)]).await.unwrap();
+        let killed = ClientOptions::new("both").protocol(level).resumed(DEADLINE);
+        let mut killed = killed.connect(broker.port()).await.unwrap();
+        // Mosquitto 2.0.11 compares the content, so the new message has to be an equal one.
+        let unfinished = RawPacket::Publish(RawPublish::new("out", "x").qos(2).id(1));
+        killed.send(&unfinished.encode_as(level)).await.unwrap();
+        killed.read_packet(DEADLINE).await.unwrap();
+        killed.reset();
+
+        let settings = config(broker.port(), "both");
+        let (reader, writer) = both(SessionConfig {
+            protocol,
+            ..settings
+        })
+        .await;
+        let answer = publish(&writer, message("out", "x", QoS::ExactlyOnce)).await;
+        assert!(!code(&answer).is_refusal());
+        receiver
+            .collect(2, DEADLINE)
+            .await
+            .expect("the old and the new message");
+        assert_eq!(reader.stats().odd_packets, 0);
+    }
+}
+
+#[tokio::test]
+async fn a_broker_that_hangs_on_a_pubrel_still_gets_qos_2_messages_after_a_restart() {
+    let broker = Rabbitmq::start().await;
+    let settings = SessionConfig {
+        protocol: Protocol::V311,
+        ..config(broker.port(), "both")
+    };
+    let earlier = reader(settings.clone(), "in");
+    subscribed(&earlier).await;
+    earlier.close().await;
+    let (reader, writer) = both(settings).await;
+    let began = Instant::now();
+    let answer = publish(&writer, message("out", "x", QoS::ExactlyOnce)).await;
+    assert_eq!(
+        answer,
+        Answer::Unanswered(Unanswered::Interrupted),
+        "no message is blamed"
+    );
+    assert!(
+        began.elapsed() < Duration::from_secs(10),
+        "no answer_timeout is needed"
+    );
+    let answer = publish(&writer, message("out", "x", QoS::ExactlyOnce)).await;
+    assert!(!code(&answer).is_refusal());
+    assert_eq!(reader.stats().suspected_collisions, 0);
+}
+
+#[tokio::test]
+async fn the_connection_stays_until_both_sides_are_closed() {
+    let broker = Mosquitto::start().await;
+    let (reader, writer) = both(config(broker.port(), "both")).await;
+    writer.close().await;
+    send(&broker, [RawPublish::new("in", "first")]).await;
+    let first = next(&reader).await;
+    let writer = reader.writer(None);
+    reader.close().await;
+    assert!(reader.state() == SourceState::Down && reader.next().await.is_none());
+    first.acknowledge.settled();
+    send(&broker, [RawPublish::new("in", "second")]).await;
+    assert!(is_accepted(&writer).await);
+    writer.close().await;
+    assert_eq!(
+        (writer.stats().connects, writer.stats().connected),
+        (1, false)
+    );
+    let (later, _) = both(config(broker.port(), "both")).await;
+    assert_eq!(
+        take(&later).await.payload,
+        "second",
+        "only the first is acknowledged"
+    );
+}
+
+#[tokio::test]
+async fn a_drain_ends_with_its_connection_while_the_writer_goes_on() {
+    let broker = Mosquitto::start().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let (reader, writer) = both(SessionConfig {
+        kind: SessionKind::Ephemeral,
+        ..config(proxy.port(), "both")
+    })
+    .await;
+    proxy.stall();
+    reader.begin_drain();
+    proxy.cut(CutMode::Reset);
+    assert!(within("the drain ends", reader.next()).await.is_none());
+    proxy.resume();
+    up(&writer, 1).await;
+    assert!(is_accepted(&writer).await);
+    assert_eq!(broker.log().matches("Received SUBSCRIBE").count(), 1);
+}
+
+#[tokio::test]
+async fn i27_a_subscribe_waits_for_the_answers_so_that_a_close_has_one_cause() {
+    let behaviour = Behaviour::new().reply(|_| PublishReply::Silence);
+    let broker = ScriptedBroker::behaving(behaviour).await;
+    let (reader, writer) = both(config(broker.port(), "both")).await;
+    let subscribes = |connection| {
+        let packets = broker.packets().into_iter();
+        packets
+            .filter(|(at, packet)| *at == connection && matches!(packet, RawPacket::Subscribe(_)))
+            .count()
+    };
+    // Two closes on a single filter would mean that the broker refuses it.
+    for round in 0..3 {
+        let answer = admit(&writer, message("denied", "x", QoS::AtLeastOnce)).await;
+        let before = subscribes(round);
+        let filters = ["in".to_owned(), format!("new/{round}")];
+        let filters = filters.map(|filter| subscription(&filter, QoS::ExactlyOnce));
+        reader.set_subscriptions(filters.to_vec().into());
+        wait_until("the message has arrived", DEADLINE, || {
+            broker.publish_count() > round
+        })
+        .await;
+        broker.close_all();
+        assert_eq!(
+            answer.await,
+            Answer::Unanswered(Unanswered::MayHaveBeenSent)
+        );
+        assert_eq!(subscribes(round), before);
+    }
+    subscribed(&reader).await;
+    let stats = reader.stats();
+    assert_eq!(
+        (stats.refused_subscriptions, stats.suspected_collisions),
+        (0, 0)
+    );
+}
+
+#[tokio::test]
+async fn i18_the_permit_of_a_writer_also_fences_the_connection_of_its_reader() {
+    let broker = Mosquitto::start().await;
+    let reader = reader(config(broker.port(), "both"), "in");
+    subscribed(&reader).await;
+    let granted = Permission::Granted {
+        token: 0,
+        until: Duration::MAX,
+        fence: Duration::MAX,
+    };
+    let permit = Arc::new(ScriptedPermit::new(granted));
+    let writer = reader.writer(Some(permit.clone()));
+    assert!(is_accepted(&writer).await);
+    assert_eq!(reader.stats().connects, 1);
+    permit.set(Permission::Withheld);
+    wait_until("it has disconnected", DEADLINE, || {
+        !writer.stats().connected
+    })
+    .await;
+    permit.set(granted);
+    up(&writer, 1).await;
+}
