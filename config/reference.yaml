@@ -199,8 +199,8 @@ sessions:
     # Required. The client id. If the session has two connections, this is the one that reads.
     client_id: plant-7
 
-    # The client id of the connection that writes. Only a session that is both read from and written to has two
-    # connections. The default is <client_id>-pub.
+    # Gives a session that is both read from and written to a second connection, which writes with this client id.
+    # Without this field, one connection does both. Two-way routes and most clouds need one connection.
     publisher_client_id: plant-7-pub
 
     # What the broker keeps while the bridge is disconnected:

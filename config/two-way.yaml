@@ -4,8 +4,7 @@ bridge: { id: plant-7 }
 data_dir: /var/lib/bridge
 
 sessions:
-  # Each session is read from and written to, so it has two connections. For `plant`, plant-7 reads and plant-7-pub
-  # writes.
+  # Each session is read from and written to, on one connection.
   plant: { url: "mqtt://localhost:1883", client_id: plant-7 }
   cloud: { url: "mqtt://localhost:1884", client_id: plant-7-up }
 

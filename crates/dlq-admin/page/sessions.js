@@ -69,11 +69,13 @@ function make(session) {
 
 function update(row, session, { ofSource, ofDestination }) {
   const cells = row.querySelectorAll('.link-state');
+  const isOneConnection = Boolean(session.source?.client_id) && session.source.client_id === session.destination?.client_id;
   [[session.source, ofSource], [session.destination, ofDestination]].forEach(([link, conditions], place) => {
     const [state, id] = cells[place].children;
-    const condition = conditions.get(session.name);
+    // The outage of a connection for both directions is one condition, that of the source.
+    const condition = (isOneConnection && session.source.state === 'down' ? ofSource : conditions).get(session.name);
     cells[place].classList.toggle('nothing', !link);
-    say(id, visible(link?.client_id ?? ''));
+    say(id, isOneConnection && place === 1 ? '(same connection)' : visible(link?.client_id ?? ''));
     if (!link) return say(state, '–');
     const isUp = link.state === 'connected' || link.state === 'subscribed';
     if (isTrouble(condition)) showPill(state, kindOf(condition), sessionWords(condition));

@@ -117,10 +117,17 @@ fn add_bridge(text: &mut Text, bridge: &BridgeView) {
 fn add_sessions(text: &mut Text, sessions: &[SessionView]) {
     let state = |view: Option<&ConnectionView>| format::or_dash(view.map(|view| &view.state));
     let rows = sessions.iter().map(|session| {
+        let mut writes = state(session.destination.as_ref());
+        if let (Some(source), Some(destination)) = (&session.source, &session.destination)
+            && !source.client_id.is_empty()
+            && source.client_id == destination.client_id
+        {
+            writes.push_str(" (same connection)");
+        }
         [
             session.name.clone(),
             state(session.source.as_ref()),
-            state(session.destination.as_ref()),
+            writes,
             session.brokers.join(" "),
         ]
     });
