@@ -121,8 +121,8 @@ pub trait Store: Send + Sync + fmt::Debug {
         true
     }
 
-    /// The destination of `binding` has retained the message that was received at `received` with
-    /// the topic `topic`. A store that replicas share remembers this, so that no replica replaces the
+    /// The destination of `binding` has retained the message that was received at `received`, under
+    /// `topic`. The store remembers this, so that neither a redrive nor another replica replaces the
     /// value with an older one (I08). The source may be acknowledged when the result completes;
     /// `None` means at once.
     fn retained(
@@ -135,9 +135,9 @@ pub trait Store: Send + Sync + fmt::Debug {
     }
 
     /// Whether the destination of `binding` has retained a message of `topic` that was received later
-    /// than `received`, because another replica has sent it. Cheap: it is called before a message is
-    /// offered as a retained one.
-    fn has_newer(&self, _binding: &BindingKey, _topic: &Topic, _received: Timestamp) -> bool {
+    /// than `message`: another replica has sent it, or `message` was redriven. Cheap: it is called
+    /// before a stored message is offered as a retained one.
+    fn has_newer(&self, _binding: &BindingKey, _topic: &Topic, _message: &StoredMessage) -> bool {
         false
     }
 

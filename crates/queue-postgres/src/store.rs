@@ -554,9 +554,11 @@ impl Store for SharedStore {
         }))
     }
 
-    fn has_newer(&self, binding: &BindingKey, topic: &Topic, received: Timestamp) -> bool {
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
         let now = self.shared.clock.wall();
-        self.shared.state().has_newer(binding, topic, received, now)
+        self.shared
+            .state()
+            .has_newer(binding, topic, message.received, now)
     }
 
     fn flush(&self) -> StoreFuture<()> {

@@ -68,13 +68,7 @@ impl<'a> UnderTest<'a> {
 
     /// Puts a message into the queue.
     fn put(&self, binding: &BindingKey, topic: &Topic, received: Timestamp) -> Seq {
-        let message = StoredMessage {
-            id: MessageId::new(received, [1; 10]),
-            cause: None,
-            session: Name::parse("plant").unwrap(),
-            received,
-            message: Message::new(topic.clone(), "text"),
-        };
+        let message = stored(topic, received);
         let to = PutTarget {
             binding: binding.clone(),
             placement: Placement::Queue,
@@ -84,6 +78,16 @@ impl<'a> UnderTest<'a> {
 
     fn sql(&self, statement: &str) -> String {
         self.runtime.block_on(self.server.sql(statement))
+    }
+}
+
+fn stored(topic: &Topic, received: Timestamp) -> StoredMessage {
+    StoredMessage {
+        id: MessageId::new(received, [1; 10]),
+        cause: None,
+        session: Name::parse("plant").unwrap(),
+        received,
+        message: Message::new(topic.clone(), "text"),
     }
 }
 
@@ -247,8 +251,8 @@ fn i08_who_adopts_a_queue_knows_which_retained_messages_are_old() {
     let store = third.store.as_ref().unwrap();
     let adopted = runtime.block_on(store.adopt(&gone.owner.name)).unwrap();
     assert_eq!((adopted, store.usage(&binding).queue.entries), (1, 1));
-    assert!(store.has_newer(&binding, &topic, old));
-    assert!(!store.has_newer(&binding, &topic, new));
+    assert!(store.has_newer(&binding, &topic, &stored(&topic, old)));
+    assert!(!store.has_newer(&binding, &topic, &stored(&topic, new)));
 }
 
 #[test]

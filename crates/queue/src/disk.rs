@@ -282,6 +282,10 @@ impl FolderLayout {
         self.root.join("reserve")
     }
 
+    pub(crate) fn retained(&self) -> PathBuf {
+        self.root.join("retained")
+    }
+
     pub(crate) fn head(&self) -> PathBuf {
         self.root.join("head")
     }

@@ -8,7 +8,7 @@ use std::thread::JoinHandle;
 use bridge_core::{
     BindingKey, DeadLetterSelector, Durability, Move, MoveResult, Placement, PutTarget, Quantity,
     ReadFrom, ReadLimit, Seq, Store, StoreError, StoreFuture, StoreUsage, StoredEntry,
-    StoredMessage, View,
+    StoredMessage, Timestamp, Topic, View,
 };
 use futures_channel::oneshot;
 
@@ -409,6 +409,31 @@ impl Store for Journal {
             queue.entries + deferred.entries + dead_letters.entries > 0
         };
         keys.into_iter().filter(waits).collect()
+    }
+
+    fn retained(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        received: Timestamp,
+    ) -> Option<StoreFuture<()>> {
+        let mut state = self.shared.lock();
+        let usage = Self::usage_of(&mut state, binding);
+        // Only a stored message can be redriven later. So live traffic alone writes nothing.
+        if usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries > 0 {
+            state.retained.record(binding, topic, received);
+            drop(state);
+            self.shared.wake();
+        }
+        None
+    }
+
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
+        // All other messages are in the order of their arrival, even if the clock was set back.
+        message.cause.is_some() && {
+            let state = self.shared.lock();
+            state.retained.has_newer(binding, topic, message.received)
+        }
     }
 
     fn flush(&self) -> StoreFuture<()> {

@@ -45,6 +45,7 @@ mod journal;
 mod open;
 mod options;
 mod read;
+mod retained;
 mod shared;
 #[cfg(any(test, fuzzing, feature = "simulation"))]
 mod testing;

@@ -16,6 +16,7 @@ use futures_channel::oneshot;
 use crate::disk::{FileSystem, FolderLayout};
 use crate::index::{JournalIndex, SlotId};
 use crate::options::JournalOptions;
+use crate::retained::RetainedTimes;
 
 /// The pause before settles are written again after a failure.
 const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -91,6 +92,7 @@ pub(crate) struct PendingWrites {
 #[derive(Debug)]
 pub(crate) struct JournalState {
     pub(crate) index: JournalIndex,
+    pub(crate) retained: RetainedTimes,
     pub(crate) requests: VecDeque<WriteRequest>,
     pending: Vec<PendingWrites>,
     /// The number of pending settles.
@@ -150,6 +152,7 @@ impl JournalShared {
         Self {
             state: Mutex::new(JournalState {
                 index,
+                retained: RetainedTimes::read(&*disk, &layout),
                 requests: VecDeque::new(),
                 pending: Vec::new(),
                 settles: 0,

@@ -14,6 +14,7 @@ use tracing::error;
 use crate::disk::reserve::SpaceReserve;
 use crate::open::RecoveredJournal;
 use crate::read::fetch::FrameFetcher;
+use crate::retained::RetainedFile;
 use crate::shared::{JournalShared, Settles, WriteRequest};
 use crate::write::active::{ActiveSegment, AppendResult};
 use crate::write::background::BackgroundWork;
@@ -62,6 +63,7 @@ pub(crate) struct JournalWriter {
     pub(crate) reserve: SpaceReserve,
     pub(crate) compaction: Compaction,
     background: BackgroundWork,
+    retained: RetainedFile,
     pub(crate) fetcher: FrameFetcher,
     /// The start of this turn, by a monotonic clock.
     pub(crate) now: Duration,
@@ -91,6 +93,7 @@ impl JournalWriter {
             reserve,
             compaction: Compaction::new(),
             background: BackgroundWork::default(),
+            retained: RetainedFile::default(),
             now: Duration::ZERO,
             buffers: Vec::new(),
         }
@@ -120,6 +123,8 @@ impl JournalWriter {
             self.complete_batch(batch, appended);
         }
         let (closing, settles_due) = self.take_requests();
+        // This comes before the settles of the same messages.
+        self.retained.update(&self.shared, now, closing);
         let stages = self.pipeline.lock();
         let (idle, broken) = (stages.is_idle(), stages.is_broken());
         drop(stages);
@@ -154,11 +159,12 @@ impl JournalWriter {
         (closing, due.is_some_and(|due| closing || due <= self.now))
     }
 
-    /// The time at which pending settles or a retry of compaction are due.
+    /// The time at which pending settles, a retry of compaction or the sync of the retained times are due.
     fn due_at(&self) -> Option<Duration> {
         let options = &self.shared.options;
         let settles = self.shared.lock().settles_due_at(options, self.now);
-        settles.into_iter().chain(self.compaction.due_at()).min()
+        let others = [self.compaction.due_at(), self.retained.due_at];
+        others.into_iter().flatten().chain(settles).min()
     }
 
     /// Handles a failed write. On a full disk, requests that help to drain it are written with the

@@ -42,7 +42,7 @@ use std::time::Duration;
 
 use bridge_core::{
     DeadLetterInfo, DeferInfo, LinkState, Outgoing, Placement, ReadLimit, Seq, StoreUsage,
-    StoredMessage, View,
+    StoredMessage, Timestamp, Topic, View,
 };
 use bridge_trail::DropPolicy;
 
@@ -91,8 +91,9 @@ pub(crate) enum LaneEffect {
     Settle { done: Vec<Seq>, retained: bool },
     /// The binding has settled its part of the message.
     Acknowledge(SettlementToken),
-    /// The destination has retained this message. Without a token, the message was stored.
-    Retained(Arc<StoredMessage>, Option<SettlementToken>),
+    /// The destination has retained, under this topic, the message that was received at this time.
+    /// Without a token, the message was stored.
+    Retained((Topic, Timestamp), Option<SettlementToken>),
     /// Leave the message with the source, which delivers it again.
     Leave(SettlementToken),
     /// Read from the store. The answer goes to [`Lane::read`].

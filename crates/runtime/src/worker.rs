@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, Seq, Sink,
-    StoreError, StoreFuture, StoredEntry, StoredMessage, Topic,
+    StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 use futures_util::future::{FutureExt, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -249,8 +249,8 @@ impl BindingWorker<'_> {
                     }
                 }
                 Some(LaneEffect::Acknowledge(token)) => token.settled(),
-                Some(LaneEffect::Retained(message, token)) => {
-                    self.retained(&mut lane, &message, token);
+                Some(LaneEffect::Retained(value, token)) => {
+                    self.retained(&mut lane, value, token);
                 }
                 Some(LaneEffect::Leave(token)) => token.leave(),
             }
@@ -273,7 +273,8 @@ impl BindingWorker<'_> {
     fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
         let RunningBinding { store, key, .. } = self.binding;
         if outgoing.message.retain {
-            let newer = |topic: &Topic, received| store.has_newer(key, topic, received);
+            let newer =
+                |topic: &Topic, message: &StoredMessage| store.has_newer(key, topic, message);
             outgoing.message.retain = !lane.is_overtaken(handle, newer);
         }
         let mut admission = self.sink.publish(outgoing);
@@ -294,11 +295,11 @@ impl BindingWorker<'_> {
     fn retained(
         &mut self,
         lane: &mut Lane,
-        message: &StoredMessage,
+        (topic, received): (Topic, Timestamp),
         token: Option<SettlementToken>,
     ) {
         let RunningBinding { store, key, .. } = self.binding;
-        let shared = store.retained(key, &message.message.topic, message.received);
+        let shared = store.retained(key, &topic, received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {
             (None, ..) => return,

@@ -5,9 +5,7 @@
 
 use std::time::Duration;
 
-use bridge_core::{
-    DeliveryPath, LinkState, Message, Outgoing, QoS, StoredMessage, Timestamp, Topic,
-};
+use bridge_core::{DeliveryPath, LinkState, Message, Outgoing, QoS, StoredMessage, Topic};
 use bridge_trail::DropPolicy;
 
 use super::entries::{EntryGroup, EntryHandle};
@@ -321,7 +319,7 @@ impl Lane {
 
     /// A retained message of the same key whose answer has to come first. A newer one must not be
     /// replaced. An older one with QoS 2 is retained only when its exchange has finished, so it could
-    /// replace this one.
+    /// replace this one. A redriven message waits for any other, which may be the newer value.
     fn competing_value(&self, entry: &LaneEntry, message: &Message) -> Option<EntryHandle> {
         if !message.retain {
             return None;
@@ -330,12 +328,13 @@ impl Lane {
             .entries
             .newer_retained(entry)
             .find_map(|(handle, newer)| newer.offer().map(|_| handle));
-        if newer.is_some() || message.qos == QoS::ExactlyOnce {
+        let is_redriven = entry.message.cause.is_some();
+        if newer.is_some() || (message.qos == QoS::ExactlyOnce && !is_redriven) {
             return newer;
         }
         let mut older = self.entries.older_retained(entry).rev();
         let (handle, offer) = older.find_map(|(handle, older)| Some((handle, older.offer()?)))?;
-        offer.exactly_once.then_some(handle)
+        (offer.exactly_once || is_redriven).then_some(handle)
     }
 
     fn park_behind(&mut self, handle: EntryHandle, key: &Topic, gate: KeyGate) {
@@ -439,18 +438,29 @@ impl Lane {
         self.effects.push_back(LaneEffect::Offer(handle, outgoing));
     }
 
-    /// Whether another replica has sent a newer retained message than this one, which is about to be
-    /// offered. Then it has to be sent without its retain flag.
+    /// Whether the destination has a newer retained value than this message, which is about to be
+    /// offered: another replica has sent one, or this message was redriven. Then it has to be sent
+    /// without its retain flag. `in_store` asks the store.
     pub(crate) fn is_overtaken(
         &mut self,
         handle: EntryHandle,
-        newer: impl Fn(&Topic, Timestamp) -> bool,
+        in_store: impl Fn(&Topic, &StoredMessage) -> bool,
     ) -> bool {
+        // A message that has just come is the newest, whatever the clocks of the replicas say.
+        let stored = self.entries.get(handle).filter(|it| it.seq().is_some());
+        let has_newer = stored.is_some_and(|entry| {
+            // The store learns of a retained value only when it settles.
+            let is_newer = |(_, other): (_, &LaneEntry)| {
+                matches!(other.delivery, DeliveryState::Retained)
+                    && other.message.received > entry.message.received
+            };
+            let older = self.entries.older_retained(entry);
+            let mut others = older.chain(self.entries.newer_retained(entry));
+            in_store(entry.key(), &entry.message)
+                || (entry.message.cause.is_some() && others.any(is_newer))
+        });
         let overtaken = self.entries.update(handle, |entry| {
-            // A message that has just come is the newest, whatever the clocks of the replicas say.
-            let stored = &entry.message;
-            entry.retain.overtaken |=
-                entry.seq().is_some() && newer(&stored.message.topic, stored.received);
+            entry.retain.overtaken |= has_newer;
             entry.retain.overtaken
         });
         overtaken == Some(true)

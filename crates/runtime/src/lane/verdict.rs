@@ -680,8 +680,9 @@ impl Lane {
         let seq = entry.seq();
         if let DeliveryState::Retained = entry.delivery {
             // This comes before the settle, so that the store learns both together.
+            let value = (entry.key().clone(), entry.message.received);
             self.effects
-                .push_back(LaneEffect::Retained(entry.message, entry.token));
+                .push_back(LaneEffect::Retained(value, entry.token));
         } else {
             self.effects
                 .extend(entry.token.map(LaneEffect::Acknowledge));

@@ -172,9 +172,9 @@ impl Store for ReplicaQueues {
         all.into_iter().collect()
     }
 
-    fn has_newer(&self, binding: &BindingKey, topic: &Topic, received: Timestamp) -> bool {
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
         let mut stores = self.stores();
-        stores.any(|store| store.has_newer(binding, topic, received))
+        stores.any(|store| store.has_newer(binding, topic, message))
     }
 
     fn has_dead_letters(&self, binding: &BindingKey) -> bool {
