@@ -352,6 +352,10 @@ routes:
       # routes. Routes in opposite directions get this option without the field. It needs one connection, no shared
       # subscription, on MQTT 3.1.1 the bridge bit, and all routes with these topics have to set it.
       no_local: false
+      # After a subscription, the broker sends all retained values that match. `forward` sends them on like other messages.
+      # `skip` leaves them out, for a destination that takes each message for an event. Retained messages that are published
+      # later cross in both cases.
+      retained_replays: forward
 
     # forward   from the source to the destinations
     # both      also back, as the route telemetry-back with the binding `back`. This needs exactly one binding, without

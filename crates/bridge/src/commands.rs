@@ -16,6 +16,7 @@ mod plan;
 mod queue;
 mod reconnect;
 mod reload;
+mod resync;
 mod run;
 mod status;
 mod tap;
@@ -100,6 +101,9 @@ enum Command {
     /// Let a session that is not connected try again now, without waiting for its back-off
     #[command(after_help = exit::HELP)]
     Reconnect(reconnect::ReconnectArgs),
+    /// Fetch the retained values of a route from its source again, and send them to its bindings
+    #[command(after_help = exit::HELP)]
+    Resync(resync::ResyncArgs),
     /// Send a test message to a route of a running bridge
     #[command(after_help = format!("{}\n\n{}", help::INJECT, exit::HELP))]
     Inject(inject::InjectArgs),
@@ -158,6 +162,7 @@ impl Command {
             Self::Jobs(command) => jobs::run(&command),
             Self::Bindings(command) => bindings::run(&command),
             Self::Reconnect(args) => reconnect::run(&args),
+            Self::Resync(args) => resync::run(&args),
             Self::Inject(args) => inject::run(&args),
             Self::Schema => output::print_json(&registry().json_schema()),
             Self::Completions { shell } => {

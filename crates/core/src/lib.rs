@@ -27,6 +27,7 @@ mod permit;
 pub mod quantity;
 mod reason;
 mod replicas;
+mod retained;
 mod seq_map;
 mod sink;
 mod source;
@@ -44,6 +45,7 @@ pub use outage::{Outage, ReconnectOutcome};
 pub use permit::{Permission, Permit};
 pub use reason::{Reason, ReasonCode, Refusal};
 pub use replicas::{ClusterState, PeerPage, PeerQueues, PeerReplica, Replicas};
+pub use retained::{RetainedError, RetainedReplay, RetainedRequest};
 pub use seq_map::SeqMap;
 pub use sink::{
     AdmissionError, Answer, AnswerFuture, ConnectionLimits, Envelope, LinkState, LocalRefusal,

@@ -1,6 +1,7 @@
 //! The contract of a destination: publish in two steps, and learn what became of each message.
 
 use std::fmt;
+use std::time::Duration;
 
 use crate::{
     AckPacket, BoxFuture, Message, Outage, QoS, Reason, ReasonCode, ReconnectOutcome, Refusal,
@@ -55,6 +56,13 @@ pub trait Sink: Send + Sync + fmt::Debug {
     /// Connects immediately if the sink is waiting for its next attempt to connect.
     fn reconnect_now(&self) -> ReconnectOutcome {
         ReconnectOutcome::NotWaiting
+    }
+
+    /// Set once a destination that retains values seems to have lost its state: it may lack what was
+    /// published before this time of the monotonic clock. The value changes with each such loss,
+    /// before the link is up again.
+    fn state_lost(&self) -> Option<Duration> {
+        None
     }
 
     /// Completes when the link differs from `seen`, and returns the new one.

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
-use crate::{BoxFuture, Message, Outage, QoS, ReconnectOutcome, Timestamp, Topic, TopicFilter};
+use crate::{
+    BoxFuture, Message, Outage, QoS, ReconnectOutcome, RetainedError, RetainedReplay,
+    RetainedRequest, Timestamp, Topic, TopicFilter,
+};
 
 /// A session that receives messages from a broker.
 ///
@@ -61,6 +64,17 @@ pub trait Source: Send + Sync + fmt::Debug {
     /// The requested filters that the broker does not grant at the moment, each with the reason.
     fn refused(&self) -> Vec<(TopicFilter, String)> {
         Vec::new()
+    }
+
+    /// Asks for the retained values again. They arrive through [`Source::next`], each marked as a
+    /// [`RetainedReplay`] for the bindings of the request. Completes with their number when they
+    /// have arrived. Dropping the future does not end the fetch.
+    fn fetch_retained(
+        &self,
+        request: RetainedRequest,
+    ) -> BoxFuture<'_, Result<u64, RetainedError>> {
+        let _ = request;
+        Box::pin(async { Err(RetainedError::Unsupported) })
     }
 
     /// Whether the source delivers a message again after it was [left](Acknowledge::leave). A
@@ -139,6 +153,8 @@ pub struct Delivery {
     pub received: Timestamp,
     /// The source has marked the message as sent before (the DUP flag).
     pub redelivered: bool,
+    /// Set if the message is known to be a retained value that a subscription has caused.
+    pub replay: Option<RetainedReplay>,
     /// Acknowledges the message.
     pub acknowledge: Box<dyn Acknowledge>,
 }

@@ -58,6 +58,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             post(delivery::inject),
         )
         .route(
+            "/api/v1/routes/{route}/resync",
+            Operator,
+            post(delivery::resync),
+        )
+        .route(
             "/api/v1/sessions/{session}/reconnect",
             Operator,
             post(delivery::reconnect),

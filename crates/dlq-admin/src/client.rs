@@ -25,7 +25,8 @@ use crate::types::{
     DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse,
     GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, List, MAX_PAGE_SIZE,
     MessageDetail, MessagePage, MessageQuery, PauseResponse, ReconnectResponse, RedriveRequest,
-    RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, RouteView, SessionView, TryResponse,
+    RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, ResyncResponse, RouteView,
+    SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -177,6 +178,11 @@ pub fn set_paused(key: &BindingKey, paused: bool) -> Call<PauseResponse> {
 /// Lets a session try to connect now.
 pub fn reconnect(session: &Name) -> Call<ReconnectResponse> {
     Call::post(format!("sessions/{session}/reconnect"), json!({}))
+}
+
+/// Fetches the retained values of a route again.
+pub fn resync(route: &Name) -> Call<ResyncResponse> {
+    Call::post(format!("routes/{route}/resync"), json!({})).taking(ResyncResponse::WAIT)
 }
 
 /// Sends a test message to a route.

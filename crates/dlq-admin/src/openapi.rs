@@ -52,6 +52,7 @@ use crate::api::{
         delivery::pause,
         delivery::resume,
         delivery::reconnect,
+        delivery::resync,
     ),
     security(("token" = []), ("page" = [])),
     modifiers(&Schemes),

@@ -31,6 +31,7 @@ pub(crate) enum ProblemKind {
     BeingSent,
     RestartNeeded,
     ClientIdInUse,
+    NotResynced,
     TooLarge,
     NotJson,
     Invalid,
@@ -68,6 +69,7 @@ impl ProblemKind {
                 "client-id-in-use",
                 "Another client seems to use the client id",
             ),
+            Self::NotResynced => (409, "not-resynced", "The retained values were not fetched"),
             Self::TooLarge => (413, "too-large", "The body is too large"),
             Self::NotJson => (415, "not-json", "The body has the wrong media type"),
             Self::Invalid => (422, "invalid", "The request is not valid"),
@@ -230,6 +232,9 @@ impl From<ControlError> for Problem {
             .field("topic"),
             ControlError::TopicInvalid => {
                 Self::new(ProblemKind::Invalid, error.to_string()).field("topic")
+            }
+            ControlError::OnStandby | ControlError::NotResynced(_) => {
+                Self::new(ProblemKind::NotResynced, error.to_string())
             }
             ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
             ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())

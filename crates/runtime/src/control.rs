@@ -15,13 +15,15 @@ mod offline;
 mod outcome;
 mod recent;
 mod reconnect;
+mod resync;
 mod scan;
 mod waiting;
 
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use bridge_core::{
-    BindingKey, Clock, MessageId, PeerQueues, ReadFrom, ReadLimit, Seq, Store, StoreError,
+    BindingKey, Clock, MessageId, PeerQueues, ReadFrom, ReadLimit, RetainedError, Seq, Store,
+    StoreError,
 };
 use bridge_trail::Trail;
 use futures_util::future::try_join_all;
@@ -90,6 +92,12 @@ pub enum ControlError {
     /// The configuration has no such binding.
     #[error("there is no such binding")]
     NoSuchBinding,
+    /// Another replica serves the route.
+    #[error("this replica is on standby for the route; send the request to the active one")]
+    OnStandby,
+    /// The source of the route has not sent all its retained values.
+    #[error("cannot fetch the retained values of the route: {0}")]
+    NotResynced(RetainedError),
     /// The route does not take messages of this topic.
     #[error("no topic filter of the route matches this topic")]
     TopicNotMatched,

@@ -1,6 +1,8 @@
 //! The intake of one source session: receives messages and gives them to the bindings of every
 //! route that takes them.
 
+mod retained_order;
+
 use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
@@ -8,7 +10,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BindingKey, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId,
-    MessageIds, Name, QoS, Source, StoredMessage, Subscription, Topic, TopicFilter,
+    MessageIds, Name, QoS, RetainedReplay, Source, StoredMessage, Subscription, Topic, TopicFilter,
     UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
@@ -17,11 +19,12 @@ use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
-use crate::RouteSpec;
+use self::retained_order::RetainedOrder;
 use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
+use crate::{RetainPolicy, RetainedReplays, RouteSpec};
 
 /// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
 pub(crate) const UNSETTLED_KIB: u32 = 64 * 1024;
@@ -105,6 +108,31 @@ fn bindings_for(routes: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> 
     routes
         .flat_map(|(_, bindings)| bindings.iter().cloned())
         .collect()
+}
+
+/// Removes the bindings that do not get a replay. Returns whether it counts as skipped.
+fn keep_receivers(
+    routes: &RouteTable,
+    replay: &RetainedReplay,
+    bindings: &mut Vec<Arc<RunningBinding>>,
+) -> bool {
+    if let Some(requested) = &replay.bindings {
+        bindings.retain(|binding| requested.contains(&binding.key));
+        return bindings.is_empty();
+    }
+    let before = bindings.len();
+    for (route, _) in routes {
+        if route.retained_replays == RetainedReplays::Skip {
+            bindings.retain(|binding| binding.key.route != route.name);
+        }
+    }
+    bindings.len() < before
+}
+
+/// Whether a binding retains messages that were not published as retained ones.
+fn retains_always(routes: &RouteTable) -> bool {
+    let mut bindings = routes.iter().flat_map(|(route, _)| &route.bindings);
+    bindings.any(|binding| binding.retain == RetainPolicy::Always)
 }
 
 /// The signals that stop all intakes.
@@ -205,6 +233,7 @@ impl Intake {
 
     async fn serve(&self, stop: &IntakeStop) {
         let mut over = pin!(self.stopped(stop));
+        let mut order = RetainedOrder::default();
         let mut replaced = pin!(self.router.replaced.notified());
         loop {
             let delivery = tokio::select! {
@@ -222,7 +251,7 @@ impl Intake {
             };
             // The semaphore is closed only after this intake has ended.
             let Ok(share) = share else { return };
-            self.take(delivery, share);
+            self.take(delivery, share, &mut order);
         }
     }
 
@@ -297,13 +326,18 @@ impl Intake {
         }
     }
 
-    fn take(&self, delivery: Delivery, share: tokio::sync::OwnedSemaphorePermit) {
+    fn take(
+        &self,
+        mut delivery: Delivery,
+        share: tokio::sync::OwnedSemaphorePermit,
+        order: &mut RetainedOrder,
+    ) {
         self.metrics.received.inc();
         if delivery.redelivered {
             self.metrics.redelivered.inc();
         }
         let routes = self.router.routes();
-        let bindings = bindings_for(&routes, &delivery.message.topic);
+        let mut bindings = bindings_for(&routes, &delivery.message.topic);
         let id = self.ids.next(delivery.received);
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
@@ -316,6 +350,15 @@ impl Intake {
             self.trail.with_key(key).record(message, record);
         }
         let urgency = self.urgency(delivery.message.qos);
+        if let Some(replay) = &delivery.replay {
+            delivery.message.qos = replay.qos;
+            if keep_receivers(&routes, replay, &mut bindings) {
+                self.metrics.replays_skipped.inc();
+            }
+        }
+        if !bindings.is_empty() && (delivery.message.retain || retains_always(&routes)) {
+            delivery.received = order.stamp(&delivery.message.topic, delivery.received);
+        }
         let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);
         let stored = Arc::new(StoredMessage {
             id,
@@ -345,6 +388,7 @@ mod tests {
             source: Name::parse("s").unwrap(),
             subscriptions: subscriptions.collect(),
             except: Vec::new(),
+            retained_replays: RetainedReplays::Forward,
             expect_every: None,
             trail_key: None,
             mode: DeliveryMode::StoreAndForward,

@@ -23,6 +23,7 @@ mod pressure;
 mod refusal_log;
 mod refusals;
 mod response_topic;
+mod restore;
 mod runtime;
 mod session;
 mod settings;
@@ -52,7 +53,7 @@ pub use settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Qos0Policy, QueueBounds, RetainPolicy,
-    RouteSpec,
+    RetainedReplays, RouteSpec,
 };
 pub use status::{BindingStatus, RuntimeStatus, ServiceFacts, StatusReader};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

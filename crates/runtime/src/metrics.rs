@@ -23,6 +23,7 @@ pub(crate) struct RuntimeMetrics {
     source_received: IntCounterVec,
     source_redelivered: IntCounterVec,
     source_unrouted: IntCounterVec,
+    source_replays_skipped: IntCounterVec,
     source_unsettled_bytes: IntGaugeVec,
     received: IntCounterVec,
     delivered: IntCounterVec,
@@ -97,6 +98,11 @@ impl RuntimeMetrics {
             source_unrouted: counter(
                 "source_unrouted_total",
                 "Received messages that no route takes. The bridge acknowledges them.",
+                &["session"],
+            )?,
+            source_replays_skipped: counter(
+                "source_replays_skipped_total",
+                "Retained values that the broker sent after a subscription, and that a route skips or no binding needs.",
                 &["session"],
             )?,
             source_unsettled_bytes: gauge(
@@ -274,11 +280,12 @@ impl RuntimeMetrics {
         counters.chain(gauges).chain(histograms).collect()
     }
 
-    fn by_kind(&self) -> ([&IntCounterVec; 20], [&IntGaugeVec; 14], [&HistogramVec; 2]) {
+    fn by_kind(&self) -> ([&IntCounterVec; 21], [&IntGaugeVec; 14], [&HistogramVec; 2]) {
         let counters = [
             &self.source_received,
             &self.source_redelivered,
             &self.source_unrouted,
+            &self.source_replays_skipped,
             &self.received,
             &self.delivered,
             &self.publish,
@@ -343,6 +350,7 @@ impl RuntimeMetrics {
             received: self.source_received.with_label_values(&labels),
             redelivered: self.source_redelivered.with_label_values(&labels),
             unrouted: self.source_unrouted.with_label_values(&labels),
+            replays_skipped: self.source_replays_skipped.with_label_values(&labels),
         }
     }
 
@@ -417,6 +425,7 @@ pub(crate) struct SourceMetrics {
     pub(crate) received: IntCounter,
     pub(crate) redelivered: IntCounter,
     pub(crate) unrouted: IntCounter,
+    pub(crate) replays_skipped: IntCounter,
 }
 
 /// The counters and gauges of one binding.

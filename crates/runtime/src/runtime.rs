@@ -14,7 +14,7 @@ use futures_util::future::join_all;
 use prometheus::Registry;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use tokio_util::sync::CancellationToken;
+use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
 
 use crate::control::ControlShared;
@@ -100,6 +100,8 @@ pub struct Runtime {
     /// The state that all bindings to one destination share.
     destinations: BTreeMap<Name, Arc<SinkSession>>,
     intake_handles: BTreeMap<Name, IntakeHandle>,
+    /// For each source and destination, the guard that ends its restorer.
+    restorers: BTreeMap<(Name, Name), DropGuard>,
     intakes: JoinSet<Name>,
     workers: JoinSet<()>,
     /// Destinations that are closed as soon as no removed binding needs them.
@@ -152,6 +154,7 @@ impl Runtime {
             annotate: parts.annotate,
             destinations: BTreeMap::new(),
             intake_handles: BTreeMap::new(),
+            restorers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),
             closing: JoinSet::new(),

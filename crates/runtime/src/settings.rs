@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::spec::{
     CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired, OnRemoved,
-    QueueBounds,
+    QueueBounds, RetainedReplays,
 };
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
@@ -90,6 +90,10 @@ pub struct SourceSection {
     /// routes in opposite directions get this option without the field; it needs one connection, no
     /// shared subscription, and on MQTT 3.1.1 the bridge bit.
     pub no_local: bool,
+    /// What happens to the retained values that the broker sends because the bridge subscribes; `skip`
+    /// suits a destination that takes each message for an event.
+    #[schemars(extend("default" = "forward"))]
+    pub retained_replays: RetainedReplays,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -27,6 +27,8 @@ pub struct RouteSpec {
     pub subscriptions: Vec<Subscription>,
     /// Topics that the route does not take, although a subscription matches.
     pub except: Vec<TopicFilter>,
+    /// What happens to the retained values that the source sends after a subscription.
+    pub retained_replays: RetainedReplays,
     /// When the source is acknowledged.
     pub mode: DeliveryMode,
     /// The route is silent, which is a condition, if it receives nothing for this long.
@@ -59,6 +61,17 @@ impl RouteSpec {
         wanted.any(|wanted| wanted.filter.matches(topic))
             && !except.any(|filter| filter.matches(topic))
     }
+}
+
+/// What a route does with the retained values that its source sends after a subscription.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum RetainedReplays {
+    /// They are forwarded like other messages.
+    #[default]
+    Forward,
+    /// They are left out. Retained messages that are published later are forwarded.
+    Skip,
 }
 
 /// One destination of a route.

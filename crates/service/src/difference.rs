@@ -313,6 +313,7 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         source,
         subscriptions,
         except,
+        retained_replays,
         mode,
         expect_every,
         trail_key,
@@ -340,6 +341,10 @@ fn fields((old, old_route): &WithRoute<'_>, (new, new_route): &WithRoute<'_>) ->
         ("from.session", *source != new_route.source),
         ("from.topics", *subscriptions != new_route.subscriptions),
         ("from.except", *except != new_route.except),
+        (
+            "from.retained_replays",
+            *retained_replays != new_route.retained_replays,
+        ),
         ("delivery", *mode != new_route.mode),
         ("expect_every", *expect_every != new_route.expect_every),
         ("trail_key", *trail_key != new_route.trail_key),

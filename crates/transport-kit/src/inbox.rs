@@ -192,6 +192,7 @@ impl SourceInbox {
                 message: received.message.clone(),
                 received: received.at,
                 redelivered: received.redelivered,
+                replay: None,
                 acknowledge: Box::new(HandedOut {
                     inbox: self.clone(),
                     number,

@@ -79,6 +79,7 @@ fn delivery(claim: UnackedDelivery, qos: QoS, taken: DeliveredMessage) -> Delive
         // The expiry interval starts at this time: the broker itself does not reduce it.
         received: taken.received,
         redelivered: taken.redelivered,
+        replay: None,
         acknowledge: Box::new(MemoryAckHandle(Some(claim))),
     }
 }

@@ -15,7 +15,7 @@ use crate::client::{AdminClient, local};
 use crate::output::{self, Column, Text};
 
 /// The kinds of actions that the trail has.
-const KINDS: [&str; 14] = [
+const KINDS: [&str; 15] = [
     "redrive",
     "delete",
     "give-up",
@@ -25,6 +25,7 @@ const KINDS: [&str; 14] = [
     "pause",
     "resume",
     "reconnect",
+    "resync",
     "cancel",
     "reload",
     "read",

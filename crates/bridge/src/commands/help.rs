@@ -14,7 +14,14 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
     ("Watch it", &["status", "health", "find", "tap", "actions"]),
     (
         "Act on messages",
-        &["queue", "dead-letters", "jobs", "bindings", "inject"],
+        &[
+            "queue",
+            "dead-letters",
+            "jobs",
+            "bindings",
+            "inject",
+            "resync",
+        ],
     ),
     ("Inspect a data folder", &["journal", "trail"]),
     ("Other commands", &["completions", "help"]),

@@ -24,6 +24,7 @@ fn every_command_says_what_it_takes_and_what_its_exit_status_means() {
         "bindings list",
         "bindings pause",
         "reconnect",
+        "resync",
         "inject",
     ] {
         let args: Vec<&str> = command.split(' ').chain(["--help"]).collect();

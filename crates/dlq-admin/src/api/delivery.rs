@@ -1,4 +1,4 @@
-//! Pauses bindings, reconnects sessions, and sends test messages.
+//! Pauses bindings, reconnects sessions, resyncs routes, and sends test messages.
 
 use std::sync::Arc;
 
@@ -6,7 +6,9 @@ use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bridge_core::{BindingKey, Message, PayloadFormat, Properties, QoS, ReconnectOutcome, Topic};
+use bridge_core::{
+    BindingKey, Message, PayloadFormat, Properties, QoS, ReconnectOutcome, RetainedError, Topic,
+};
 use bridge_runtime::{ControlError, InjectTarget, RedriveVerdict};
 
 use super::replicas;
@@ -16,6 +18,7 @@ use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query, batch_status, name};
 use crate::types::{
     InjectRequest, InjectResponse, InjectResult, PauseResponse, PropertiesInput, ReconnectResponse,
+    ResyncResponse,
 };
 
 /// Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the
@@ -138,6 +141,54 @@ pub(crate) async fn reconnect(
         outcome: outcome.to_owned(),
         summary: format!("session {session} {state}"),
     }))
+}
+
+/// Fetch the retained values of a route from its source again, and send them to its bindings.
+///
+/// The call waits up to 20 s until the values have arrived at the bridge; it does not wait for their
+/// delivery. The status is 409 if the route cannot fetch them, or if some of them were dropped.
+#[utoipa::path(
+    post, path = "/api/v1/routes/{route}/resync", tag = "delivery", operation_id = "resync",
+    params(("route" = String, Path)),
+    responses(
+        (status = 200, description = "The source sends the values", body = ResyncResponse),
+        (status = "default", description = "An error", body = ProblemDetails,
+         content_type = "application/problem+json"),
+    ),
+)]
+pub(crate) async fn resync(
+    State(app): State<Arc<AppState>>,
+    who: Principal,
+    Path(route): Path<String>,
+    query: Query,
+) -> Result<Json<ResyncResponse>, Problem> {
+    query.end()?;
+    let route = name(&route).map_err(|_| ControlError::NoSuchRoute)?;
+    let (record, control) = (app.audit(&who, "resync", &route), app.control.clone());
+    let on_standby = app.bridge.lease().is_some_and(|lease| !lease.active);
+    let response = app.spawn_change(async move {
+        let mut act = record.begin().await?;
+        let fetched = tokio::time::timeout(ResyncResponse::WAIT, control.resync(&route)).await;
+        let values = fetched.ok().transpose().map_err(|error| match error {
+            ControlError::NotResynced(RetainedError::Disconnected) if on_standby => {
+                ControlError::OnStandby
+            }
+            error => error,
+        });
+        let values = values.inspect_err(|error| act.ended(error))?;
+        let sent = match values {
+            Some(1) => "has sent 1 retained value".to_owned(),
+            Some(values) => format!("has sent {values} retained values"),
+            None => "is still sending the retained values".to_owned(),
+        };
+        act.ended(format_args!("the source {sent}"));
+        Ok(ResyncResponse {
+            route: route.to_string(),
+            values,
+            summary: format!("the source {sent} for route {route}"),
+        })
+    });
+    response.await.map(Json)
 }
 
 /// Send a test message through the queues of a route, to all of its bindings or to one.

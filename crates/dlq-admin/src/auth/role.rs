@@ -16,7 +16,7 @@ pub enum AccessRole {
     Viewer,
     /// Also reads payloads and headers; changes nothing.
     Reader,
-    /// Also redrives, gives up, pauses, resumes and reconnects.
+    /// Also redrives, gives up, pauses, resumes, reconnects and resyncs.
     Operator,
     /// Also deletes, imports and injects messages, and reloads the configuration.
     Admin,

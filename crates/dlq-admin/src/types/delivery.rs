@@ -1,4 +1,6 @@
-//! Paused bindings, reconnects and test messages.
+//! Paused bindings, reconnects, resyncs and test messages.
+
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -27,6 +29,25 @@ pub struct ReconnectResponse {
     /// The outcome in one sentence.
     #[schema(example = "session cloud tries to connect now")]
     pub summary: String,
+}
+
+/// The result of a request to fetch the retained values of a route again.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ResyncResponse {
+    /// The name of the route.
+    pub route: String,
+    /// How many values the source has sent for the subscriptions of the route. Left out if they
+    /// are still arriving.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub values: Option<u64>,
+    /// The result in one sentence.
+    #[schema(example = "the source has sent 200 retained values for route telemetry")]
+    pub summary: String,
+}
+
+impl ResyncResponse {
+    /// How long the bridge waits for the values before it responds.
+    pub(crate) const WAIT: Duration = Duration::from_secs(20);
 }
 
 /// A test message for all bindings of a route, or for one of them.

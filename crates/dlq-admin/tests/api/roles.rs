@@ -35,6 +35,7 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("POST", "/jobs/{id}/cancel", Operator),
     ("POST", "/bindings/{route}/{binding}/pause", Operator),
     ("POST", "/bindings/{route}/{binding}/resume", Operator),
+    ("POST", "/routes/{route}/resync", Operator),
     ("POST", "/sessions/{session}/reconnect", Operator),
     ("POST", "/dead-letters/delete", Admin),
     ("POST", "/dead-letters/import", Admin),

@@ -19,6 +19,7 @@ use crate::binding::RunningBinding;
 use crate::intake::{Intake, Router, UNSETTLED_KIB};
 use crate::lane::LaneConfig;
 use crate::pressure::SourcePressure;
+use crate::restore::Restorer;
 use crate::topology::Topology;
 use crate::{BindingSpec, RouteSpec, worker};
 
@@ -112,6 +113,7 @@ impl Runtime {
             .filter(|name| !topology.sources.contains_key(*name))
             .collect();
         self.overview.topology.set(topology);
+        self.update_restorers(&before);
         for name in gone {
             self.overview.metrics.forget_source(name);
         }
@@ -266,6 +268,40 @@ impl Runtime {
         };
         self.intake_handles.insert(name.clone(), intake_handle);
         room
+    }
+
+    /// Lets one [`Restorer`] run for each source and destination that a binding connects.
+    fn update_restorers(&mut self, before: &Topology) {
+        let topology = self.overview.topology.current();
+        let pairs = topology.in_order();
+        let pairs = pairs.map(|(route, spec, _)| (route.source.clone(), spec.sink.clone()));
+        let mut running = std::mem::take(&mut self.restorers);
+        for pair in pairs.collect::<BTreeSet<_>>() {
+            let Some(sink) = topology.sinks.get(&pair.1) else {
+                continue;
+            };
+            let old_sink = before.sinks.get(&pair.1);
+            let is_kept = old_sink.is_some_and(|old| Arc::ptr_eq(old, sink));
+            if let Some(guard) = running.remove(&pair).filter(|_| is_kept) {
+                self.restorers.insert(pair, guard);
+                continue;
+            }
+            let restorer = Restorer {
+                source: pair.0.clone(),
+                destination: pair.1.clone(),
+                sink: sink.clone(),
+                topology: self.overview.topology.clone(),
+                clock: self.overview.clock.clone(),
+                backoff: self.backoff,
+            };
+            // A new binding gets the values anyway, so an earlier loss does not concern it.
+            let work = restorer.run(sink.state_lost().filter(|_| is_kept));
+            let stop = self.stop_workers.child_token();
+            self.restorers.insert(pair, stop.clone().drop_guard());
+            let work = async move { stop.run_until_cancelled(work).await.unwrap_or_default() };
+            self.workers
+                .spawn(process_task(self.overview.clock.clone(), work));
+        }
     }
 
     /// If the session of a removed binding was replaced, and the binding still sends, it uses the

@@ -386,6 +386,7 @@ fn read_route<'a>(
         source,
         subscriptions: subscriptions.collect(),
         except,
+        retained_replays: from.retained_replays,
         mode,
         expect_every: fields.expect_every,
         trail_key,

@@ -205,6 +205,7 @@ mod tests {
             message,
             received: Timestamp::from_millis(0),
             redelivered: false,
+            replay: None,
             acknowledge: Box::new(AckHandle::for_qos_0()),
         }
     }

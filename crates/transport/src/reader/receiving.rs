@@ -255,6 +255,7 @@ impl MessageHandler for DeliveryHandler {
             message,
             received: self.shared.clock.wall(),
             redelivered: publish.dup,
+            replay: None,
             acknowledge: receipt,
         });
         counters.dropped_qos0.add((!added).into());

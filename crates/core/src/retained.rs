@@ -1,0 +1,60 @@
+//! Retained values that a source sends because the bridge has subscribed: replays.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::{BindingKey, QoS, TopicFilter};
+
+/// Marks a [`Delivery`](crate::Delivery) that is no new message, but a value that the source has
+/// retained.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RetainedReplay {
+    /// The bindings for which the value was requested; the list may be empty. `None` stands for
+    /// the bindings of every route that does not skip replays.
+    pub bindings: Option<Arc<[BindingKey]>>,
+    /// The QoS to forward the value with. The source may have sent it with a lower one.
+    pub qos: QoS,
+}
+
+/// Asks a source to send its retained values again.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct RetainedRequest {
+    /// The topic filters of the routes.
+    pub filters: Vec<TopicFilter>,
+    /// The bindings that get the values.
+    pub bindings: Arc<[BindingKey]>,
+    /// A filter is left out if the source has begun to send its values to all bindings at this
+    /// time of the monotonic clock or later.
+    pub unless_sent_since: Option<Duration>,
+}
+
+/// Why a source has not sent all its retained values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum RetainedError {
+    /// The protocol of the source has no retained values.
+    #[error("its source is not an MQTT broker, and so has no retained values")]
+    Unsupported,
+    /// MQTT 5 §4.8.2.
+    #[error(
+        "it has only shared subscriptions (`$share`), for which a broker sends no retained values"
+    )]
+    Shared,
+    /// There is no connection.
+    #[error("its source is not connected; try again when `mqtt-bridge status` shows it connected")]
+    Disconnected,
+    /// The broker has granted none of the filters.
+    #[error("the source broker refuses its subscriptions; see `mqtt-bridge status`")]
+    Refused,
+    /// The connection has ended before the last value.
+    #[error("the connection to its source ended before all values had arrived; try again")]
+    Interrupted,
+    /// The broker or the bridge had no room for all values.
+    #[error(
+        "only {values} values arrived, and others were dropped; with Mosquitto, raise \
+         max_queued_messages above the number of retained values, and try again"
+    )]
+    Incomplete {
+        /// How many values arrived.
+        values: u64,
+    },
+}

@@ -1,0 +1,176 @@
+//! Restores the retained values of a destination that has lost its state, by asking the source to
+//! send them again. For the design see `docs/adr/0035-retained-values-are-fetched-again.md`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{
+    Backoff, Clock, Name, RetainedError, RetainedRequest, Sink, Source, SourceState, Timestamp,
+    TopicFilter,
+};
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use crate::topology::{SharedTopology, Topology};
+use crate::{RetainPolicy, RetainedReplays, RouteSpec};
+
+/// How often a restore checks whether it can begin.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+/// How long a destination that is also a source has to send its own retained values.
+const OWN_VALUES_TIME: Duration = Duration::from_secs(1);
+/// So many restores in a row begin at once. A broker that keeps no sessions seems to lose its state
+/// with each connection, so further ones wait longer and longer.
+const UNDAMPED_RESTORES: u32 = 3;
+/// The longest such wait. After twice this time without a loss, the count begins again.
+const MAX_DAMPING: Duration = Duration::from_secs(600);
+
+/// Restores the values that one source has for one destination.
+#[derive(Debug)]
+pub(crate) struct Restorer {
+    pub(crate) source: Name,
+    pub(crate) destination: Name,
+    pub(crate) sink: Arc<dyn Sink>,
+    pub(crate) topology: SharedTopology,
+    pub(crate) clock: Arc<dyn Clock>,
+    /// The delays after a fetch has failed.
+    pub(crate) backoff: Backoff,
+}
+
+impl Restorer {
+    /// Restores the values after each loss other than `handled`. Never returns.
+    pub(crate) async fn run(self, mut handled: Option<Duration>) {
+        let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
+        loop {
+            let link = self.sink.link();
+            if self.sink.state_lost() == handled {
+                self.sink.changed(link).await;
+                continue;
+            }
+            if self.clock.monotonic().saturating_sub(latest) > MAX_DAMPING * 2 {
+                in_a_row = 0;
+            }
+            if let Some(doublings) = in_a_row.checked_sub(UNDAMPED_RESTORES) {
+                sleep(Duration::from_secs(1 << doublings.min(10)).min(MAX_DAMPING)).await;
+            }
+            handled = self.restore().await;
+            (in_a_row, latest) = (in_a_row.saturating_add(1), self.clock.monotonic());
+        }
+    }
+
+    /// Fetches the values, as soon as that is possible. Returns the loss that this has repaired.
+    async fn restore(&self) -> Option<Duration> {
+        let mut failures = 0_u32;
+        loop {
+            self.until_source_is_up_to_date().await;
+            let lost = self.sink.state_lost();
+            let Some((source, request)) = self.request(lost) else {
+                return lost;
+            };
+            match source.fetch_retained(request).await {
+                Ok(0) | Err(RetainedError::Unsupported | RetainedError::Shared) => return lost,
+                Ok(values) => {
+                    info!(
+                        event = "retained_restored",
+                        source = %self.source,
+                        destination = %self.destination,
+                        values,
+                        "the destination has no session for the bridge or is another broker, so it \
+                         may lack retained values; the bridge sends them again"
+                    );
+                    return lost;
+                }
+                Err(error @ RetainedError::Incomplete { .. }) => {
+                    warn!(
+                        event = "retained_not_restored",
+                        source = %self.source,
+                        destination = %self.destination,
+                        "the destination may lack retained values: {error} with `mqtt-bridge resync`"
+                    );
+                    return lost;
+                }
+                Err(RetainedError::Disconnected) => sleep(POLL_INTERVAL).await,
+                Err(RetainedError::Refused | RetainedError::Interrupted) => {
+                    failures = failures.saturating_add(1);
+                    sleep(self.backoff.delay(failures, rand::random())).await;
+                }
+            }
+        }
+    }
+
+    /// The request for the bindings that retain values at the destination; `None` if there are none.
+    fn request(&self, lost: Option<Duration>) -> Option<(Arc<dyn Source>, RetainedRequest)> {
+        let topology = self.topology.current();
+        let (mut filters, mut bindings) = (Vec::new(), Vec::new());
+        for (route, spec, binding) in topology.in_order() {
+            if (&route.source, &spec.sink) == (&self.source, &self.destination)
+                && route.retained_replays == RetainedReplays::Forward
+                && spec.retain != RetainPolicy::Never
+            {
+                filters.extend(filters_of(route));
+                bindings.push(binding.key.clone());
+            }
+        }
+        let (source, _) = topology.sources.get(&self.source)?;
+        let request = RetainedRequest {
+            filters,
+            bindings: bindings.into(),
+            unless_sent_since: lost,
+        };
+        (!request.bindings.is_empty()).then(|| (source.clone(), request))
+    }
+
+    /// If a route leads back, the destination may have newer values than the source. Waits until
+    /// they have reached the source, so that no restored value replaces them.
+    async fn until_source_is_up_to_date(&self) {
+        let mut subscribed = None;
+        loop {
+            let topology = self.topology.current();
+            let (now, wall) = (self.clock.monotonic(), self.clock.wall());
+            let back = self.way_back(&topology);
+            let Some(back) = back else { return };
+            if back.state() == SourceState::Subscribed
+                || (back.state() == SourceState::Connected && !back.refused().is_empty())
+            {
+                let until = (now + OWN_VALUES_TIME, wall.after(OWN_VALUES_TIME));
+                let (until, received) = *subscribed.get_or_insert(until);
+                if now >= until && !self.sends_back(&topology, received) {
+                    return;
+                }
+            } else {
+                subscribed = None;
+            }
+            drop(topology);
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// The destination as a source, if a route leads from it to the source.
+    fn way_back<'a>(&self, topology: &'a Topology) -> Option<&'a dyn Source> {
+        let mut all = topology.in_order();
+        let leads_back = self.source != self.destination
+            && all.any(|(route, spec, _)| self.leads_back(&route.source, &spec.sink));
+        let (source, _) = topology.sources.get(&self.destination)?;
+        leads_back.then_some(&**source)
+    }
+
+    fn leads_back(&self, from: &Name, to: &Name) -> bool {
+        (from, to) == (&self.destination, &self.source)
+    }
+
+    /// Whether messages that were received before `received` are still on their way back.
+    fn sends_back(&self, topology: &Topology, received: Timestamp) -> bool {
+        topology.in_order().any(|(route, spec, binding)| {
+            self.leads_back(&route.source, &spec.sink) && {
+                let stored = binding.usage().oldest;
+                let lane = binding.lock();
+                let in_memory = lane.in_memory().map(|(message, _)| message.received);
+                in_memory.chain(stored).any(|oldest| oldest < received)
+            }
+        })
+    }
+}
+
+/// The topic filters of a route.
+pub(crate) fn filters_of(route: &RouteSpec) -> impl Iterator<Item = TopicFilter> {
+    route.subscriptions.iter().map(|asked| asked.filter.clone())
+}
