@@ -93,6 +93,8 @@ pub enum ClientEvent<C> {
     Granted(C, SubAck),
     /// The broker has released a message of QoS 2.
     Released,
+    /// The broker has answered a ping.
+    PingAnswered,
     /// The broker ends the connection.
     Disconnected(Disconnect),
     /// An unexpected packet, with its name. It is ignored.
@@ -420,9 +422,7 @@ impl<C> Client<C> {
 
     // === subscriptions ===
 
-    /// Sends a SUBSCRIBE. By default the broker sends retained messages only for new subscriptions;
-    /// with `again` it also sends them for existing ones (MQTT 5 §3.8.3.1). On MQTT 3.1.1 it always
-    /// sends them. The `identifier`, at most 268,435,455, is for all of these subscriptions.
+    /// Sends a SUBSCRIBE. The `identifier`, at most 268,435,455, is for all of these subscriptions.
     ///
     /// # Errors
     ///
@@ -430,14 +430,14 @@ impl<C> Client<C> {
     pub fn subscribe(
         &mut self,
         to: &[Subscription],
-        again: bool,
+        retained: encode::RetainHandling,
         identifier: Option<NonZeroU32>,
         claim: C,
         now: Duration,
     ) -> Result<(), C> {
         let id = self.send_request(claim)?;
         self.enqueue(now, |out, protocol| {
-            encode::subscribe(out, protocol, id, to, again, identifier);
+            encode::subscribe(out, protocol, id, to, retained, identifier);
         });
         Ok(())
     }
@@ -501,7 +501,7 @@ impl<C> Client<C> {
             Packet::UnsubAck(codes) => self.on_suback(codes, "UNSUBACK"),
             Packet::PingResp => {
                 self.progress.ping_answered(now);
-                ClientEvent::Nothing
+                ClientEvent::PingAnswered
             }
             Packet::Disconnect(disconnect) => ClientEvent::Disconnected(disconnect),
         }

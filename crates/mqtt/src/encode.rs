@@ -10,6 +10,21 @@ use crate::property::id;
 use crate::wire::{MAX_TEXT, length_size, put_length, put_text};
 use crate::{AckKind, Protocol};
 
+/// When the broker sends its retained messages for a subscription (MQTT 5 §3.8.3.1). On MQTT 3.1.1
+/// it always sends them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RetainHandling {
+    /// Also for an existing subscription.
+    Always,
+    /// Only for a new subscription.
+    IfNew,
+    /// Never.
+    Never,
+    /// Always, and with QoS 0. The packet has each filter twice: first with QoS 0, and then with its
+    /// own QoS, which replaces the first (MQTT 5 §3.8.4). The SUBACK has a code for each.
+    AtQos0,
+}
+
 /// The highest number of topic aliases that a broker may use. Each alias keeps a topic of up to 64
 /// KiB in memory for as long as the connection exists.
 pub(crate) const MAX_TOPIC_ALIASES: u16 = 256;
@@ -199,24 +214,34 @@ pub(crate) fn subscribe(
     protocol: Protocol,
     packet_id: u16,
     subscriptions: &[Subscription],
-    again: bool,
+    retained: RetainHandling,
     identifier: Option<NonZeroU32>,
 ) {
     let mut body = begin_request(protocol, packet_id, identifier);
     for subscription in subscriptions {
-        put_text(&mut body, subscription.filter.as_str().as_bytes());
-        let mut options = subscription.qos as u8;
-        if protocol == Protocol::V5 {
-            // The broker keeps the retain flag as it was published: a bridge has to forward it.
-            options |= 0b1000;
-            // The broker sends retained messages only for a new subscription, or with `again` also
-            // for an existing one.
-            options |= if again { 0 } else { 0b01_0000 };
-            // No Local is a protocol error in a shared subscription, §3.8.3.1.
-            let no_local = subscription.no_local && subscription.filter.share_group().is_none();
-            options |= u8::from(no_local) << 2;
+        let mut put = |qos: QoS, retain_handling: u8| {
+            put_text(&mut body, subscription.filter.as_str().as_bytes());
+            let mut options = qos as u8;
+            if protocol == Protocol::V5 {
+                // The broker keeps the retain flag as it was published: a bridge has to forward it.
+                options |= 0b1000 | retain_handling << 4;
+                // No Local is a protocol error in a shared subscription, §3.8.3.1.
+                let no_local = subscription.no_local && subscription.filter.share_group().is_none();
+                options |= u8::from(no_local) << 2;
+            }
+            body.put_u8(options);
+        };
+        match (retained, subscription.qos) {
+            (RetainHandling::Always, qos) | (RetainHandling::AtQos0, qos @ QoS::AtMostOnce) => {
+                put(qos, 0)
+            }
+            (RetainHandling::IfNew, qos) => put(qos, 1),
+            (RetainHandling::Never, qos) => put(qos, 2),
+            (RetainHandling::AtQos0, qos) => {
+                put(QoS::AtMostOnce, 0);
+                put(qos, 2);
+            }
         }
-        body.put_u8(options);
     }
     put_packet(out, 0x82, &body);
 }

@@ -138,9 +138,13 @@ impl FuzzSession {
                     qos: QoS::ExactlyOnce,
                     no_local: false,
                 };
-                let asked = self
-                    .client
-                    .subscribe(&[wanted], false, None, REQUEST, self.now);
+                let asked = self.client.subscribe(
+                    &[wanted],
+                    crate::RetainHandling::IfNew,
+                    None,
+                    REQUEST,
+                    self.now,
+                );
                 asked.expect("it is connected");
                 let asked = self.client.unsubscribe(&["u"], REQUEST, self.now);
                 asked.expect("it is connected");
@@ -169,6 +173,7 @@ impl FuzzSession {
             ClientEvent::Refused(_) | ClientEvent::Disconnected(_) => return true,
             ClientEvent::Duplicate
             | ClientEvent::Released
+            | ClientEvent::PingAnswered
             | ClientEvent::Unsolicited(_)
             | ClientEvent::Nothing => {}
         }

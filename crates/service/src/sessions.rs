@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
-use bridge_runtime::{RouteSpec, Runtime, subscriptions_of};
+use bridge_runtime::{RetainedReplays, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
-    DesiredSubscriptions, Roles, SessionReader, SessionUse, SessionWriter, Side,
+    DesiredSubscriptions, Roles, SessionReader, SessionUse, SessionWriter, Side, SkippedBy,
 };
 use futures_util::future::join_all;
 use tokio::time::timeout;
@@ -198,8 +198,39 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     let subscriptions = subscriptions_of(routes.clone());
     DesiredSubscriptions {
         audiences: audiences(&subscriptions, &routes),
+        skipped: subscriptions
+            .iter()
+            .filter_map(|asked| Some((asked.filter.clone(), skipped_by(asked, routes.clone())?)))
+            .collect(),
         subscriptions,
     }
+}
+
+/// Whether a route may get messages through a subscription. Of overlapping subscriptions, any one may
+/// be the one whose copy is taken.
+fn is_behind(route: &RouteSpec, asked: &Subscription) -> bool {
+    let mut wanted = route.subscriptions.iter();
+    wanted.any(|wanted| asked.filter.overlaps(&wanted.filter))
+}
+
+fn skips_replays(route: &RouteSpec) -> bool {
+    route.retained_replays == RetainedReplays::Skip
+}
+
+/// Which routes behind a subscription skip its retained values, if any.
+fn skipped_by<'a>(
+    asked: &Subscription,
+    routes: impl Iterator<Item = &'a RouteSpec> + Clone,
+) -> Option<SkippedBy> {
+    let mut behind = routes.filter(|route| is_behind(route, asked));
+    let any = behind.clone().any(skips_replays);
+    any.then(|| {
+        if behind.all(skips_replays) {
+            SkippedBy::All
+        } else {
+            SkippedBy::Some
+        }
+    })
 }
 
 /// For each topic filter, the bindings that get its messages, one line each. If a line is new, the
@@ -209,11 +240,7 @@ fn audiences<'a>(
     routes: &(impl Iterator<Item = &'a RouteSpec> + Clone),
 ) -> BTreeMap<String, String> {
     let of = |asked: &Subscription| {
-        let takes = |route: &&RouteSpec| {
-            // Of overlapping subscriptions, any one may be the one whose copy is taken.
-            let mut wanted = route.subscriptions.iter();
-            wanted.any(|wanted| asked.filter.overlaps(&wanted.filter))
-        };
+        let takes = |route: &&RouteSpec| is_behind(route, asked) && !skips_replays(route);
         let bindings = routes.clone().filter(takes).flat_map(|route| {
             // `except` is part of the line: after a change, the binding needs the retained messages
             // that `except` has left out before.
@@ -225,6 +252,10 @@ fn audiences<'a>(
             })
         });
         let bindings: BTreeSet<_> = bindings.collect();
+        if bindings.is_empty() {
+            // An empty text would stand for an unknown audience.
+            return "nobody".to_owned();
+        }
         bindings.into_iter().collect::<Vec<_>>().join("\n")
     };
     let audiences = subscriptions.iter();

@@ -51,7 +51,7 @@ pub use settings::{SessionSettings, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;
 pub use stats::SessionStats;
-pub use subscriptions::DesiredSubscriptions;
+pub use subscriptions::{DesiredSubscriptions, SkippedBy};
 pub use transport::{
     BatchSlot, Batching, Description, LinkFault, Receiver, RefusedFilters, Sender, Transport,
     UrlScheme,

@@ -12,6 +12,20 @@ pub struct DesiredSubscriptions {
     /// For each filter, the receivers of its messages, one line each. If a receiver is new, the
     /// reader subscribes again, so that the broker sends the retained messages once more.
     pub audiences: BTreeMap<String, String>,
+    /// The filters with routes that skip the retained values that a subscription causes.
+    pub skipped: BTreeMap<TopicFilter, SkippedBy>,
+}
+
+/// Which of the routes behind a filter skip the retained values that a subscription causes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum SkippedBy {
+    /// No route.
+    #[default]
+    None,
+    /// Some routes, but not all.
+    Some,
+    /// All routes.
+    All,
 }
 
 impl From<Vec<Subscription>> for DesiredSubscriptions {
@@ -19,6 +33,7 @@ impl From<Vec<Subscription>> for DesiredSubscriptions {
         Self {
             subscriptions,
             audiences: BTreeMap::new(),
+            skipped: BTreeMap::new(),
         }
     }
 }
@@ -27,6 +42,11 @@ impl DesiredSubscriptions {
     /// The receivers of the messages for `filter`.
     pub fn audience(&self, filter: &str) -> String {
         self.audiences.get(filter).cloned().unwrap_or_default()
+    }
+
+    /// Which routes skip the retained values of `filter`.
+    pub fn skipped_by(&self, filter: &TopicFilter) -> SkippedBy {
+        self.skipped.get(filter).copied().unwrap_or_default()
     }
 
     /// The topic filters.

@@ -88,6 +88,10 @@ pub(crate) trait MessageHandler: Send {
     fn has_room(&mut self, cx: &mut Context<'_>) -> bool;
     /// A message has arrived. Without a ticket it needs no acknowledgement.
     fn message(&mut self, publish: Publish, ticket: Option<AckTicket>);
+    /// A SUBACK or UNSUBACK has arrived. Later messages have not been handled yet.
+    fn request_answered(&mut self) {}
+    /// A PINGRESP has arrived. Later messages have not been handled yet.
+    fn ping_answered(&mut self) {}
 }
 
 /// The parameters of a new connection.

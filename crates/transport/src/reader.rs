@@ -11,11 +11,13 @@
 mod ack;
 mod discards;
 mod drain;
+mod fetching;
 mod inbox;
 mod known_filters;
 mod overlaps;
 mod planner;
 mod receiving;
+mod replays;
 mod stale;
 mod subscribing;
 
@@ -26,7 +28,7 @@ use std::time::Duration;
 
 use bridge_core::{
     Backoff, BoxFuture, Clock, Delivery, DiscardedMessage, Outage, Permit, ReconnectOutcome,
-    Source, SourceState, TopicFilter, UnsettledMessages,
+    RetainedError, RetainedRequest, Source, SourceState, TopicFilter, UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
 use bridge_transport_kit::DesiredSubscriptions;
@@ -47,6 +49,7 @@ use crate::{MqttWriter, SessionConfig, SessionStats};
 
 use ack::AckSender;
 use discards::DiscardQueue;
+use fetching::RetainedFetcher;
 use inbox::Inbox;
 use known_filters::KnownFilters;
 use overlaps::Overlaps;
@@ -113,6 +116,7 @@ struct ReaderShared {
     leaving: AtomicBool,
     planner: Mutex<SubscribePlanner>,
     overlaps: Mutex<Overlaps>,
+    retained: RetainedFetcher,
     subscription_status: Mutex<SubscriptionStatus>,
     /// Cancelled when an orderly stop has begun and the broker does not keep the session.
     draining: CancellationToken,
@@ -202,6 +206,7 @@ impl MqttReader {
         overlaps.set_wanted(&wanted.subscriptions, &[]);
         let shared = Arc::new(ReaderShared {
             overlaps: Mutex::new(overlaps),
+            retained: RetainedFetcher::new(&config),
             planner: Mutex::new(SubscribePlanner::new(config.protocol, tuning.resubscribe)),
             config,
             answered: watch::Sender::default(),
@@ -333,6 +338,13 @@ impl Source for MqttReader {
         refused
             .map(|one| (one.subscription.filter.clone(), reason(one)))
             .collect()
+    }
+
+    fn fetch_retained(
+        &self,
+        request: RetainedRequest,
+    ) -> BoxFuture<'_, Result<u64, RetainedError>> {
+        Box::pin(fetching::request(&self.shared, request))
     }
 
     fn redelivers(&self) -> bool {

@@ -7,9 +7,11 @@
 //! next connection, because the broker already has the message. If the caller publishes this
 //! message again, it gets the answer of that exchange.
 
+mod broker_state;
 mod packet;
 mod publish_handle;
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -19,7 +21,7 @@ use bridge_core::{
 };
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use std::task::Context;
-use tokio::sync::OwnedSemaphorePermit;
+use tokio::sync::{Notify, OwnedSemaphorePermit};
 use tokio::time::timeout;
 
 use crate::connection::{MessageHandler, SharedClient};
@@ -30,11 +32,12 @@ use crate::session::lifecycle::{SessionLifecycle, log_protocol};
 use crate::session::task::SessionTask;
 use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
-use crate::{Protocol, SessionConfig, SessionStats};
+use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 
+use broker_state::BrokerState;
 use publish_handle::PublishHandle;
 
-/// How many seconds a broker keeps a session that publishes, so that QoS 2 exchanges can be
+/// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
 /// finished.
 const SESSION_EXPIRY: u32 = 300;
 /// How long a SUBSCRIBE waits for the answers to published messages.
@@ -69,6 +72,10 @@ pub(crate) struct WriterShared {
     counters: Arc<Counters>,
     line: Arc<SharedClient>,
     link: LinkWatch,
+    broker_state: Mutex<BrokerState>,
+    /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
+    has_subscriptions: AtomicBool,
+    found_subscriptions: Notify,
     /// Publishes on the current connection; `None` without a connection.
     publish_handle: Mutex<Option<Arc<PublishHandle>>>,
     retained_echoes: Arc<Mutex<RetainedEchoes>>,
@@ -174,6 +181,10 @@ impl Sink for MqttWriter {
         self.shared.line.delay.skip()
     }
 
+    fn state_lost(&self) -> Option<Duration> {
+        self.shared.broker_state().lost()
+    }
+
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
         Box::pin(self.shared.link.changed(seen))
     }
@@ -200,7 +211,12 @@ impl WriterShared {
         line: Arc<SharedClient>,
         role: ConnectionRole,
     ) -> Arc<Self> {
+        let is_persistent = config.kind != SessionKind::Ephemeral;
+        let brokers = config.brokers.iter().count();
         Arc::new(Self {
+            broker_state: Mutex::new(BrokerState::new(is_persistent, brokers, line.now())),
+            has_subscriptions: AtomicBool::new(false),
+            found_subscriptions: Notify::new(),
             role,
             config,
             counters,
@@ -222,6 +238,12 @@ impl WriterShared {
             window
         };
         timeout(PAUSE_TIMEOUT, paused).await.ok().flatten()
+    }
+
+    fn broker_state(&self) -> MutexGuard<'_, BrokerState> {
+        self.broker_state
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     fn publish_handle(&self) -> Option<Arc<PublishHandle>> {
@@ -247,6 +269,11 @@ impl SessionRole for WriterRole {
 
     fn session_expiry(&self, follows: bool) -> (u32, bool) {
         let Self(shared) = self;
+        if let SessionKind::Persistent { expiry } = shared.config.kind {
+            // The session is resumed to learn whether the broker has lost its state.
+            let expiry = u32::try_from(expiry.as_secs()).unwrap_or(u32::MAX);
+            return (expiry, !shared.has_subscriptions.load(Ordering::Relaxed));
+        }
         match shared.config.protocol {
             Protocol::V5 => {
                 let unfinished = shared
@@ -260,19 +287,28 @@ impl SessionRole for WriterRole {
     }
 
     fn receive(&self) -> WriterHandler {
-        WriterHandler(Arc::clone(&self.0))
+        WriterHandler {
+            shared: Arc::clone(&self.0),
+            resumed: false,
+        }
     }
 
     async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let Self(shared) = self;
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));
+        shared
+            .broker_state()
+            .publishing(broker.endpoint, broker.after_refusal);
         shared.link.set(LinkState::Up {
             epoch: broker.epoch,
             after_refusal: broker.after_refusal,
             limits: broker.limits,
         });
-        std::future::pending().await
+        while !shared.has_subscriptions.load(Ordering::Relaxed) {
+            shared.found_subscriptions.notified().await;
+        }
+        CloseReason::Reconnect
     }
 
     fn retire(&self) {
@@ -291,12 +327,22 @@ impl SessionRole for WriterRole {
 }
 
 /// The receiver of a connection that publishes. It is dropped when the connection has ended.
-pub(crate) struct WriterHandler(Arc<WriterShared>);
+pub(crate) struct WriterHandler {
+    shared: Arc<WriterShared>,
+    /// The broker has resumed the session.
+    resumed: bool,
+}
 
 impl MessageHandler for WriterHandler {
     const READS: bool = false;
 
-    fn connected(&mut self, _: &ConnectionParams) {}
+    fn connected(&mut self, params: &ConnectionParams) {
+        self.resumed = params.connack.session_present;
+        self.shared.broker_state().connected(self.resumed);
+        self.shared
+            .has_subscriptions
+            .store(false, Ordering::Relaxed);
+    }
 
     fn has_room(&mut self, _: &mut Context<'_>) -> bool {
         true
@@ -304,14 +350,20 @@ impl MessageHandler for WriterHandler {
 
     /// Counts an unexpected message: the session has no subscriptions here.
     fn message(&mut self, _: Publish, _: Option<AckTicket>) {
-        self.0.counters.odd_packets.add(1);
+        let shared = &self.shared;
+        shared.counters.odd_packets.add(1);
+        if self.resumed && shared.config.kind != SessionKind::Ephemeral {
+            shared.has_subscriptions.store(true, Ordering::Relaxed);
+            shared.found_subscriptions.notify_one();
+        }
     }
 }
 
 impl Drop for WriterHandler {
     /// The link must be down before a publisher learns that its answer will not arrive.
     fn drop(&mut self) {
-        let Self(shared) = self;
+        let shared = &self.shared;
+        shared.broker_state().ended(shared.line.now());
         shared.set(None);
         shared.link.set(LinkState::Down);
     }

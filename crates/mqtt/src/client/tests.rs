@@ -116,7 +116,8 @@ impl ClientHarness {
 
     /// Sends a SUBSCRIBE; returns the claim if that is not possible.
     fn subscribe(&mut self, to: &[Subscription], claim: u32) -> Result<(), u32> {
-        self.client.subscribe(to, false, None, claim, self.now)
+        self.client
+            .subscribe(to, crate::RetainHandling::IfNew, None, claim, self.now)
     }
 
     /// Publishes `number` to the topic `t`.

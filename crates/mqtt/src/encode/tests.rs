@@ -159,7 +159,8 @@ proptest! {
             filters: names().zip(options).collect(),
         });
         let read_back = read(protocol, |output| {
-            subscribe(output, protocol, packet_id, &subscriptions, again, None);
+            let retained = if again { RetainHandling::Always } else { RetainHandling::IfNew };
+            subscribe(output, protocol, packet_id, &subscriptions, retained, None);
         });
         prop_assert_eq!(read_back, expected);
 

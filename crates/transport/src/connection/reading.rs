@@ -170,6 +170,7 @@ impl<R: MessageHandler> MqttConnection<R> {
             }
             ClientEvent::Granted(ResponseSlot::Request(waiting), answer) => {
                 self.history.subscribed = true;
+                self.receive.iter_mut().for_each(R::request_answered);
                 let received_count = self.line.received_count.load(Ordering::Acquire);
                 // The receiver may have stopped waiting.
                 let _ = waiting.send(SubscribeResponse {
@@ -177,6 +178,7 @@ impl<R: MessageHandler> MqttConnection<R> {
                     received_count,
                 });
             }
+            ClientEvent::PingAnswered => self.receive.iter_mut().for_each(R::ping_answered),
             ClientEvent::Released => self.line.progress.notify_waiters(),
             ClientEvent::Unsolicited(packet) => self.on_unexpected_packet(packet),
             ClientEvent::Granted(..) | ClientEvent::Nothing => {}

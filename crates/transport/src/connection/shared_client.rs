@@ -7,7 +7,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{AckPacket, Answer, Clock, Message, ReasonCode, Subscription};
-use bridge_mqtt::{Ack, AckKind, Client, PublishResult, SubAck, Timeouts};
+use bridge_mqtt::{Ack, AckKind, Client, PublishResult, RetainHandling, SubAck, Timeouts};
 use bridge_transport_kit::ReconnectDelay;
 use futures_util::task::AtomicWaker;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
@@ -37,7 +37,7 @@ pub(crate) struct SharedClient {
     /// Notified when the broker has sent something, and when the connection has ended.
     pub(super) activity: Notify,
     /// Whether the connection is being read at the moment.
-    pub(super) listening: AtomicBool,
+    pub(crate) listening: AtomicBool,
 }
 
 /// The receiver of an answer from the broker.
@@ -66,6 +66,8 @@ pub(crate) enum SubscribeError {
     Ended,
     /// The broker does not answer.
     Unanswered,
+    /// The broker has answered, but has dropped some of the retained values and other packets.
+    Dropped,
 }
 
 impl SharedClient {
@@ -125,18 +127,23 @@ impl SharedClient {
         matches!(published, PublishResult::Sent).then_some(answer)
     }
 
-    /// Sends a SUBSCRIBE. Returns the receiver of the SUBACK, or `None` without a connection. With
-    /// `again` the broker also sends the retained messages of existing subscriptions.
+    /// Sends a SUBSCRIBE. Returns the receiver of the SUBACK, or `None` without a connection.
+    /// With [`RetainHandling::AtQos0`] a ping follows, whose answer comes behind the values.
     pub(crate) fn subscribe(
         &self,
         to: &[Subscription],
-        again: bool,
+        retained: RetainHandling,
         identifier: Option<NonZeroU32>,
     ) -> Option<oneshot::Receiver<SubscribeResponse>> {
         let (claim, answer) = oneshot::channel();
         let claim = ResponseSlot::Request(claim);
-        let asked =
-            self.with_client(|client, now| client.subscribe(to, again, identifier, claim, now));
+        let asked = self.with_client(|client, now| {
+            let asked = client.subscribe(to, retained, identifier, claim, now);
+            if retained == RetainHandling::AtQos0 {
+                client.ping(now);
+            }
+            asked
+        });
         self.limiter.requested();
         asked.is_ok().then_some(answer)
     }
@@ -213,6 +220,11 @@ impl SharedClient {
         self.received_count.load(Ordering::Acquire)
     }
 
+    /// How many reads have brought only a part of a packet.
+    pub(crate) fn fragments(&self) -> u64 {
+        self.fragments.load(Ordering::Relaxed)
+    }
+
     /// Waits for the answer to a request. Fails if the connection has ended, or if there is no
     /// answer `within` the time limit while the connection is read and no messages arrive.
     pub(crate) async fn granted(
@@ -220,12 +232,7 @@ impl SharedClient {
         mut answer: oneshot::Receiver<SubscribeResponse>,
         within: Duration,
     ) -> Result<SubscribeResponse, SubscribeError> {
-        let arrived = || {
-            (
-                self.received_count(),
-                self.fragments.load(Ordering::Relaxed),
-            )
-        };
+        let arrived = || (self.received_count(), self.fragments());
         loop {
             let before = arrived();
             match timeout(within, &mut answer).await {

@@ -28,7 +28,9 @@ const ANSWER_DELAY: Duration = Duration::from_secs(1);
 /// The receiver of one connection. It is dropped when the connection has ended.
 pub(super) struct DeliveryHandler {
     shared: Arc<ReaderShared>,
-    _writer: WriterHandler,
+    writer: WriterHandler,
+    /// How many messages had arrived when the broker accepted the connection.
+    received_before: Option<u64>,
     /// Runs while a full inbox delays an answer, with the number of answers at its start.
     answer_delay: Option<(Pin<Box<Sleep>>, u64)>,
     /// The bytes of the latest read have no room in the inbox.
@@ -44,7 +46,8 @@ impl DeliveryHandler {
     pub(super) const fn new(shared: Arc<ReaderShared>, writer: WriterHandler) -> Self {
         Self {
             shared,
-            _writer: writer,
+            writer,
+            received_before: None,
             answer_delay: None,
             overflows: false,
             has_overflowed: false,
@@ -104,18 +107,13 @@ impl DeliveryHandler {
         }
     }
 
-    /// Whether the bridge has this message anyway: from an overlapping subscription, or as a retained
-    /// value of a two-way route.
-    fn is_repetition(&self, message: &Message, identifiers: &[u32]) -> bool {
-        let shared = &self.shared;
-        if !identifiers.is_empty() && shared.overlaps().is_redundant(&message.topic, identifiers) {
-            return true;
-        }
-        message.retain
-            && shared
-                .writer
-                .retained_echoes()
-                .is_echo(message, shared.clock.monotonic())
+    /// Whether the bridge has this message anyway, from an overlapping subscription.
+    fn is_redundant(&self, message: &Message, identifiers: &[u32]) -> bool {
+        !identifiers.is_empty()
+            && self
+                .shared
+                .overlaps()
+                .is_redundant(&message.topic, identifiers)
     }
 
     /// Counts a message that was acknowledged but cannot be used, and logs the first one of each
@@ -184,6 +182,11 @@ impl MessageHandler for DeliveryHandler {
             .writer
             .retained_echoes()
             .connected(connack.session_present, now);
+        self.writer.connected(params);
+        self.received_before = Some(self.shared.acks.line.received_count());
+        if !connack.session_present || params.repeats_all {
+            self.shared.retained.lock().held.clear();
+        }
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
@@ -245,8 +248,17 @@ impl MessageHandler for DeliveryHandler {
                 return self.discard(&why);
             }
         };
-        if self.is_repetition(&message, &publish.subscription_ids) {
+        if self.is_redundant(&message, &publish.subscription_ids) {
             return receipt.settled();
+        }
+        let (retained, now) = (&self.shared.retained, self.shared.clock.monotonic());
+        let replay = retained.lock().tracker.classify(&message, now);
+        if message.retain {
+            retained.notify_if_cut();
+            // The value of a two-way route does not go back.
+            if self.shared.writer.retained_echoes().is_echo(&message, now) {
+                return receipt.settled();
+            }
         }
         let counters = &self.shared.counters;
         counters.received.add(1);
@@ -255,15 +267,31 @@ impl MessageHandler for DeliveryHandler {
             message,
             received: self.shared.clock.wall(),
             redelivered: publish.dup,
-            replay: None,
+            replay,
             acknowledge: receipt,
         });
         counters.dropped_qos0.add((!added).into());
+    }
+
+    fn request_answered(&mut self) {
+        let shared = &self.shared;
+        let had_messages = self.received_before != Some(shared.acks.line.received_count());
+        let tracker = &mut shared.retained.lock().tracker;
+        tracker.subscribed(had_messages, shared.clock.monotonic());
+    }
+
+    fn ping_answered(&mut self) {
+        self.shared.retained.lock().tracker.ping_answered();
     }
 }
 
 impl Drop for DeliveryHandler {
     fn drop(&mut self) {
         self.shared.state.set(SourceState::Down);
+        self.shared.retained.disconnected();
+        if self.received_before.is_none() {
+            // The broker may have begun a new session, although its CONNACK has not arrived.
+            self.shared.retained.lock().held.clear();
+        }
     }
 }

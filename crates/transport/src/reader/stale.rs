@@ -5,11 +5,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bridge_core::{ReasonCode, Subscription, TopicFilter};
-use bridge_mqtt::Protocol;
+use bridge_mqtt::{Protocol, RetainHandling};
+use bridge_transport_kit::SkippedBy;
 use tracing::{info, warn};
 
 use super::DesiredSubscriptions;
 use super::ReaderShared;
+use super::fetching::{FilterHistory, ReplayPlan};
 use super::known_filters::{FilterAudiences, KnownFilters};
 use super::planner::MAX_FILTERS_PER_REQUEST;
 use crate::connection::SubscribeError;
@@ -20,6 +22,9 @@ const NO_SUBSCRIPTION_EXISTED: ReasonCode = ReasonCode::new(0x11);
 
 /// The end of the saved audience of a subscription that has No Local at the broker.
 const NO_LOCAL: &str = "\nno_local";
+
+/// The saved audience of a filter whose retained values have not been requested yet.
+const UNSERVED: &str = "unserved";
 
 /// Subscriptions at the broker of one connection that are no longer wanted.
 #[derive(Debug)]
@@ -36,6 +41,8 @@ pub(super) struct StaleSubscriptions<'a> {
     /// Filters whose messages now go to more receivers than before, with their old audience. The
     /// new receivers have not received the retained messages yet.
     outdated: FilterAudiences,
+    /// Filters that the broker does not have yet.
+    new: BTreeSet<String>,
     /// Filters that the broker may have with another No Local option than the wanted one.
     changed: BTreeSet<String>,
     /// The broker supports shared subscriptions.
@@ -55,6 +62,7 @@ impl<'a> StaleSubscriptions<'a> {
             saved: None,
             filters: Vec::new(),
             outdated: FilterAudiences::new(),
+            new: BTreeSet::new(),
             changed: BTreeSet::new(),
             shared_available: broker.connack.shared_available,
             logged_refusal: false,
@@ -86,6 +94,11 @@ impl<'a> StaleSubscriptions<'a> {
         self.changed.clear();
         for asked in &self.wanted.subscriptions {
             let filter = asked.filter.as_str();
+            // In MQTT 5, the broker itself knows whether an unknown session has the filter.
+            let is_v5 = shared.config.protocol == Protocol::V5;
+            if !(known_filters.contains_key(filter) || (is_unknown && is_v5)) {
+                self.new.insert(filter.to_owned());
+            }
             let had = known_filters.get_mut(filter).map(|audience| {
                 let length = audience.strip_suffix(NO_LOCAL).map(str::len);
                 length
@@ -149,7 +162,9 @@ impl<'a> StaleSubscriptions<'a> {
         let wanted = self.wanted.subscriptions.iter();
         let wanted = wanted.map(|subscription| {
             let filter = subscription.filter.as_str();
+            let unserved = self.is_unserved(shared, &subscription.filter);
             let audience = self.outdated.get(filter).cloned();
+            let audience = audience.or_else(|| unserved.then(|| UNSERVED.to_owned()));
             let mut audience = audience.unwrap_or_else(|| self.wanted.audience(filter));
             if has_no_local(shared, subscription) != self.changed.contains(filter) {
                 audience.push_str(NO_LOCAL);
@@ -174,18 +189,38 @@ impl<'a> StaleSubscriptions<'a> {
         self.outdated.contains_key(filter.as_str())
     }
 
+    /// Whether the file has to say that a filter is new. Usually the broker knows this in MQTT 5.
+    fn is_unserved(&self, shared: &ReaderShared, filter: &TopicFilter) -> bool {
+        self.new.contains(filter.as_str())
+            && (shared.config.protocol == Protocol::V311
+                || self.wanted.skipped_by(filter) == SkippedBy::Some)
+    }
+
+    /// What the SUBSCRIBE for `filter` asks about retained values.
+    pub(super) fn replay_plan(&self, shared: &ReaderShared, filter: &TopicFilter) -> ReplayPlan {
+        let history = if self.wants_retained(filter) {
+            FilterHistory::Outdated
+        } else if self.new.contains(filter.as_str()) {
+            FilterHistory::New
+        } else {
+            FilterHistory::Served
+        };
+        ReplayPlan::of(shared, &self.wanted, filter, history)
+    }
+
     /// Records that the broker has granted these subscriptions, and sends their retained messages.
     pub(super) async fn granted(
         &mut self,
         shared: &ReaderShared,
         filters: impl Iterator<Item = &TopicFilter>,
     ) {
-        let before = self.outdated.len() + self.changed.len();
+        let before = self.outdated.len() + self.changed.len() + self.new.len();
         for filter in filters {
+            self.new.remove(filter.as_str());
             self.outdated.remove(filter.as_str());
             self.changed.remove(filter.as_str());
         }
-        if self.outdated.len() + self.changed.len() < before {
+        if self.outdated.len() + self.changed.len() + self.new.len() < before {
             self.save(shared).await;
         }
     }
@@ -228,7 +263,11 @@ impl<'a> StaleSubscriptions<'a> {
                     no_local: false,
                 };
                 line.limiter.request_turn().await;
-                answered("SUBSCRIBE", line.subscribe(&[substitute], false, None)).await?;
+                answered(
+                    "SUBSCRIBE",
+                    line.subscribe(&[substitute], RetainHandling::IfNew, None),
+                )
+                .await?;
             }
             let session = &shared.config.name;
             match answered("UNSUBSCRIBE", line.unsubscribe(&[filter.to_owned()])).await? {

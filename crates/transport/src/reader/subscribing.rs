@@ -1,16 +1,18 @@
 //! Subscribes, and retries until the broker has granted every subscription.
 
 use std::num::NonZeroU32;
+use std::pin::pin;
 use std::sync::{Arc, PoisonError};
 
 use bridge_core::{QoS, ReasonCode, SourceState, Subscription, TopicFilter};
-use bridge_mqtt::ConnAck;
+use bridge_mqtt::{ConnAck, Protocol};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::DesiredSubscriptions;
 use super::ReaderShared;
+use super::fetching::{self, ReplayPlan};
 use super::planner::SubscribePlanner;
 use super::stale::StaleSubscriptions;
 use crate::connection::{DisconnectReason, SubscribeError};
@@ -50,8 +52,9 @@ pub(super) async fn keep_subscribed(
     stale: &mut StaleSubscriptions<'_>,
 ) -> DisconnectReason {
     let mut changes = shared.wanted.subscribe();
-    // The subscriptions that the broker has granted on this connection.
-    let mut granted = Vec::new();
+    // The subscriptions that the broker has. On MQTT 3.1.1 they are not requested again, because the
+    // broker would send all its retained values.
+    let mut granted = shared.retained.lock().held.clone();
     loop {
         let wanted = changes.borrow_and_update().clone();
         stale.find(shared, Arc::clone(&wanted)).await;
@@ -66,6 +69,10 @@ pub(super) async fn keep_subscribed(
 /// Prepares the reader for the repeated messages that these subscriptions bring.
 fn set_wanted(shared: &ReaderShared, wanted: &[Subscription], stale: &[TopicFilter]) {
     shared.writer.retained_echoes().set_wanted(wanted);
+    let mut retained = shared.retained.lock();
+    retained.tracker.set_wanted(wanted);
+    retained.held.retain(|held| wanted.contains(held));
+    drop(retained);
     let mut overlaps = shared.overlaps();
     overlaps.set_wanted(wanted, stale);
     if let Some(filters) = overlaps.newly_unidentified() {
@@ -126,14 +133,8 @@ async fn serve(
                 .map_err(|why| ("UNSUBSCRIBE", why)),
             refused => refused,
         };
-        match asked {
-            Ok(()) => {}
-            // The connection itself reports why it has ended.
-            Err((_, SubscribeError::Ended)) => std::future::pending().await,
-            Err((what, SubscribeError::Unanswered)) => {
-                let after = shared.config.answer_timeout;
-                return Some(DisconnectReason::Unanswered { what, after });
-            }
+        if let Err(failure) = asked {
+            return Some(disconnect_reason(shared, failure).await);
         }
         update_status(shared, &status);
         let refused = status.refused.iter().map(|known| &known.subscription);
@@ -143,6 +144,9 @@ async fn serve(
             .filter(|one| !refused.contains(one))
             .cloned()
             .collect();
+        if shared.config.protocol == Protocol::V311 {
+            shared.retained.lock().held.clone_from(granted);
+        }
         shared.answered.send_replace(Arc::clone(wanted));
         shared.state.set(if refused.is_empty() {
             SourceState::Subscribed
@@ -160,13 +164,39 @@ async fn serve(
             }
             sleep(delay).await;
         };
-        tokio::select! {
-            () = again => {}
-            // This completes only when other subscriptions are wanted: the sender exists as long as
-            // the reader.
-            _ = changes.changed() => return None,
+        let mut again = pin!(again);
+        loop {
+            let fetch = tokio::select! {
+                biased;
+                // This completes only when other subscriptions are wanted: the sender exists as long
+                // as the reader.
+                _ = changes.changed() => return None,
+                () = &mut again => break,
+                fetch = shared.retained.next(&shared.acks.line) => fetch,
+            };
+            let subscribe = |asked, plan| async move {
+                let codes = subscribe_each(shared, &[asked], &plan).await?;
+                Ok(!codes.iter().any(|code| code.is_refusal()))
+            };
+            if let Err(why) = fetch.run(shared, granted, subscribe).await {
+                return Some(disconnect_reason(shared, ("SUBSCRIBE", why)).await);
+            }
         }
     }
+}
+
+/// Why the connection has to end after a request has failed.
+async fn disconnect_reason(
+    shared: &ReaderShared,
+    (what, why): (&'static str, SubscribeError),
+) -> DisconnectReason {
+    let (what, after) = match why {
+        // The connection itself reports why it has ended.
+        SubscribeError::Ended => std::future::pending().await,
+        SubscribeError::Unanswered => (what, shared.config.answer_timeout),
+        SubscribeError::Dropped => ("PINGREQ", fetching::PING_TIMEOUT),
+    };
+    DisconnectReason::Unanswered { what, after }
 }
 
 /// Requests all subscriptions in `open`. Afterwards `open` contains only the refused ones.
@@ -198,17 +228,23 @@ async fn subscribe_all(
     }
     // Publish the known refusals now: the remaining requests may take a while.
     update_status(shared, status);
-    let requests = requests.into_iter().flat_map(|request| {
-        let (again, new): (Vec<_>, Vec<_>) = request
-            .into_iter()
-            .partition(|asked| stale.wants_retained(&asked.filter));
-        [(again, true), (new, false)]
-    });
-    let requests: Vec<_> = requests.filter(|(asked, _)| !asked.is_empty()).collect();
-    for (request, retained) in requests {
+    let planned = |request: Vec<Subscription>| {
+        let plan = |asked: &Subscription| stale.replay_plan(shared, &asked.filter);
+        let parts = request.chunk_by(|a, b| plan(a) == plan(b));
+        let parts = parts.filter_map(|part| Some((part.to_vec(), plan(part.first()?))));
+        parts.collect::<Vec<_>>()
+    };
+    let requests: Vec<_> = requests.into_iter().flat_map(planned).collect();
+    for (request, plan) in requests {
+        if request
+            .iter()
+            .any(|asked| stale.wants_retained(&asked.filter))
+        {
+            shared.writer.retained_echoes().take_all();
+        }
         shared.planner(|planner| planner.sent(&request));
         stale.end_changed(shared, &request).await?;
-        let codes = subscribe_each(shared, &request, retained).await;
+        let codes = subscribe_each(shared, &request, &plan).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
         shared.planner(SubscribePlanner::answered);
         let answers = request.iter().zip(&codes);
@@ -252,7 +288,7 @@ async fn refresh_identifiers(shared: &ReaderShared) -> Result<(), (&'static str,
         let Some(outdated) = shared.overlaps().outdated() else {
             return Ok(());
         };
-        let answer = subscribe_each(shared, &[outdated], false).await;
+        let answer = subscribe_each(shared, &[outdated], &ReplayPlan::Existing).await;
         answer.map_err(|why| ("SUBSCRIBE", why))?;
     }
 }
@@ -262,21 +298,24 @@ async fn refresh_identifiers(shared: &ReaderShared) -> Result<(), (&'static str,
 async fn subscribe_each(
     shared: &ReaderShared,
     request: &[Subscription],
-    again: bool,
+    plan: &ReplayPlan,
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
-    if again {
-        shared.writer.retained_echoes().take_all();
-    }
     let is_plain = |asked: &Subscription| shared.overlaps().rank(asked).is_none();
     let packets: Vec<_> = request
-        .chunk_by(|a, b| is_plain(a) && is_plain(b))
+        .chunk_by(|a, b| plan.can_share_a_packet() && is_plain(a) && is_plain(b))
         .collect();
     let mut all = Vec::new();
     for packet in packets {
         let identifier = packet
             .first()
             .and_then(|asked| shared.overlaps().identifier(asked));
-        let codes = subscribe(shared, packet, again, identifier).await?;
+        let mut codes = subscribe(shared, packet, plan, identifier).await?;
+        if let (ReplayPlan::AtQos0(_), [asked], &[code]) = (plan, packet, &codes[..]) {
+            fetching::await_values(shared, &asked.filter).await?;
+            if let Some(plan) = plan.repair(shared, asked, code) {
+                codes = subscribe(shared, packet, &plan, identifier).await?;
+            }
+        }
         for (asked, code) in packet.iter().zip(&codes) {
             shared
                 .overlaps()
@@ -291,12 +330,11 @@ async fn subscribe_each(
     Ok(all)
 }
 
-/// Sends one SUBSCRIBE and returns the codes of its SUBACK. The broker sends retained messages for
-/// new subscriptions, and with `again` also for existing ones.
+/// Sends one SUBSCRIBE and returns the codes of its SUBACK.
 async fn subscribe(
     shared: &ReaderShared,
     request: &[Subscription],
-    again: bool,
+    plan: &ReplayPlan,
     identifier: Option<NonZeroU32>,
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let line = &shared.acks.line;
@@ -309,7 +347,7 @@ async fn subscribe(
     line.limiter.request_turn().await;
     let _paused = shared.writer.pause().await;
     let answer = line
-        .subscribe(&request, again, identifier)
+        .subscribe(&request, plan.begin(shared, &request), identifier)
         .ok_or(SubscribeError::Ended)?;
     let answer = line
         .granted(answer, shared.config.answer_timeout)
@@ -324,6 +362,10 @@ async fn subscribe(
         );
     }
     let mut codes = answer.codes;
+    if !plan.can_share_a_packet() {
+        // The packet has one filter twice, and the second one counts.
+        codes.drain(..codes.len().saturating_sub(1));
+    }
     // If the SUBACK has too few codes, the rest counts as refused.
     codes.resize(request.len(), ReasonCode::new(0x80));
     Ok(codes)

@@ -162,7 +162,7 @@ fn i28_the_broker_is_asked_for_a_sign_of_life_as_often_as_it_wants_to_hear_from_
         talk.client.bytes_received(due);
         assert!(matches!(
             talk.hears(&codec::RawPacket::PingResp),
-            ClientEvent::Nothing
+            ClientEvent::PingAnswered
         ));
         // The next PINGREQ is not answered.
         let late = due + SECOND * interval;

@@ -1,0 +1,401 @@
+//! Asks the broker for its retained values: with a subscription, on request, and when the broker may
+//! have dropped some. For the design see `docs/adr/0035-retained-values-are-fetched-again.md`.
+
+use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bridge_core::{
+    QoS, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription, TopicFilter,
+};
+use bridge_mqtt::{Protocol, RetainHandling};
+use bridge_transport_kit::{DesiredSubscriptions, SkippedBy};
+use tokio::sync::{Notify, oneshot};
+use tokio::time::{sleep, timeout};
+use tracing::warn;
+
+use super::ReaderShared;
+use super::replays::{Receivers, ReplayTracker, USUAL_QUEUE_LIMIT};
+use crate::SessionConfig;
+use crate::connection::{SharedClient, SubscribeError};
+
+/// A replay without a mark at its end counts as complete after a pause of this length.
+const PAUSE: Duration = Duration::from_millis(500);
+/// How long the PINGRESP may be late after very many values. Mosquitto drops it if they have filled
+/// its output.
+pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(3);
+/// After this many requests in a row with [`RetainHandling::AtQos0`] and without an answer, the
+/// broker is taken for one that does not accept a filter twice.
+const MAX_UNANSWERED: u8 = 2;
+
+/// What a SUBSCRIBE asks about retained values.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum ReplayPlan {
+    /// The broker has the subscription, and sends no values.
+    Existing,
+    /// The subscription is new, and all bindings get its values.
+    New,
+    /// No binding wants the values.
+    Never,
+    /// The broker sends the values as usual.
+    Plain(Receivers),
+    /// The broker sends the values with QoS 0, so that they can be told from live messages.
+    AtQos0(Receivers),
+}
+
+/// What the broker knows of a filter, and what its bindings have got.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum FilterHistory {
+    /// The broker does not have the subscription.
+    New,
+    /// The broker may have the subscription, but some bindings have not got its values.
+    Outdated,
+    /// The broker has the subscription, and all bindings have got its values.
+    Served,
+}
+
+/// The state of a session that concerns retained values.
+#[derive(Debug)]
+pub(super) struct RetainedFetcher {
+    state: Mutex<FetcherState>,
+    /// Notified when a fetch may be due.
+    due: Notify,
+}
+
+#[derive(Debug)]
+pub(super) struct FetcherState {
+    pub(super) tracker: ReplayTracker,
+    requests: VecDeque<(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>)>,
+    /// The subscriptions that the broker certainly has, if it resumes the session.
+    pub(super) held: Vec<Subscription>,
+    unanswered: u8,
+}
+
+/// A fetch that is due.
+#[derive(Debug)]
+pub(super) enum Fetch {
+    /// The broker may have dropped values of this subscription.
+    Rest(Subscription),
+    Requested(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>),
+}
+
+// === impl ReplayPlan ===
+
+impl ReplayPlan {
+    /// The plan for subscribing to `filter`.
+    pub(super) fn of(
+        shared: &ReaderShared,
+        wanted: &DesiredSubscriptions,
+        filter: &TopicFilter,
+        history: FilterHistory,
+    ) -> Self {
+        let skipped_by = wanted.skipped_by(filter);
+        let is_unneeded = history == FilterHistory::Served || skipped_by == SkippedBy::All;
+        let receivers = is_unneeded.then(Arc::default);
+        let flag_is_proof = shared.retained.lock().tracker.flag_is_proof();
+        match (shared.config.protocol, skipped_by, history) {
+            _ if filter.share_group().is_some() => Self::Existing,
+            (Protocol::V5, SkippedBy::All, _) => Self::Never,
+            (Protocol::V5, _, FilterHistory::Served) => Self::Existing,
+            (Protocol::V5, SkippedBy::None, FilterHistory::New) => Self::New,
+            (_, SkippedBy::None, _) if !is_unneeded => Self::Plain(receivers),
+            _ if flag_is_proof => Self::Plain(receivers),
+            _ => shared.retained.at_qos0(receivers),
+        }
+    }
+
+    /// The plan for a second SUBSCRIBE, if the broker may have taken only one of the two equal
+    /// filters of a [`Self::AtQos0`]: the one without values, or the one with QoS 0.
+    pub(super) fn repair(
+        &self,
+        shared: &ReaderShared,
+        asked: &Subscription,
+        code: ReasonCode,
+    ) -> Option<Self> {
+        let Self::AtQos0(receivers) = self else {
+            return None;
+        };
+        let is_v5 = shared.config.protocol == Protocol::V5;
+        if asked.qos == QoS::AtMostOnce || code.is_refusal() {
+            None
+        } else if is_v5 && !shared.retained.lock().tracker.knows_values(&asked.filter) {
+            Some(Self::Plain(receivers.clone()))
+        } else {
+            let without_values = if is_v5 {
+                Self::Never
+            } else {
+                Self::Plain(Some(Arc::default()))
+            };
+            (code == ReasonCode::SUCCESS).then_some(without_values)
+        }
+    }
+
+    /// Whether a packet with this plan may have several filters. Some brokers take only eight.
+    pub(super) const fn can_share_a_packet(&self) -> bool {
+        !matches!(self, Self::AtQos0(_))
+    }
+
+    /// Records that `request` is about to be sent, and returns its option.
+    pub(super) fn begin(&self, shared: &ReaderShared, request: &[Subscription]) -> RetainHandling {
+        let (handling, receivers) = match self {
+            Self::Existing => return RetainHandling::IfNew,
+            Self::Never => return RetainHandling::Never,
+            Self::New => (RetainHandling::IfNew, &None),
+            Self::Plain(receivers) => (RetainHandling::Always, receivers),
+            Self::AtQos0(receivers) => (RetainHandling::AtQos0, receivers),
+        };
+        let at_qos0 = handling == RetainHandling::AtQos0;
+        let mut state = shared.retained.lock();
+        state.unanswered = state.unanswered.saturating_add(at_qos0.into());
+        for asked in request {
+            state.tracker.request(asked, receivers.clone(), at_qos0);
+        }
+        handling
+    }
+}
+
+// === impl RetainedFetcher ===
+
+impl RetainedFetcher {
+    pub(super) fn new(config: &SessionConfig) -> Self {
+        Self {
+            state: Mutex::new(FetcherState {
+                tracker: ReplayTracker::new(config.protocol, config.bridge_bit),
+                requests: VecDeque::new(),
+                held: Vec::new(),
+                unanswered: 0,
+            }),
+            due: Notify::new(),
+        }
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, FetcherState> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// [`ReplayPlan::AtQos0`], unless the broker does not accept it.
+    pub(super) fn at_qos0(&self, receivers: Receivers) -> ReplayPlan {
+        if self.lock().unanswered < MAX_UNANSWERED {
+            ReplayPlan::AtQos0(receivers)
+        } else {
+            ReplayPlan::Plain(receivers)
+        }
+    }
+
+    /// A retained message has arrived.
+    pub(super) fn notify_if_cut(&self) {
+        if self.lock().tracker.maybe_cut().is_some() {
+            self.due.notify_one();
+        }
+    }
+
+    /// The connection has ended, or the attempt to connect.
+    pub(super) fn disconnected(&self) {
+        let mut state = self.lock();
+        state.tracker.disconnected();
+        for (_, done) in state.requests.drain(..) {
+            // The caller may have stopped waiting.
+            let _ = done.send(Err(RetainedError::Disconnected));
+        }
+    }
+
+    /// The next fetch. The future can be dropped without missing one.
+    pub(super) async fn next(&self, line: &SharedClient) -> Fetch {
+        loop {
+            let wait = {
+                let mut state = self.lock();
+                match state.tracker.maybe_cut() {
+                    Some((cut, last_at)) => {
+                        let wait = (last_at + PAUSE).saturating_sub(line.now());
+                        if wait.is_zero() || !state.requests.is_empty() {
+                            return Fetch::Rest(cut.clone());
+                        }
+                        Some(wait)
+                    }
+                    None => match state.requests.pop_front() {
+                        Some((request, done)) => return Fetch::Requested(request, done),
+                        None => None,
+                    },
+                }
+            };
+            match wait {
+                Some(wait) => sleep(wait).await,
+                None => self.due.notified().await,
+            }
+        }
+    }
+}
+
+/// See [`Source::fetch_retained`](bridge_core::Source::fetch_retained).
+pub(super) async fn request(
+    shared: &ReaderShared,
+    request: RetainedRequest,
+) -> Result<u64, RetainedError> {
+    let mut filters = request.filters.iter();
+    if filters.all(|filter| filter.share_group().is_some()) {
+        return Err(RetainedError::Shared);
+    }
+    let (done, result) = oneshot::channel();
+    {
+        // The state is down before the requests of a lost connection are answered.
+        let mut state = shared.retained.lock();
+        if shared.state.get() == SourceState::Down {
+            return Err(RetainedError::Disconnected);
+        }
+        state.requests.push_back((request, done));
+    }
+    shared.retained.due.notify_one();
+    let result = shared.closed.run_until_cancelled(result).await;
+    let result = result.and_then(Result::ok);
+    result.unwrap_or(Err(RetainedError::Interrupted))
+}
+
+/// Waits for the values behind the SUBACK of a [`ReplayPlan::AtQos0`].
+pub(super) async fn await_values(
+    shared: &ReaderShared,
+    filter: &TopicFilter,
+) -> Result<(), SubscribeError> {
+    let line = &shared.acks.line;
+    shared.retained.lock().unanswered = 0;
+    let arrived = || shared.retained.lock().tracker.progress(filter).arrived;
+    let progress = || (arrived(), line.fragments());
+    let mut silence = Duration::ZERO;
+    loop {
+        let before = progress();
+        let ended = line.until(|_| !shared.retained.lock().tracker.awaits_ping());
+        if timeout(PAUSE, ended).await.is_ok() {
+            return match shared.state.get() {
+                SourceState::Down => Err(SubscribeError::Ended),
+                SourceState::Connected | SourceState::Subscribed => Ok(()),
+            };
+        }
+        silence += PAUSE;
+        if progress() != before || !line.listening.load(Ordering::Relaxed) {
+            silence = Duration::ZERO;
+        }
+        if arrived() >= USUAL_QUEUE_LIMIT && silence >= PING_TIMEOUT {
+            // Other packets may be missing too, and only a new connection brings them again.
+            shared.retained.lock().tracker.ping_answered();
+            return Err(SubscribeError::Dropped);
+        }
+        if silence >= shared.config.answer_timeout {
+            return Err(SubscribeError::Unanswered);
+        }
+    }
+}
+
+// === impl Fetch ===
+
+impl Fetch {
+    /// Fetches the values. `subscribe` subscribes again to one of the `granted` subscriptions, and
+    /// returns whether the broker has granted it.
+    pub(super) async fn run<F: Future<Output = Result<bool, SubscribeError>>>(
+        self,
+        shared: &ReaderShared,
+        granted: &[Subscription],
+        subscribe: impl Fn(Subscription, ReplayPlan) -> F,
+    ) -> Result<(), SubscribeError> {
+        match self {
+            Self::Rest(cut) => {
+                let plan = shared.retained.at_qos0(None);
+                let asked = granted.iter().find(|asked| asked.filter == cut.filter);
+                let Some(asked) = asked.filter(|_| matches!(plan, ReplayPlan::AtQos0(_))) else {
+                    shared.retained.lock().tracker.give_up(&cut.filter);
+                    return Ok(());
+                };
+                let dropped = shared.counters.dropped_qos0.get();
+                let result = subscribe(asked.clone(), plan).await;
+                let is_complete = result.is_ok() && dropped == shared.counters.dropped_qos0.get();
+                if !matches!(result, Err(SubscribeError::Ended)) {
+                    log_rest(shared, &cut.filter, is_complete);
+                }
+                result.map(drop)
+            }
+            Self::Requested(request, done) => {
+                let mut values = 0;
+                let result = fetch(shared, granted, &request, subscribe, &mut values).await;
+                // The caller may have stopped waiting.
+                let _ = done.send(match result {
+                    Ok(result) => result,
+                    Err(SubscribeError::Dropped) => Err(RetainedError::Incomplete { values }),
+                    Err(_) => Err(RetainedError::Interrupted),
+                });
+                result.map(drop)
+            }
+        }
+    }
+}
+
+/// Fetches the values of a request, and counts them in `values`.
+async fn fetch<F: Future<Output = Result<bool, SubscribeError>>>(
+    shared: &ReaderShared,
+    granted: &[Subscription],
+    request: &RetainedRequest,
+    subscribe: impl Fn(Subscription, ReplayPlan) -> F,
+    values: &mut u64,
+) -> Result<Result<u64, RetainedError>, SubscribeError> {
+    let dropped = shared.counters.dropped_qos0.get();
+    let mut is_granted = false;
+    // Of overlapping subscriptions, any one may be the one whose copy is taken.
+    for asked in granted {
+        let filter = &asked.filter;
+        let mut wanted = request.filters.iter();
+        if filter.share_group().is_some() || !wanted.any(|wanted| wanted.overlaps(filter)) {
+            continue;
+        }
+        let is_sent = |since| shared.retained.lock().tracker.is_sent_since(filter, since);
+        if request.unless_sent_since.is_some_and(is_sent) {
+            is_granted = true;
+            continue;
+        }
+        shared.writer.retained_echoes().take_all();
+        let plan = shared.retained.at_qos0(Some(request.bindings.clone()));
+        let result = subscribe(asked.clone(), plan).await;
+        let new = || shared.retained.lock().tracker.progress(filter).new;
+        if result == Ok(true) && !shared.retained.lock().tracker.was_marked(filter) {
+            // Some brokers send the values in the background, and answer the ping first.
+            let deadline = shared.clock.monotonic() + shared.config.answer_timeout;
+            while shared.clock.monotonic() < deadline {
+                let before = new();
+                sleep(PAUSE).await;
+                if new() == before {
+                    break;
+                }
+            }
+        }
+        *values += new();
+        is_granted |= result?;
+    }
+    Ok(if !is_granted {
+        Err(RetainedError::Refused)
+    } else if dropped != shared.counters.dropped_qos0.get() {
+        Err(RetainedError::Incomplete { values: *values })
+    } else {
+        Ok(*values)
+    })
+}
+
+fn log_rest(shared: &ReaderShared, filter: &TopicFilter, is_complete: bool) {
+    let values = shared.retained.lock().tracker.progress(filter).new;
+    let (session, filter) = (&shared.config.name, filter.as_str());
+    if !is_complete {
+        warn!(
+            event = "retained_incomplete",
+            %session,
+            filter,
+            "not all retained values of this filter have arrived; with Mosquitto, raise \
+             max_queued_messages above their number, and then run `mqtt-bridge resync ROUTE`"
+        );
+    } else if values > 0 {
+        warn!(
+            event = "retained_over_queue_limit",
+            %session,
+            filter,
+            values,
+            "the broker has dropped retained values, and perhaps live messages, because its queue \
+             for the bridge was full; the bridge has fetched the missing values with QoS 0; with \
+             Mosquitto, raise max_queued_messages above the number of retained values"
+        );
+    }
+}

@@ -1,0 +1,497 @@
+//! Tells the retained values that a SUBSCRIBE has caused from live messages: the pure part of
+//! decision 35. In doubt a message counts as live, because a duplicate is better than a loss.
+//!
+//! Only on MQTT 3.1.1 without the bridge bit does the retain flag mark a replay. Elsewhere the
+//! reader asks with [`RetainHandling::AtQos0`](bridge_mqtt::RetainHandling) and sends a ping:
+//!
+//! ```text
+//!   SUBACK ─► the values with QoS 0 ─► PINGRESP ─► on 3.1.1, the values again with QoS 1
+//! ```
+
+use std::collections::{HashMap, VecDeque};
+use std::hash::{BuildHasher as _, RandomState};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bridge_core::{BindingKey, Message, QoS, RetainedReplay, Subscription, TopicFilter};
+use bridge_mqtt::Protocol;
+
+/// Mosquitto queues so many messages for a client by default, and drops further ones.
+pub(super) const USUAL_QUEUE_LIMIT: u64 = 1_000;
+/// How many topics of one replay are remembered. Repetitions of further ones are forwarded.
+const MAX_TOPICS: usize = 100_000;
+/// A replay is over when no value has arrived for this long.
+const END_AFTER: Duration = Duration::from_secs(10);
+
+/// The bindings that get a replay, as in [`RetainedReplay::bindings`].
+pub(super) type Receivers = Option<Arc<[BindingKey]>>;
+
+/// The replays of one session, over all its connections. All instants are times of the same
+/// monotonic clock.
+#[derive(Debug)]
+pub(super) struct ReplayTracker {
+    protocol: Protocol,
+    /// Whether only replays have the retain flag.
+    flag_is_proof: bool,
+    digests: RandomState,
+    /// The replays that begin with the next SUBACK.
+    requested: Vec<FilterReplay>,
+    /// The latest replay of each filter, the oldest first.
+    latest: Vec<FilterReplay>,
+    /// The latest message with QoS 1 or 2 was a replay that some binding needed.
+    ends_with_replay: bool,
+}
+
+/// The values that one SUBSCRIBE has caused for one filter.
+#[derive(Debug)]
+struct FilterReplay {
+    subscription: Subscription,
+    receivers: Receivers,
+    phase: ReplayPhase,
+    /// It only completes the replay before it, of which the broker may have dropped values.
+    completes: bool,
+    progress: ReplayProgress,
+    /// When the latest value arrived, or the SUBACK.
+    last_at: Duration,
+    /// When the latest replay of this filter for all bindings began.
+    sent_to_all: Option<Duration>,
+    /// Whether a retained message of this filter has ever arrived.
+    has_values: bool,
+    /// The digests of topics and payloads that the receivers have got.
+    forwarded: HashMap<u64, u64>,
+    /// The values that have arrived with QoS 0, until they have arrived again, and their order.
+    once: HashMap<u64, Option<u64>>,
+    order: VecDeque<u64>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ReplayPhase {
+    /// The values arrive with the QoS of the subscription, and nothing marks the last one.
+    Unmarked,
+    /// Like `Unmarked`, and there are so many that the broker may have dropped others.
+    MaybeCut,
+    /// The values arrive with QoS 0, until the PINGRESP.
+    AtQos0,
+    /// The PINGRESP has arrived. The flag says whether the values have begun to arrive again.
+    Repeating(bool),
+    Over,
+}
+
+/// How many values of a replay have arrived.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(super) struct ReplayProgress {
+    /// All values.
+    pub(super) arrived: u64,
+    /// The values that the receivers had not got yet.
+    pub(super) new: u64,
+}
+
+impl ReplayTracker {
+    pub(super) fn new(protocol: Protocol, bridge_bit: bool) -> Self {
+        Self {
+            protocol,
+            flag_is_proof: protocol == Protocol::V311 && !bridge_bit,
+            digests: RandomState::new(),
+            requested: Vec::new(),
+            latest: Vec::new(),
+            ends_with_replay: false,
+        }
+    }
+
+    /// Whether only replays have the retain flag.
+    pub(super) const fn flag_is_proof(&self) -> bool {
+        self.flag_is_proof
+    }
+
+    /// Forgets the filters that the session does not have any more.
+    pub(super) fn set_wanted(&mut self, wanted: &[Subscription]) {
+        self.latest.retain(|replay| {
+            let mut wanted = wanted.iter();
+            wanted.any(|asked| asked.filter == replay.subscription.filter)
+        });
+    }
+
+    /// A SUBSCRIBE is about to be sent, for which the broker sends its values to `receivers`.
+    pub(super) fn request(&mut self, asked: &Subscription, receivers: Receivers, at_qos0: bool) {
+        self.requested.push(FilterReplay {
+            subscription: asked.clone(),
+            receivers,
+            phase: if at_qos0 {
+                ReplayPhase::AtQos0
+            } else {
+                ReplayPhase::Unmarked
+            },
+            completes: false,
+            progress: ReplayProgress::default(),
+            last_at: Duration::ZERO,
+            sent_to_all: None,
+            has_values: false,
+            forwarded: HashMap::new(),
+            once: HashMap::new(),
+            order: VecDeque::new(),
+        });
+    }
+
+    /// A SUBACK has arrived. `had_messages` says whether messages came before it on this connection.
+    pub(super) fn subscribed(&mut self, had_messages: bool, now: Duration) {
+        for mut replay in std::mem::take(&mut self.requested) {
+            let is_unneeded = replay.receivers.as_deref().is_some_and(<[_]>::is_empty);
+            if is_unneeded && had_messages && self.ends_with_replay {
+                // The rest of an interrupted replay is arriving, and looks like this one.
+                replay.receivers = None;
+            }
+            let is_same =
+                |known: &FilterReplay| known.subscription.filter == replay.subscription.filter;
+            if let Some(at) = self.latest.iter().position(is_same) {
+                let before = self.latest.remove(at);
+                (replay.sent_to_all, replay.has_values) = (before.sent_to_all, before.has_values);
+                replay.completes = before.phase == ReplayPhase::MaybeCut
+                    && replay.phase == ReplayPhase::AtQos0
+                    && replay.receivers.is_none();
+                if replay.completes {
+                    replay.forwarded = before.forwarded;
+                }
+            }
+            if replay.receivers.is_none() && !replay.completes {
+                replay.sent_to_all = Some(now);
+            }
+            replay.last_at = now;
+            self.latest.push(replay);
+        }
+    }
+
+    /// A PINGRESP has arrived.
+    pub(super) fn ping_answered(&mut self) {
+        for replay in &mut self.latest {
+            if replay.phase == ReplayPhase::AtQos0 {
+                replay.phase = ReplayPhase::Repeating(false);
+            }
+        }
+    }
+
+    /// The connection has ended. Values with QoS 0 are lost with it, so a replay that only completes
+    /// another one is due again.
+    pub(super) fn disconnected(&mut self) {
+        self.requested.clear();
+        for replay in &mut self.latest {
+            if replay.phase == ReplayPhase::AtQos0 {
+                replay.phase = if replay.completes {
+                    ReplayPhase::MaybeCut
+                } else {
+                    ReplayPhase::Repeating(false)
+                };
+            }
+        }
+    }
+
+    /// Records a message that has arrived. Returns who gets it, if it is known to be a replay.
+    pub(super) fn classify(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
+        let replay = message.retain.then(|| self.retained(message, now));
+        let replay = replay.flatten();
+        if message.qos != QoS::AtMostOnce {
+            let is_needed =
+                |it: &RetainedReplay| !it.bindings.as_deref().is_some_and(<[_]>::is_empty);
+            self.ends_with_replay = replay.as_ref().is_some_and(is_needed);
+        }
+        replay
+    }
+
+    fn retained(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
+        let topic = self.digests.hash_one(&message.topic);
+        let value = (topic, self.digests.hash_one(&message.payload));
+        let to = |bindings, qos| Some(RetainedReplay { bindings, qos });
+        let nobody = to(Some(Arc::default()), message.qos);
+        let (repeats, flag_is_proof) = (self.protocol == Protocol::V311, self.flag_is_proof);
+        let matches =
+            |replay: &&mut FilterReplay| replay.subscription.filter.matches(&message.topic);
+        let mut matching: Vec<_> = self.latest.iter_mut().filter(matches).collect();
+        for replay in &mut matching {
+            replay.has_values = true;
+            replay.expire(now);
+        }
+        let Some((latest, others)) = matching.split_last_mut() else {
+            return to(None, message.qos).filter(|_| flag_is_proof);
+        };
+        let is_marked = latest.phase == ReplayPhase::AtQos0 && message.qos == QoS::AtMostOnce;
+        if is_marked && !latest.once.contains_key(&topic) {
+            let is_new = latest.arrived_at_qos0(value, repeats, now);
+            // One request may fetch several filters that overlap.
+            let has_got = |other: &&mut FilterReplay| {
+                let both = other.receivers.as_ref().zip(latest.receivers.as_ref());
+                both.is_some_and(|(a, b)| Arc::ptr_eq(a, b)) && other.has_forwarded(value)
+            };
+            if !is_new || others.iter().any(has_got) {
+                return nobody;
+            }
+            latest.progress.new += 1;
+            let qos = latest.subscription.qos.min(QoS::AtLeastOnce);
+            return to(latest.receivers.clone(), qos);
+        }
+        if (flag_is_proof || message.qos == QoS::AtMostOnce) && latest.is_late_copy(value, now) {
+            return nobody;
+        }
+        let receivers = latest.receivers.clone();
+        let is_repetition = |replay: &mut &mut FilterReplay| {
+            replay.is_repetition(value, is_marked || flag_is_proof, now)
+        };
+        if repeats && matching.iter_mut().any(is_repetition) {
+            return nobody;
+        }
+        for replay in matching {
+            replay.arrived_unmarked(value, now);
+        }
+        to(receivers, message.qos).filter(|_| flag_is_proof)
+    }
+
+    fn of(&self, filter: &TopicFilter) -> Option<&FilterReplay> {
+        let mut latest = self.latest.iter();
+        latest.find(|replay| replay.subscription.filter == *filter)
+    }
+
+    /// How many values have arrived for the latest replay of `filter`.
+    pub(super) fn progress(&self, filter: &TopicFilter) -> ReplayProgress {
+        self.of(filter).map(|it| it.progress).unwrap_or_default()
+    }
+
+    /// Whether the latest replay of `filter` knows any value.
+    pub(super) fn knows_values(&self, filter: &TopicFilter) -> bool {
+        self.of(filter).is_some_and(|it| !it.forwarded.is_empty())
+    }
+
+    /// Whether values of the latest replay of `filter` have arrived with QoS 0, before the PINGRESP.
+    pub(super) fn was_marked(&self, filter: &TopicFilter) -> bool {
+        self.of(filter).is_some_and(|it| !it.once.is_empty())
+    }
+
+    /// Whether values are arriving with QoS 0, and the PINGRESP behind them is missing.
+    pub(super) fn awaits_ping(&self) -> bool {
+        let mut latest = self.latest.iter();
+        latest.any(|replay| replay.phase == ReplayPhase::AtQos0)
+    }
+
+    /// Whether all bindings have got the values of `filter` after `since`, or there are none.
+    pub(super) fn is_sent_since(&self, filter: &TopicFilter, since: Duration) -> bool {
+        self.of(filter).is_some_and(|replay| {
+            let sent = replay.sent_to_all;
+            sent.is_some_and(|at| at >= since || !replay.has_values)
+        })
+    }
+
+    /// A filter of which the broker may have dropped values, and when its latest value arrived.
+    pub(super) fn maybe_cut(&self) -> Option<(&Subscription, Duration)> {
+        let mut latest = self.latest.iter();
+        let cut = latest.find(|replay| replay.phase == ReplayPhase::MaybeCut)?;
+        Some((&cut.subscription, cut.last_at))
+    }
+
+    /// Expects no more values for `filter`, and does not ask for further ones.
+    pub(super) fn give_up(&mut self, filter: &TopicFilter) {
+        for replay in &mut self.latest {
+            if replay.subscription.filter == *filter {
+                replay.end();
+            }
+        }
+    }
+}
+
+impl FilterReplay {
+    fn expire(&mut self, now: Duration) {
+        let can_end = matches!(
+            self.phase,
+            ReplayPhase::Unmarked | ReplayPhase::Repeating(_)
+        );
+        if can_end && now.saturating_sub(self.last_at) > END_AFTER {
+            self.end();
+        }
+    }
+
+    fn end(&mut self) {
+        self.phase = ReplayPhase::Over;
+        (self.forwarded, self.once, self.order) = Default::default();
+    }
+
+    fn has_forwarded(&self, (topic, payload): (u64, u64)) -> bool {
+        self.forwarded.get(&topic) == Some(&payload)
+    }
+
+    /// Returns whether the receivers have not got this value yet.
+    fn arrived_at_qos0(
+        &mut self,
+        value @ (topic, payload): (u64, u64),
+        repeats: bool,
+        now: Duration,
+    ) -> bool {
+        let is_new = !self.has_forwarded(value);
+        (self.progress.arrived, self.last_at) = (self.progress.arrived + 1, now);
+        if self.once.len() < MAX_TOPICS {
+            let is_repeated = repeats && self.subscription.qos != QoS::AtMostOnce;
+            self.once.insert(topic, is_repeated.then_some(payload));
+            self.order.extend(is_repeated.then_some(topic));
+            self.forwarded.insert(topic, payload);
+        }
+        is_new
+    }
+
+    /// Whether a replay that completes another one brings a known value behind its PINGRESP. Some
+    /// brokers send the values in the background.
+    fn is_late_copy(&mut self, value @ (topic, _): (u64, u64), now: Duration) -> bool {
+        let is_first = self.completes
+            && matches!(self.phase, ReplayPhase::Repeating(_))
+            && self.once.len() < MAX_TOPICS
+            && !self.once.contains_key(&topic);
+        if is_first {
+            self.once.insert(topic, None);
+            self.last_at = now;
+        }
+        is_first && self.has_forwarded(value)
+    }
+
+    /// Whether this is the second copy of a value that has arrived with QoS 0. Unless the message
+    /// `is_replay` for certain, the copies have to come in their first order and without a gap: a
+    /// live message may have the same payload.
+    fn is_repetition(
+        &mut self,
+        (topic, payload): (u64, u64),
+        is_replay: bool,
+        now: Duration,
+    ) -> bool {
+        let is_expected = |topic| self.once.get(topic).is_some_and(Option::is_some);
+        let next = self.order.iter().position(is_expected);
+        self.order.drain(..next.unwrap_or(self.order.len()));
+        let is_next = is_replay || self.order.front() == Some(&topic);
+        let expected = self.once.get_mut(&topic).filter(|_| is_next);
+        let is_copy = expected.is_some_and(|it| it.take_if(|it| *it == payload).is_some());
+        match self.phase {
+            ReplayPhase::Repeating(_) if is_copy => {
+                (self.phase, self.last_at) = (ReplayPhase::Repeating(true), now);
+            }
+            ReplayPhase::Repeating(true) if !is_replay => self.order.clear(),
+            _ => {}
+        }
+        is_copy
+    }
+
+    /// Records a value that is forwarded as a live message, or that only its flag marks.
+    fn arrived_unmarked(&mut self, (topic, payload): (u64, u64), now: Duration) {
+        if self.phase == ReplayPhase::Over {
+            return;
+        }
+        if self.forwarded.len() >= MAX_TOPICS {
+            // A broker that has sent so many values has no limit that matters.
+            if self.phase != ReplayPhase::AtQos0 {
+                self.end();
+            }
+        } else if self.forwarded.insert(topic, payload).is_none() {
+            (self.progress.new, self.last_at) = (self.progress.new + 1, now);
+            self.progress.arrived += 1;
+        }
+        if self.phase == ReplayPhase::Unmarked
+            && self.receivers.is_none()
+            && self.progress.arrived >= USUAL_QUEUE_LIMIT
+        {
+            self.phase = ReplayPhase::MaybeCut;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use bridge_core::Topic;
+
+    use super::*;
+
+    const NOW: Duration = Duration::from_secs(100);
+
+    fn all() -> Subscription {
+        Subscription {
+            filter: TopicFilter::parse("#").unwrap(),
+            qos: QoS::AtLeastOnce,
+            no_local: false,
+        }
+    }
+
+    fn one_binding() -> Receivers {
+        Some(Arc::new(["route/binding".parse().unwrap()]))
+    }
+
+    /// Who gets each message of `text`, which is a list of topic, payload and QoS as in `a=x/0`. A
+    /// `|` stands for the PINGRESP.
+    fn receivers(tracker: &mut ReplayTracker, text: &str) -> String {
+        let mut all = Vec::new();
+        for word in text.split(' ') {
+            let Some((topic, rest)) = word.split_once('=') else {
+                tracker.ping_answered();
+                all.push("|");
+                continue;
+            };
+            let (payload, qos) = rest.split_once('/').unwrap();
+            let mut message = Message::new(Topic::parse(topic).unwrap(), payload.to_owned());
+            (message.retain, message.qos) = (true, QoS::from_u8(qos.parse().unwrap()).unwrap());
+            all.push(
+                match tracker.classify(&message, NOW).map(|it| it.bindings) {
+                    None => "live",
+                    Some(None) => "all",
+                    Some(Some(bindings)) if bindings.is_empty() => "none",
+                    Some(Some(_)) => "one",
+                },
+            );
+        }
+        all.join(" ")
+    }
+
+    fn fetching(protocol: Protocol, bridge_bit: bool) -> ReplayTracker {
+        let mut tracker = ReplayTracker::new(protocol, bridge_bit);
+        tracker.request(&all(), one_binding(), true);
+        assert_eq!(
+            receivers(&mut tracker, "z=0/0") == "live",
+            !tracker.flag_is_proof
+        );
+        tracker.subscribed(true, NOW);
+        tracker
+    }
+
+    #[test]
+    fn a_live_retained_message_amid_a_replay_stays_live() {
+        let got = receivers(
+            &mut fetching(Protocol::V5, false),
+            "a=1/0 b=1/1 a=1/0 | c=1/0",
+        );
+        assert_eq!(got, "one live live | live");
+    }
+
+    #[test]
+    fn with_the_bridge_bit_only_the_second_copies_in_their_order_are_left_out() {
+        let sent = "a=1/0 q=1/0 b=1/0 c=1/0 q=1/0 | b=1/1 a=1/1 b=1/1 a=1/1 c=1/1";
+        let got = receivers(&mut fetching(Protocol::V311, true), sent);
+        assert_eq!(got, "one one one one none | live none none live live");
+    }
+
+    #[test]
+    fn case_98_the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
+        for (had_messages, expected) in [(true, "all"), (false, "none")] {
+            let mut tracker = ReplayTracker::new(Protocol::V311, false);
+            assert_eq!(receivers(&mut tracker, "a=1/1"), "all");
+            tracker.request(&all(), Some(Arc::default()), false);
+            tracker.subscribed(had_messages, NOW);
+            assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
+        }
+    }
+
+    #[test]
+    fn case_97_a_replay_that_may_be_cut_is_completed_without_duplicates() {
+        let mut tracker = ReplayTracker::new(Protocol::V5, false);
+        tracker.request(&all(), None, false);
+        tracker.subscribed(false, NOW);
+        for number in 0..USUAL_QUEUE_LIMIT {
+            assert!(tracker.maybe_cut().is_none());
+            receivers(&mut tracker, &format!("{number}=1/1"));
+        }
+        for sent in ["0=1/0 1=2/0 a=1/0", "a=1/0 2=2/0 b=1/0"] {
+            assert!(tracker.maybe_cut().is_some());
+            tracker.request(&all(), None, true);
+            tracker.subscribed(true, NOW);
+            assert_eq!(receivers(&mut tracker, sent), "none all all");
+            tracker.disconnected();
+        }
+    }
+}

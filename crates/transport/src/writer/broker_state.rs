@@ -1,0 +1,104 @@
+//! Decides whether a broker may lack the retained values that the session has published.
+//!
+//! A broker that restarts without persistence loses its sessions together with its retained
+//! values. So a session that it does not resume is the sign (decision 35).
+
+use std::time::Duration;
+
+/// What is known about the brokers of a session. All instants are times of the same monotonic clock.
+#[derive(Debug)]
+pub(super) struct BrokerState {
+    /// The session asks its brokers to keep it.
+    is_persistent: bool,
+    has_several_brokers: bool,
+    /// The broker of the latest connection that could publish.
+    broker: Option<String>,
+    is_publishing: bool,
+    /// When that connection ended, or the session began.
+    ended: Duration,
+    /// Since then, a broker has had no session.
+    had_no_session: bool,
+    /// Since then, an attempt to connect has failed.
+    was_away: bool,
+    lost: Option<Duration>,
+}
+
+impl BrokerState {
+    pub(super) const fn new(is_persistent: bool, brokers: usize, now: Duration) -> Self {
+        Self {
+            is_persistent,
+            has_several_brokers: brokers > 1,
+            broker: None,
+            is_publishing: false,
+            ended: now,
+            had_no_session: false,
+            was_away: false,
+            lost: None,
+        }
+    }
+
+    /// See [`Sink::state_lost`](bridge_core::Sink::state_lost).
+    pub(super) const fn lost(&self) -> Option<Duration> {
+        self.lost
+    }
+
+    pub(super) const fn connected(&mut self, session_present: bool) {
+        self.had_no_session |= !session_present;
+    }
+
+    /// The connection to `broker` begins to publish. `after_refusal` says that the broker has closed
+    /// the last one because of a refusal, so it has not restarted.
+    pub(super) fn publishing(&mut self, broker: &str, after_refusal: bool) {
+        let had_no_session = std::mem::take(&mut self.had_no_session);
+        let was_away = std::mem::take(&mut self.was_away);
+        let is_lost = match self.broker.replace(broker.to_owned()) {
+            // An earlier process may have used another broker.
+            None => had_no_session || self.has_several_brokers,
+            Some(before) if before != broker => true,
+            // A broker never has an ephemeral session, so only an outage suggests a restart.
+            Some(_) => had_no_session && !after_refusal && (self.is_persistent || was_away),
+        };
+        self.is_publishing = true;
+        if is_lost {
+            self.lost = Some(self.ended);
+        }
+    }
+
+    /// A connection has ended, or an attempt to connect.
+    pub(super) const fn ended(&mut self, now: Duration) {
+        if std::mem::replace(&mut self.is_publishing, false) {
+            self.ended = now;
+        } else {
+            self.was_away = true;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether each connection finds a loss. A connection is the name of its broker, with `+` if the
+    /// session is present; `-` is a failed attempt.
+    fn losses(is_persistent: bool, brokers: usize, connections: &str) -> Vec<bool> {
+        let mut state = BrokerState::new(is_persistent, brokers, Duration::ZERO);
+        let mut losses = Vec::new();
+        for (second, connection) in (1..).zip(connections.split(' ')) {
+            if connection != "-" {
+                let before = state.lost();
+                state.connected(connection.ends_with('+'));
+                state.publishing(connection.trim_end_matches('+'), false);
+                losses.push(state.lost() != before);
+            }
+            state.ended(Duration::from_secs(second));
+        }
+        losses
+    }
+
+    #[test]
+    fn case_97_a_missing_session_or_another_broker_is_a_loss_and_a_reconnect_is_not() {
+        assert_eq!(losses(true, 1, "a+ a+ - a+ a"), [false, false, false, true]);
+        assert_eq!(losses(true, 2, "a+ a+ b+ a+"), [true, false, true, true]);
+        assert_eq!(losses(false, 1, "a a - a"), [true, false, true]);
+    }
+}
