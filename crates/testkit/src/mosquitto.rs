@@ -364,6 +364,17 @@ impl Mosquitto {
         self.read_again().await;
     }
 
+    /// Adds a line to the configuration, and makes the broker read it. Open connections stay open.
+    ///
+    /// # Panics
+    /// If the broker is not running.
+    pub async fn reconfigure(&self, line: &str) {
+        let path = self.folder.path().join("mosquitto.conf");
+        let config = fs::read_to_string(&path).expect("the config is readable");
+        fs::write(&path, format!("{config}\n{line}\n")).expect("the config is writable");
+        self.read_again().await;
+    }
+
     /// Sets other users and passwords. Mosquitto closes the connections of clients whose password
     /// is no longer right.
     ///

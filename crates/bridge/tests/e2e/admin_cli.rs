@@ -4,7 +4,7 @@ mod audit;
 mod find;
 mod messages;
 mod reconnect;
-mod site;
+pub(crate) mod site;
 mod transfer;
 
 use std::process::Stdio;

@@ -1,5 +1,10 @@
 //! Retained messages.
 
+mod redrive;
+mod replays;
+mod restore;
+mod rig;
+
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 
 use crate::setup::{BRIDGE, Line, TIMEOUT, publish, subscriber, until};

@@ -69,3 +69,43 @@ async fn i08_an_older_retained_message_of_a_lost_replica_does_not_replace_a_newe
     let value = late.recv(TIMEOUT).await.unwrap();
     assert_eq!(&value.payload[..], b"new");
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_99_a_redrive_after_a_restart_does_not_replace_a_newer_retained_value() {
+    let mut group = Group::start(2, Reading::Exclusive).await;
+    let (active, port) = (group.active().await, group.destination.port());
+    let standby = group
+        .ask(1 - active, "POST", "routes/all/resync", "{}")
+        .await;
+    assert!(standby.to_string().contains("on standby"), "{standby}");
+    let value = |topic: &str, text: &'static str| RawPublish::new(topic, text).retained();
+    let denied = format!("{ALLOWED}topic deny t/#\n");
+    group.destination.reload(&denied).await;
+    // One at a time, so that each is refused on the live path.
+    for (count, message) in [(1, value("t/door", "OPEN")), (2, value("t/pump", "ON"))] {
+        group.publish([message]).await;
+        wait_for("it is a dead letter", TIMEOUT, async || {
+            (group.ledger(active).await.dead_letters == count).then_some(())
+        })
+        .await;
+    }
+    group.destination.reload(ALLOWED).await;
+    let mut subscriber = RawClient::connect(port, "subscriber").await.unwrap();
+    // The option keeps the retain flag as it was published.
+    subscriber.subscribe(&[("t/#", 1 | 0x08)]).await.unwrap();
+    group.publish([value("t/door", "CLOSED")]).await;
+    assert_eq!(subscriber.recv(TIMEOUT).await.unwrap().text(), "CLOSED");
+    for number in [1 - active, active] {
+        group.replicas[number].bridge.sigterm();
+        group.replicas[number].bridge.wait().await;
+    }
+    group.replicas[0].bridge.relaunch();
+    group.active().await;
+    let body = r#"{"filter":{},"confirm":true}"#;
+    group.ask(0, "POST", "dead-letters/redrive", body).await;
+    // The new client id has no session at the destination, so the values are also restored.
+    while subscriber.recv(TIMEOUT).await.unwrap().text() != "OPEN" {}
+    let mut late = RawClient::connect(port, "late").await.unwrap();
+    late.subscribe(&[("t/door", 1)]).await.unwrap();
+    assert_eq!(late.recv(TIMEOUT).await.unwrap().text(), "CLOSED");
+}

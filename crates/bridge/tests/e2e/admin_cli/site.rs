@@ -13,7 +13,7 @@ use tokio::io::AsyncWriteExt as _;
 
 use crate::setup::{BRIDGE, TIMEOUT, publish, until_live};
 
-pub(super) const TOKEN: &str = "swordfish-0123456789abcdef";
+pub(crate) const TOKEN: &str = "swordfish-0123456789abcdef";
 pub(super) const DENYING: &str = "topic read #\ntopic write good/#\n";
 pub(super) const GRANTING: &str = "topic readwrite #\n";
 
@@ -27,10 +27,10 @@ pub(super) struct Site {
 }
 
 /// The exit status and the output of a command.
-pub(super) struct Said {
-    pub(super) code: i32,
-    pub(super) out: String,
-    pub(super) err: String,
+pub(crate) struct Said {
+    pub(crate) code: i32,
+    pub(crate) out: String,
+    pub(crate) err: String,
 }
 
 impl Said {
@@ -42,11 +42,11 @@ impl Said {
         }
     }
 
-    pub(super) fn all(&self) -> String {
+    pub(crate) fn all(&self) -> String {
         format!("exit {}\n{}---\n{}", self.code, self.out, self.err)
     }
 
-    pub(super) fn json(&self) -> Value {
+    pub(crate) fn json(&self) -> Value {
         serde_json::from_str(&self.out).unwrap_or_else(|why| panic!("{why}: {}", self.all()))
     }
 }
@@ -117,7 +117,7 @@ impl Site {
 }
 
 /// Runs a command with `--url` and `--token-file`.
-pub(super) async fn ask(admin: &PortLease, installation: &Installation, words: &str) -> Said {
+pub(crate) async fn ask(admin: &PortLease, installation: &Installation, words: &str) -> Said {
     let url = format!("http://127.0.0.1:{}", admin.port());
     let token = installation.config_path().with_file_name("token");
     let place = ["--url", &url, "--token-file", token.to_str().unwrap()];
@@ -126,7 +126,7 @@ pub(super) async fn ask(admin: &PortLease, installation: &Installation, words: &
 }
 
 /// The ids of a list, in its order.
-pub(super) fn ids(listed: &Value) -> Vec<String> {
+pub(crate) fn ids(listed: &Value) -> Vec<String> {
     let entries = listed["dead_letters"].as_array().expect("a list");
     let ids = entries
         .iter()

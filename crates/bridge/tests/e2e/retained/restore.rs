@@ -1,0 +1,225 @@
+//! Retained values return to a destination that has lost them, by themselves and with `resync`.
+
+use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish};
+
+use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
+use crate::setup::publish;
+
+const ALL: &str =
+    "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
+
+#[tokio::test]
+async fn case_97_values_return_when_the_destination_has_lost_them_and_only_then() {
+    for protocol in PROTOCOLS {
+        let (source, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let (line, other) = (Proxy::start(cloud.port()).await, Mosquitto::start().await);
+        retain(source.port(), "v", 200, "1").await;
+        let sessions = [
+            mqtt("plant", &source.url(), protocol),
+            mqtt("cloud", &line.url(), protocol),
+            mqtt("other", &other.url(), protocol),
+        ];
+        let mut rig = Rig::start(
+            &sessions,
+            &[ALL, &ALL.replace("all", "more").replace("cloud", "other")],
+        )
+        .await;
+        let live = async || publish(source.port(), [RawPublish::new("v/live", "x")]).await;
+        rig.delivers("all", 200).await;
+
+        for cut in 1..=3 {
+            line.cut(CutMode::Reset);
+            live().await;
+            rig.delivers("all", 200 + cut).await;
+        }
+        cloud.restart().await;
+        until_same_values(cloud.port(), source.port()).await;
+        live().await;
+        rig.delivers("all", 404).await;
+        rig.delivers("more", 204).await;
+
+        rig.stop().await;
+        rig.start_again().await;
+        live().await;
+        rig.delivers("all", 1).await;
+
+        rig.stop().await;
+        cloud.restart().await;
+        rig.start_again().await;
+        until_same_values(cloud.port(), source.port()).await;
+        live().await;
+        rig.delivers("all", 201).await;
+        rig.delivers("more", 1).await;
+    }
+}
+
+#[tokio::test]
+async fn case_97_values_reach_the_next_broker_after_a_failover_and_wait_for_the_source() {
+    let source = Mosquitto::start().await;
+    let (mut first, second) = (Mosquitto::start().await, Mosquitto::start().await);
+    let mut line = Proxy::start(source.port()).await;
+    retain(source.port(), "v", 200, "1").await;
+    let urls = format!("[{}, {}]", first.url(), second.url());
+    let sessions = [
+        mqtt("plant", &line.url(), PROTOCOLS[0]),
+        mqtt("cloud", &urls, PROTOCOLS[0]),
+    ];
+    let rig = Rig::start(&sessions, &[ALL]).await;
+    rig.delivers("all", 200).await;
+    line.refuse().await;
+    line.cut(CutMode::Reset);
+    first.kill().await;
+    rig.logs("session_connected", 3).await;
+    let said = rig.ask("resync all").await;
+    assert_eq!(said.code, 1, "{}", said.all());
+    assert!(said.err.contains("is not connected"), "{}", said.err);
+    retain(source.port(), "v", 10, "2").await;
+    line.accept().await;
+    until_same_values(second.port(), source.port()).await;
+}
+
+#[tokio::test]
+async fn case_97_a_restored_value_of_a_two_way_route_neither_returns_nor_replaces_a_newer_one() {
+    for protocol in [PROTOCOLS[0], PROTOCOLS[2]] {
+        let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let mut line = Proxy::start(cloud.port()).await;
+        retain(plant.port(), "v", 100, "old").await;
+        retain(cloud.port(), "v/c", 100, "old").await;
+        let sessions = [
+            mqtt("plant", &plant.url(), protocol),
+            mqtt("cloud", &line.url(), protocol),
+        ];
+        let rig = Rig::start(
+            &sessions,
+            &[&ALL.replace("from:", "direction: both, from:")],
+        )
+        .await;
+        until_same_values(cloud.port(), plant.port()).await;
+        rig.delivers("all", 100).await;
+        line.refuse().await;
+        cloud.restart().await;
+        retain(cloud.port(), "v", 1, "new").await;
+        line.accept().await;
+        rig.logs("retained_restored", 1).await;
+        until_same_values(cloud.port(), plant.port()).await;
+        let restored = values(cloud.port()).await;
+        assert_eq!((restored.len(), restored["v/0"].as_str()), (200, "new"));
+
+        // An echo would arrive before these two.
+        publish(cloud.port(), [RawPublish::new("v/down", "x")]).await;
+        publish(plant.port(), [RawPublish::new("v/up", "x")]).await;
+        rig.delivers("all", 301).await;
+        let back = ("all-back", "back");
+        let back = bridge_testkit::BindingLedger::until(
+            &rig.bridge,
+            back,
+            "all are back",
+            crate::setup::TIMEOUT,
+            |it| it.delivered >= 102,
+        );
+        assert_eq!(back.await.received, 102, "{protocol}");
+    }
+}
+
+#[tokio::test]
+async fn case_97_all_values_cross_although_a_stock_source_queues_only_a_thousand() {
+    const VALUES: usize = 12_500;
+    let source = Mosquitto::builder().stock().start().await;
+    retain(source.port(), "v", VALUES, "1").await;
+    for (protocol, client) in PROTOCOLS.into_iter().zip(["a", "b", "c"]) {
+        let cloud = Mosquitto::builder().terse().start().await;
+        let plant = format!("url: {}, client_id: {client}, {protocol}", source.url());
+        let sessions = [("plant", plant), mqtt("cloud", &cloud.url(), PROTOCOLS[0])];
+        let rig = Rig::start(&sessions, &[ALL]).await;
+        rig.logs("retained_over_queue_limit", 1).await;
+        rig.delivers("all", VALUES as u64).await;
+        assert_eq!(values(cloud.port()).await.len(), VALUES);
+    }
+}
+
+/// The values are too large for the buffers of the sockets, so Mosquitto drops them with QoS 0 too.
+#[tokio::test]
+async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_them_later() {
+    const VALUES: usize = 2_000;
+    let source = Mosquitto::builder().stock().start().await;
+    let cloud = Mosquitto::builder().terse().start().await;
+    let line = Proxy::start(source.port()).await;
+    let sessions = [
+        mqtt("plant", &line.url(), PROTOCOLS[0]),
+        mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
+    ];
+    let payload = "x".repeat(20_000);
+    retain(source.port(), "v", VALUES, &payload).await;
+    // The line is slower than the broker.
+    line.bandwidth(Some(200_000_000));
+    let rig = Rig::start(&sessions, &[ALL]).await;
+    rig.logs("retained_incomplete", 1).await;
+    rig.logs("session_connected", 3).await;
+    source.reconfigure("max_queued_messages 10000").await;
+    line.bandwidth(None);
+    let said = rig.ask("resync all").await;
+    assert_eq!(
+        said.out,
+        "the source has sent 2000 retained values for route all\n",
+        "{}",
+        said.all()
+    );
+    rig.until("all", bridge_testkit::BindingLedger::is_drained)
+        .await;
+    until_same_values(cloud.port(), source.port()).await;
+}
+
+#[tokio::test]
+async fn resync_reaches_only_its_route_and_other_routes_miss_no_live_value() {
+    for protocol in PROTOCOLS {
+        let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        retain(source.port(), "v", 200, "1").await;
+        let sessions = [
+            mqtt("plant", &source.url(), protocol),
+            mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
+        ];
+        let more = ALL
+            .replace("all", "more")
+            .replace("cloud", "cloud, add_prefix: more/");
+        let rig = Rig::start(&sessions, &[ALL, &more]).await;
+        rig.delivers("all", 200).await;
+
+        let live = (0..1_000)
+            .map(|n| RawPublish::new(format!("v/{}", n % 5 * 10), format!("live {n}")).retained());
+        let (said, ()) = tokio::join!(rig.ask("resync all --json"), publish(source.port(), live));
+        assert_eq!(said.json()["values"], 200, "{protocol}: {}", said.all());
+        publish(source.port(), [RawPublish::new("v/last", "x")]).await;
+        rig.delivers("all", 1_401).await;
+        rig.delivers("more", 1_201).await;
+        let actions = rig.ask("actions").await.out;
+        assert!(
+            actions.contains("resync") && actions.contains("200 retained"),
+            "{actions}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn resync_says_why_a_route_has_no_values_to_fetch() {
+    let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let listener = bridge_testkit::PortLease::take();
+    let sessions = [
+        mqtt("plant", &source.url(), PROTOCOLS[0]),
+        mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
+        (
+            "web",
+            format!("url: 'http://127.0.0.1:{}'", listener.port()),
+        ),
+    ];
+    let shared = ALL.replace("v/#", "$share/g/v/#");
+    let web = ALL.replace("all", "web").replace("plant", "web");
+    let rig = Rig::start(&sessions, &[&shared, &web]).await;
+    for (route, why) in [
+        ("all", "only shared subscriptions"),
+        ("web", "not an MQTT broker"),
+        ("other", "no such route"),
+    ] {
+        let said = rig.ask(&format!("resync {route}")).await;
+        assert!(said.code == 1 && said.err.contains(why), "{}", said.all());
+    }
+}
