@@ -354,7 +354,8 @@ routes:
       no_local: false
       # After a subscription, the broker sends all retained values that match. `forward` sends them on like other messages.
       # `skip` leaves them out, for a destination that takes each message for an event. Retained messages that are published
-      # later cross in both cases.
+      # later cross in both cases. `always` is like `forward`, and asks for the values with each connection: a broker does not
+      # keep messages of QoS 0 for the bridge, so their values may have changed.
       retained_replays: forward
 
     # forward   from the source to the destinations

@@ -103,7 +103,7 @@ impl Restorer {
         let (mut filters, mut bindings) = (Vec::new(), Vec::new());
         for (route, spec, binding) in topology.in_order() {
             if (&route.source, &spec.sink) == (&self.source, &self.destination)
-                && route.retained_replays == RetainedReplays::Forward
+                && route.retained_replays != RetainedReplays::Skip
                 && spec.retain != RetainPolicy::Never
             {
                 filters.extend(filters_of(route));

@@ -70,6 +70,9 @@ pub enum RetainedReplays {
     /// They are forwarded like other messages.
     #[default]
     Forward,
+    /// Like `forward`, and the bridge asks for them with each connection. So it also learns of values
+    /// with QoS 0 that were published while it was not connected.
+    Always,
     /// They are left out. Retained messages that are published later are forwarded.
     Skip,
 }

@@ -196,7 +196,14 @@ fn client_ids(config: &Config, name: &Name) -> [Option<String>; 2] {
 pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     let routes = config.routes.iter().filter(|route| route.source == *name);
     let subscriptions = subscriptions_of(routes.clone());
+    let always = routes
+        .clone()
+        .filter(|route| route.retained_replays == RetainedReplays::Always);
+    let always_replayed = subscriptions
+        .iter()
+        .filter(|asked| always.clone().any(|route| is_behind(route, asked)));
     DesiredSubscriptions {
+        always_replayed: always_replayed.map(|asked| asked.filter.clone()).collect(),
         audiences: audiences(&subscriptions, &routes),
         skipped: subscriptions
             .iter()

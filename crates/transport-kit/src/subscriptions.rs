@@ -1,6 +1,6 @@
 //! The subscriptions that a reader should have. They may change while the reader is connected.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bridge_core::{Subscription, TopicFilter};
 
@@ -14,6 +14,8 @@ pub struct DesiredSubscriptions {
     pub audiences: BTreeMap<String, String>,
     /// The filters with routes that skip the retained values that a subscription causes.
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
+    /// The filters whose retained values are requested with each connection.
+    pub always_replayed: BTreeSet<TopicFilter>,
 }
 
 /// Which of the routes behind a filter skip the retained values that a subscription causes.
@@ -34,6 +36,7 @@ impl From<Vec<Subscription>> for DesiredSubscriptions {
             subscriptions,
             audiences: BTreeMap::new(),
             skipped: BTreeMap::new(),
+            always_replayed: BTreeSet::new(),
         }
     }
 }

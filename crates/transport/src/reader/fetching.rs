@@ -378,8 +378,9 @@ async fn fetch<F: Future<Output = Result<bool, SubscribeError>>>(
 
 fn log_rest(shared: &ReaderShared, filter: &TopicFilter, is_complete: bool) {
     let values = shared.retained.lock().tracker.progress(filter).new;
+    let has_gaps = shared.retained.lock().tracker.has_gaps(filter);
     let (session, filter) = (&shared.config.name, filter.as_str());
-    if !is_complete {
+    if !is_complete || has_gaps {
         warn!(
             event = "retained_incomplete",
             %session,
@@ -394,8 +395,9 @@ fn log_rest(shared: &ReaderShared, filter: &TopicFilter, is_complete: bool) {
             filter,
             values,
             "the broker has dropped retained values, and perhaps live messages, because its queue \
-             for the bridge was full; the bridge has fetched the missing values with QoS 0; with \
-             Mosquitto, raise max_queued_messages above the number of retained values"
+             for the bridge was full; the bridge has fetched further values with QoS 0, but on a slow \
+             line some may still be missing; with Mosquitto, raise max_queued_messages above the \
+             number of retained values, and then run `mqtt-bridge resync ROUTE`"
         );
     }
 }

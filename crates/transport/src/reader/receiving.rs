@@ -175,13 +175,14 @@ impl MessageHandler for DeliveryHandler {
         let _ = self.shared.overflowed.notified().now_or_never();
         self.shared.leaving.store(false, Ordering::Relaxed);
         let (connack, now) = (&params.connack, self.shared.clock.monotonic());
+        let always_replays = !self.shared.wanted.borrow().always_replayed.is_empty();
         self.shared
             .overlaps()
             .connected(connack.subscription_ids_available);
         self.shared
             .writer
             .retained_echoes()
-            .connected(connack.session_present, now);
+            .connected(connack.session_present && !always_replays, now);
         self.writer.connected(params);
         self.received_before = Some(self.shared.acks.line.received_count());
         if !connack.session_present || params.repeats_all {

@@ -36,7 +36,7 @@ pub(super) struct ReplayTracker {
     digests: RandomState,
     /// The replays that begin with the next SUBACK.
     requested: Vec<FilterReplay>,
-    /// The latest replay of each filter, the oldest first.
+    /// The latest replays of each filter, the oldest first.
     latest: Vec<FilterReplay>,
     /// The latest message with QoS 1 or 2 was a replay that some binding needed.
     ends_with_replay: bool,
@@ -50,6 +50,8 @@ struct FilterReplay {
     phase: ReplayPhase,
     /// It only completes the replay before it, of which the broker may have dropped values.
     completes: bool,
+    /// Values have arrived with QoS 0, before the PINGRESP.
+    is_marked: bool,
     progress: ReplayProgress,
     /// When the latest value arrived, or the SUBACK.
     last_at: Duration,
@@ -121,6 +123,7 @@ impl ReplayTracker {
             } else {
                 ReplayPhase::Unmarked
             },
+            is_marked: false,
             completes: false,
             progress: ReplayProgress::default(),
             last_at: Duration::ZERO,
@@ -140,24 +143,39 @@ impl ReplayTracker {
                 // The rest of an interrupted replay is arriving, and looks like this one.
                 replay.receivers = None;
             }
-            let is_same =
-                |known: &FilterReplay| known.subscription.filter == replay.subscription.filter;
-            if let Some(at) = self.latest.iter().position(is_same) {
-                let before = self.latest.remove(at);
-                (replay.sent_to_all, replay.has_values) = (before.sent_to_all, before.has_values);
-                replay.completes = before.phase == ReplayPhase::MaybeCut
-                    && replay.phase == ReplayPhase::AtQos0
-                    && replay.receivers.is_none();
-                if replay.completes {
-                    replay.forwarded = before.forwarded;
-                }
-            }
+            self.follow(&mut replay);
             if replay.receivers.is_none() && !replay.completes {
                 replay.sent_to_all = Some(now);
             }
             replay.last_at = now;
             self.latest.push(replay);
         }
+    }
+
+    /// Lets a new replay take over from the earlier ones of its filter. The rest of these may still
+    /// wait at the broker, so the latest marked one and the latest unmarked one are kept.
+    fn follow(&mut self, new: &mut FilterReplay) {
+        let filter = new.subscription.filter.clone();
+        if let Some(before) = self.of(&filter) {
+            (new.sent_to_all, new.has_values) = (before.sent_to_all, before.has_values);
+        }
+        let mut kept = Vec::new();
+        self.latest.reverse();
+        self.latest.retain_mut(|before| {
+            if before.subscription.filter != filter {
+                return true;
+            }
+            if before.phase == ReplayPhase::MaybeCut && new.receivers.is_none() {
+                new.completes = new.phase == ReplayPhase::AtQos0;
+                if new.completes {
+                    new.forwarded = std::mem::take(&mut before.forwarded);
+                }
+                before.end();
+            }
+            kept.push(before.is_marked);
+            kept.iter().filter(|it| **it == before.is_marked).count() == 1
+        });
+        self.latest.reverse();
     }
 
     /// A PINGRESP has arrived.
@@ -230,27 +248,37 @@ impl ReplayTracker {
         if (flag_is_proof || message.qos == QoS::AtMostOnce) && latest.is_late_copy(value, now) {
             return nobody;
         }
-        let receivers = latest.receivers.clone();
+        // A marked replay has brought all its values, so a further one belongs to an earlier replay.
+        let unmarked = others.iter().rev().find(|other| !other.is_marked);
+        let owner = unmarked.filter(|_| latest.is_marked).unwrap_or(latest);
+        let receivers = owner.receivers.clone();
         let is_repetition = |replay: &mut &mut FilterReplay| {
             replay.is_repetition(value, is_marked || flag_is_proof, now)
         };
         if repeats && matching.iter_mut().any(is_repetition) {
             return nobody;
         }
-        for replay in matching {
+        // A message without a payload clears a value, and is never part of a replay.
+        for replay in matching.into_iter().filter(|_| !message.payload.is_empty()) {
             replay.arrived_unmarked(value, now);
         }
         to(receivers, message.qos).filter(|_| flag_is_proof)
     }
 
     fn of(&self, filter: &TopicFilter) -> Option<&FilterReplay> {
-        let mut latest = self.latest.iter();
+        let mut latest = self.latest.iter().rev();
         latest.find(|replay| replay.subscription.filter == *filter)
     }
 
     /// How many values have arrived for the latest replay of `filter`.
     pub(super) fn progress(&self, filter: &TopicFilter) -> ReplayProgress {
         self.of(filter).map(|it| it.progress).unwrap_or_default()
+    }
+
+    /// Whether the latest replay of `filter` lacks values that the one before it has brought.
+    pub(super) fn has_gaps(&self, filter: &TopicFilter) -> bool {
+        self.of(filter)
+            .is_some_and(|it| it.is_marked && it.forwarded.len() > it.once.len())
     }
 
     /// Whether the latest replay of `filter` knows any value.
@@ -260,7 +288,7 @@ impl ReplayTracker {
 
     /// Whether values of the latest replay of `filter` have arrived with QoS 0, before the PINGRESP.
     pub(super) fn was_marked(&self, filter: &TopicFilter) -> bool {
-        self.of(filter).is_some_and(|it| !it.once.is_empty())
+        self.of(filter).is_some_and(|it| it.is_marked)
     }
 
     /// Whether values are arriving with QoS 0, and the PINGRESP behind them is missing.
@@ -322,6 +350,7 @@ impl FilterReplay {
         now: Duration,
     ) -> bool {
         let is_new = !self.has_forwarded(value);
+        self.is_marked = true;
         (self.progress.arrived, self.last_at) = (self.progress.arrived + 1, now);
         if self.once.len() < MAX_TOPICS {
             let is_repeated = repeats && self.subscription.qos != QoS::AtMostOnce;
@@ -475,6 +504,24 @@ mod tests {
             tracker.subscribed(had_messages, NOW);
             assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
         }
+    }
+
+    #[test]
+    fn the_rest_of_an_earlier_replay_keeps_its_receivers() {
+        let mut tracker = ReplayTracker::new(Protocol::V311, false);
+        tracker.request(&all(), None, false);
+        tracker.subscribed(false, NOW);
+        tracker.request(&all(), one_binding(), true);
+        tracker.subscribed(true, NOW);
+        let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1");
+        assert_eq!(got, "one one | none none all");
+
+        let mut tracker = fetching(Protocol::V311, true);
+        receivers(&mut tracker, "a=1/0 b=1/0 | a=1/1");
+        tracker.request(&all(), one_binding(), true);
+        tracker.subscribed(true, NOW);
+        let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1 b=1/1");
+        assert_eq!(got, "one one | none none none live");
     }
 
     #[test]

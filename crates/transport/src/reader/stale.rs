@@ -198,7 +198,8 @@ impl<'a> StaleSubscriptions<'a> {
 
     /// What the SUBSCRIBE for `filter` asks about retained values.
     pub(super) fn replay_plan(&self, shared: &ReaderShared, filter: &TopicFilter) -> ReplayPlan {
-        let history = if self.wants_retained(filter) {
+        let history = if self.wants_retained(filter) || self.wanted.always_replayed.contains(filter)
+        {
             FilterHistory::Outdated
         } else if self.new.contains(filter.as_str()) {
             FilterHistory::New

@@ -55,6 +55,7 @@ pub(super) async fn keep_subscribed(
     // The subscriptions that the broker has. On MQTT 3.1.1 they are not requested again, because the
     // broker would send all its retained values.
     let mut granted = shared.retained.lock().held.clone();
+    granted.retain(|held| !changes.borrow().always_replayed.contains(&held.filter));
     loop {
         let wanted = changes.borrow_and_update().clone();
         stale.find(shared, Arc::clone(&wanted)).await;

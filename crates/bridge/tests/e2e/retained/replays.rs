@@ -3,7 +3,7 @@
 use bridge_testkit::systems::HttpApp;
 use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_until};
 
-use super::rig::{PROTOCOLS, Rig, mqtt, retain};
+use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values};
 use crate::setup::{TIMEOUT, of_session, publish};
 
 const ALL: &str =
@@ -96,5 +96,41 @@ async fn case_98_a_resumed_source_sends_its_values_once_or_not_at_all_and_live_o
             .await;
             assert_eq!(app.accepted().len(), expected, "{protocol} {routes:?}");
         }
+    }
+}
+
+#[tokio::test]
+async fn a_route_that_always_asks_gets_a_value_that_has_changed_with_qos_0_during_an_outage() {
+    for (protocol, direction, again) in [
+        (PROTOCOLS[0], "forward", 20),
+        (PROTOCOLS[1], "forward", 20),
+        (PROTOCOLS[0], "both", 1),
+        (PROTOCOLS[2], "both", 1),
+    ] {
+        let (source, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let mut line = Proxy::start(source.port()).await;
+        retain(source.port(), "v", 20, "1").await;
+        let sessions = [
+            mqtt("plant", &line.url(), protocol),
+            mqtt("app", &cloud.url(), protocol),
+        ];
+        let route = ALL.replace(
+            "] }",
+            &format!("], retained_replays: always }}, direction: {direction}"),
+        );
+        let rig = Rig::start(&sessions, &[&route]).await;
+        rig.delivers("all", 20).await;
+        line.refuse().await;
+        line.cut(CutMode::Reset);
+        rig.logs("session_connect_failed", 1).await;
+        publish(
+            source.port(),
+            [RawPublish::new("v/1", "2").qos(0).retained()],
+        )
+        .await;
+        line.accept().await;
+        until_same_values(cloud.port(), source.port()).await;
+        publish(source.port(), [RawPublish::new("v/live", "x")]).await;
+        rig.delivers("all", 21 + again).await;
     }
 }

@@ -1,9 +1,9 @@
 //! Retained values return to a destination that has lost them, by themselves and with `resync`.
 
-use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish};
+use bridge_testkit::{CutMode, Mosquitto, Proxy, RawPublish, wait_for};
 
 use super::rig::{PROTOCOLS, Rig, mqtt, retain, until_same_values, values};
-use crate::setup::publish;
+use crate::setup::{TIMEOUT, publish};
 
 const ALL: &str =
     "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
@@ -114,7 +114,7 @@ async fn case_97_a_restored_value_of_a_two_way_route_neither_returns_nor_replace
             &rig.bridge,
             back,
             "all are back",
-            crate::setup::TIMEOUT,
+            TIMEOUT,
             |it| it.delivered >= 102,
         );
         assert_eq!(back.await.received, 102, "{protocol}");
@@ -153,11 +153,15 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
     // The line is slower than the broker.
     line.bandwidth(Some(200_000_000));
     let rig = Rig::start(&sessions, &[ALL]).await;
-    rig.logs("retained_incomplete", 1).await;
-    rig.logs("session_connected", 3).await;
+    rig.logs("raise max_queued_messages", 1).await;
     source.reconfigure("max_queued_messages 10000").await;
     line.bandwidth(None);
-    let said = rig.ask("resync all").await;
+    assert!(values(cloud.port()).await.len() < VALUES);
+    // The session may have to reconnect first.
+    let said = wait_for("the resync succeeds", TIMEOUT, async || {
+        Some(rig.ask("resync all").await).filter(|said| said.code == 0)
+    })
+    .await;
     assert_eq!(
         said.out,
         "the source has sent 2000 retained values for route all\n",
