@@ -210,6 +210,11 @@ impl SharedClient {
         self.until(|client| client.unconfirmed_qos0() == 0).await;
     }
 
+    /// See [`Client::is_fully_acknowledged`].
+    pub(crate) fn is_fully_acknowledged(&self) -> bool {
+        self.lock().is_fully_acknowledged()
+    }
+
     /// Reports that an acknowledgement was given.
     pub(crate) fn notify_ack(&self) {
         self.progress.notify_waiters();

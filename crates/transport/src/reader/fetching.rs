@@ -22,6 +22,8 @@ use crate::connection::{SharedClient, SubscribeError};
 
 /// A replay without a mark at its end counts as complete after a pause of this length.
 const PAUSE: Duration = Duration::from_millis(500);
+/// The same, while other messages keep the session busy.
+const BUSY_PAUSE: Duration = Duration::from_secs(5);
 /// How long the PINGRESP may be late after very many values. Mosquitto drops it if they have filled
 /// its output.
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(3);
@@ -202,26 +204,29 @@ impl RetainedFetcher {
 
     /// The next fetch. The future can be dropped without missing one.
     pub(super) async fn next(&self, line: &SharedClient) -> Fetch {
+        let mut idle_since = None;
         loop {
-            let wait = {
+            let (now, is_idle) = (line.now(), line.is_fully_acknowledged());
+            let is_cut = {
                 let mut state = self.lock();
-                match state.tracker.maybe_cut() {
-                    Some((cut, last_at)) => {
-                        let wait = (last_at + PAUSE).saturating_sub(line.now());
-                        if wait.is_zero() || !state.requests.is_empty() {
-                            return Fetch::Rest(cut.clone());
-                        }
-                        Some(wait)
+                if let Some((cut, last_at)) = state.tracker.maybe_cut() {
+                    // The broker sends the rest of its queue only when it has the acknowledgements.
+                    let is_over = idle_since.is_some_and(|idle| last_at <= idle);
+                    if is_over || now >= last_at + BUSY_PAUSE || !state.requests.is_empty() {
+                        return Fetch::Rest(cut.clone());
                     }
-                    None => match state.requests.pop_front() {
-                        Some((request, done)) => return Fetch::Requested(request, done),
-                        None => None,
-                    },
+                    true
+                } else if let Some((request, done)) = state.requests.pop_front() {
+                    return Fetch::Requested(request, done);
+                } else {
+                    false
                 }
             };
-            match wait {
-                Some(wait) => sleep(wait).await,
-                None => self.due.notified().await,
+            idle_since = (is_cut && is_idle).then_some(now);
+            if is_cut {
+                sleep(PAUSE).await;
+            } else {
+                self.due.notified().await;
             }
         }
     }

@@ -74,8 +74,8 @@ enum ReplayPhase {
     MaybeCut,
     /// The values arrive with QoS 0, until the PINGRESP.
     AtQos0,
-    /// The PINGRESP has arrived. The flag says whether the values have begun to arrive again.
-    Repeating(bool),
+    /// The PINGRESP has arrived. So many values have arrived again, in a row.
+    Repeating(u32),
     Over,
 }
 
@@ -182,7 +182,7 @@ impl ReplayTracker {
     pub(super) fn ping_answered(&mut self) {
         for replay in &mut self.latest {
             if replay.phase == ReplayPhase::AtQos0 {
-                replay.phase = ReplayPhase::Repeating(false);
+                replay.phase = ReplayPhase::Repeating(0);
             }
         }
     }
@@ -196,7 +196,7 @@ impl ReplayTracker {
                 replay.phase = if replay.completes {
                     ReplayPhase::MaybeCut
                 } else {
-                    ReplayPhase::Repeating(false)
+                    ReplayPhase::Repeating(0)
                 };
             }
         }
@@ -391,10 +391,13 @@ impl FilterReplay {
         let expected = self.once.get_mut(&topic).filter(|_| is_next);
         let is_copy = expected.is_some_and(|it| it.take_if(|it| *it == payload).is_some());
         match self.phase {
-            ReplayPhase::Repeating(_) if is_copy => {
-                (self.phase, self.last_at) = (ReplayPhase::Repeating(true), now);
+            ReplayPhase::Repeating(run) if is_copy => {
+                (self.phase, self.last_at) = (ReplayPhase::Repeating(run.saturating_add(1)), now);
             }
-            ReplayPhase::Repeating(true) if !is_replay => self.order.clear(),
+            _ if is_replay => {}
+            // That one was a live message with the same value, and its copy takes its place.
+            ReplayPhase::Repeating(1) => self.phase = ReplayPhase::Repeating(0),
+            ReplayPhase::Repeating(2..) => self.order.clear(),
             _ => {}
         }
         is_copy
@@ -493,6 +496,10 @@ mod tests {
         let sent = "a=1/0 q=1/0 b=1/0 c=1/0 q=1/0 | b=1/1 a=1/1 b=1/1 a=1/1 c=1/1";
         let got = receivers(&mut fetching(Protocol::V311, true), sent);
         assert_eq!(got, "one one one one none | live none none live live");
+        // A live message that waits before the copies has the value of the first one.
+        let sent = "a=1/0 b=1/0 c=1/0 | a=1/1 x=1/1 a=1/1 b=1/1 c=1/1";
+        let got = receivers(&mut fetching(Protocol::V311, true), sent);
+        assert_eq!(got, "one one one | none live live none none");
     }
 
     #[test]

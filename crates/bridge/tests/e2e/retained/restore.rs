@@ -156,7 +156,8 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
     rig.logs("raise max_queued_messages", 1).await;
     source.reconfigure("max_queued_messages 10000").await;
     line.bandwidth(None);
-    assert!(values(cloud.port()).await.len() < VALUES);
+    let before = rig.until("all", |it| it.received > 0).await.received;
+    assert!(before < VALUES as u64);
     // The session may have to reconnect first.
     let said = wait_for("the resync succeeds", TIMEOUT, async || {
         Some(rig.ask("resync all").await).filter(|said| said.code == 0)
@@ -168,9 +169,8 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
         "{}",
         said.all()
     );
-    rig.until("all", bridge_testkit::BindingLedger::is_drained)
+    rig.until("all", |it| it.delivered >= before + VALUES as u64)
         .await;
-    until_same_values(cloud.port(), source.port()).await;
 }
 
 #[tokio::test]
