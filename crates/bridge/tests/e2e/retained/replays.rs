@@ -24,6 +24,13 @@ async fn disturb(
     copies: usize,
 ) {
     for round in 1..=6 {
+        // A message whose acknowledgement is lost may arrive twice.
+        wait_until("the source has all acknowledgements", TIMEOUT, || {
+            let log = source.log();
+            log.matches("Received PUBACK from plant").count()
+                >= log.matches("Sending PUBLISH to plant (d0, q1").count()
+        })
+        .await;
         match round {
             1..=3 => line.cut(CutMode::Reset),
             4 | 5 => {
