@@ -103,7 +103,10 @@ pub use prometheus::{Prometheus, promtool};
 pub use proxy::{CutMode, Proxy};
 pub use rabbitmq::Rabbitmq;
 pub use rng::SeededRng;
-pub use scripted::{Behaviour, BrokerConnection, PublishReply, ReceivedPublish, ScriptedBroker};
+pub use scripted::{
+    Behaviour, BrokerConnection, EnforcedLimits, LimitedBroker, PublishReply, ReceivedPublish,
+    ScriptedBroker,
+};
 pub use steady_sink::SteadySink;
 pub use terminal::open_terminal;
 pub use tls_front::{Handshake, TlsFront, TlsFrontBuilder};

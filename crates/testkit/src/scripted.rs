@@ -2,6 +2,7 @@
 
 mod behaviour;
 mod connection;
+mod limited;
 
 use std::future::Future;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,6 +13,7 @@ use tokio::task::{JoinHandle, JoinSet};
 
 pub use behaviour::{Behaviour, PublishReply, ReceivedPublish};
 pub use connection::BrokerConnection;
+pub use limited::{EnforcedLimits, LimitedBroker};
 
 use crate::codec::{ProtocolLevel, RawConnect, RawDisconnect, RawPacket};
 use crate::port::{self, PortLease};

@@ -464,6 +464,10 @@ impl ReaderRole {
                 now,
                 rand::random(),
             );
+            if broker.after_collision {
+                // The other client may have ended the connections that were blamed on filters.
+                planner.retry_now();
+            }
         });
         let mut held = self.known_filters.lock().await;
         let mut stale = StaleSubscriptions::new(&mut held, broker);
@@ -576,6 +580,10 @@ impl SessionRole for ReaderRole {
         if self.shared.session_expiry().is_none() && !self.shared.closed.is_cancelled() {
             drain::before_reconnect(&self.shared, connack).await;
         }
+    }
+
+    fn is_subscribing(&self) -> bool {
+        self.shared.planner(|planner| planner.awaits_answer())
     }
 
     fn retire(&self) {

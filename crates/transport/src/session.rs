@@ -9,6 +9,7 @@
 //! A [`SessionRole`] says what the connection is used for. The role of a reader contains that of a
 //! writer, so one connection can carry both directions.
 
+pub(crate) mod collision;
 pub(crate) mod connector;
 mod failover;
 pub(crate) mod gate;
@@ -28,6 +29,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use self::collision::CloseKind;
 use self::connector::{BrokerConnector, ReconnectCause};
 use self::gate::PermitGate;
 use self::lifecycle::SessionLifecycle;
@@ -80,6 +82,11 @@ pub(crate) trait SessionRole: Send + Sync {
         async {}
     }
 
+    /// Whether a SUBSCRIBE has no answer yet.
+    fn is_subscribing(&self) -> bool {
+        false
+    }
+
     /// Stops accepting new work for the connection.
     fn retire(&self);
 
@@ -112,6 +119,8 @@ pub(crate) struct ConnectedBroker<'a> {
     /// The broker closed the last connection, and only a pending SUBSCRIBE or UNSUBSCRIBE explains
     /// this.
     pub(crate) closed_on_request: bool,
+    /// Another client with the same client id has ended the last connection, or seems to have.
+    pub(crate) after_collision: bool,
 }
 
 /// Why the session closes an open connection.
@@ -203,6 +212,7 @@ impl MqttSession {
                 Err(disconnect_reason) => {
                     // The broker is not available, and may behave differently when it returns.
                     self.last_history = ConnectionHistory::default();
+                    self.line.collisions().reset();
                     let all = self.connector.failed();
                     self.lifecycle.failed(&broker, &disconnect_reason, all)
                 }
@@ -272,6 +282,7 @@ impl MqttSession {
             limits,
             window_permits: &window_permits,
             epoch: lifecycle.epoch(),
+            after_collision: lifecycle.was_replaced(),
             after_refusal: last_history.hint == LossHint::Refusal,
             closed_on_request: last_history.hint == LossHint::Refusal && last_history.only_request,
         };
@@ -370,7 +381,7 @@ impl MqttSession {
         side: &S,
         broker: &Endpoint,
         disconnect_reason: &DisconnectReason,
-        history: ConnectionHistory,
+        mut history: ConnectionHistory,
     ) -> Duration {
         let stepped_down = matches!(disconnect_reason, DisconnectReason::SteppedDown);
         if stepped_down {
@@ -380,6 +391,19 @@ impl MqttSession {
             self.gate.on_takeover();
         }
         let uptime = self.lifecycle.uptime();
+        // The reader paces the filters that cost a connection. A back-off would only keep out the
+        // messages of the other filters (I27).
+        history.made_progress |=
+            history.hint == LossHint::Refusal && history.only_request && side.is_subscribing();
+        let kind = match disconnect_reason {
+            _ if !disconnect_reason.is_unexplained() => CloseKind::Explained,
+            _ if history.only_request || history.birth_in_flight => CloseKind::OnRequest,
+            _ if disconnect_reason.is_reset() => CloseKind::Reset,
+            _ => CloseKind::Closed,
+        };
+        if self.line.collisions().ended(kind, uptime, self.line.now()) {
+            history.hint = LossHint::Collision;
+        }
         self.connector
             .ended(disconnect_reason, history.hint, uptime);
         self.last_history = history;

@@ -22,7 +22,7 @@ use bridge_core::{
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish};
 use std::task::Context;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
 use crate::connection::{MessageHandler, SharedClient};
 use crate::link::LinkWatch;
@@ -295,6 +295,10 @@ impl SessionRole for WriterRole {
 
     async fn work(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let Self(shared) = self;
+        let silence = shared.line.collisions().begin_silence(shared.line.now());
+        if let Some(silence) = silence {
+            sleep(silence).await;
+        }
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));
         shared

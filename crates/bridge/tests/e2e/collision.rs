@@ -6,8 +6,8 @@ use std::fs;
 use std::time::Duration;
 
 use bridge_testkit::{
-    BridgeProcess, Installation, MessageCollector, Mosquitto, RawClient, TestConfig, numbered,
-    wait_for,
+    BridgeProcess, Installation, MessageCollector, Mosquitto, Proxy, RawClient, TestConfig,
+    numbered, wait_for,
 };
 use tokio::time::{Instant, sleep};
 
@@ -189,4 +189,110 @@ async fn i17_two_bridges_with_one_client_id_at_a_broker_that_says_so_do_little_h
     let source = crate::embedded::Embedded::start().await;
     let destination = crate::embedded::Embedded::start().await;
     collide(Manner::SaysSo, [source.port, destination.port]).await;
+}
+
+/// The destinations of [`case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped`]: the
+/// name, the protocol, and the QoS.
+const BUSY: [(&str, &str, u8); 5] = [
+    ("v5", "5", 1),
+    ("v311", "3.1.1", 1),
+    ("qos0", "5", 0),
+    // These sessions also read.
+    ("both", "5", 1),
+    ("both0", "5", 0),
+];
+
+fn busy_replica(name: &str, plant: &str, cloud: &str) -> Installation {
+    let (mut sessions, mut bindings) = (Vec::new(), Vec::new());
+    for (session, protocol, qos) in BUSY {
+        sessions.push(format!(
+            r#"  {session}: {{ url: "{cloud}", client_id: {session}, protocol: {protocol} }}"#
+        ));
+        bindings.push(format!(
+            r#"      {session}: {{ session: {session}, qos: {qos}, topic: "{session}/{{topic}}" }}"#
+        ));
+    }
+    let (sessions, bindings) = (sessions.join("\n"), bindings.join("\n"));
+    Installation::with(|monitor| {
+        format!(
+            r#"bridge: {{ id: {name} }}
+data_dir: data
+monitor: {{ listen: "127.0.0.1:{monitor}" }}
+sessions:
+  plant: {{ url: "{plant}", client_id: {name} }}
+{sessions}
+routes:
+  up:
+    from: {{ session: plant, topics: ["t/#"] }}
+    bindings:
+{bindings}
+  down:
+    from: {{ session: both, topics: ["commands/#"] }}
+    bindings: {{ plant: {{ session: plant }} }}
+  down0:
+    from: {{ session: both0, topics: ["commands/#"] }}
+    bindings: {{ plant: {{ session: plant }} }}
+"#
+        )
+    })
+}
+
+#[tokio::test]
+async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() {
+    let (plant, cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let line = Proxy::start(cloud.port()).await;
+    line.delay(Duration::from_millis(20));
+    let replicas = ["one", "other"].map(|name| busy_replica(name, &plant.url(), &line.url()));
+    let one = replicas[0].bridge(BRIDGE).start().await;
+    let mut source = RawClient::connect(plant.port(), "source").await.unwrap();
+    let feeding = tokio::spawn(async move {
+        let mut pace = tokio::time::interval(Duration::from_millis(20));
+        for number in 0.. {
+            pace.tick().await;
+            source.publish(numbered("t", number, 64)).await.unwrap();
+        }
+    });
+    let mut other = replicas[1].bridge(BRIDGE).spawn();
+    other.first_metrics().await;
+
+    let began = Instant::now();
+    for (session, _, qos) in BUSY {
+        // With QoS 0, the first bridge that notices it waits so long that the other one may not.
+        let naming = if qos == 0 { 1 } else { 2 };
+        wait_for(&format!("{session} is named"), TIMEOUT * 3, async || {
+            sleep(PACE * 5).await;
+            let mut named = 0;
+            for bridge in [&one, &other] {
+                named += u8::from(of_session(bridge, SUSPECTED, session).await > 0);
+            }
+            (named >= naming).then_some(())
+        })
+        .await;
+    }
+    println!("all are named after {:?}", began.elapsed());
+    feeding.abort();
+    for bridge in [&one, &other] {
+        wait_for("the condition is raised", TIMEOUT, async || {
+            let kind = [("type", "client_id_taken")];
+            (bridge.metrics().await.whole("bridge_conditions", &kind) >= Some(3)).then_some(())
+        })
+        .await;
+        let log = bridge.output();
+        for (session, _, qos) in BUSY {
+            let connects = of_session(bridge, "bridge_session_connects_total", session).await;
+            let delays: Vec<u64> = (log.lines())
+                .filter(|line| line.contains("session_collision_suspected"))
+                .filter(|line| line.contains(&format!("session={session} ")))
+                .filter_map(|line| line.split("reconnect_in_ms=").nth(1)?.split(' ').next())
+                .map(|millis| millis.parse().unwrap())
+                .collect();
+            println!("{session}: {connects} connects, delays {delays:?}");
+            // If the line turns every close into a reset, it takes 38.
+            assert!(connects <= 50, "{session}: {connects}");
+            assert!(qos == 0 || !delays.is_empty(), "{session}: {log}");
+            assert!(delays.iter().all(|delay| *delay >= 1_000), "{delays:?}");
+        }
+        let dead_letters = bridge.metrics().await.whole("bridge_dead_letters", &[]);
+        assert_eq!(dead_letters, Some(0), "{log}");
+    }
 }

@@ -14,10 +14,12 @@ mod alerts;
 mod bounds;
 mod brokers;
 mod certificates;
+mod clouds;
 mod collision;
 mod compose;
 mod content;
 mod crossing;
+mod denied_filters;
 #[path = "../interop/embedded.rs"]
 mod embedded;
 mod exclusive;

@@ -56,6 +56,11 @@ impl BrokerConnection {
         self.number
     }
 
+    /// Whether the broker has another open connection.
+    pub(super) fn has_company(&self) -> bool {
+        self.shared.open.load(Ordering::SeqCst) > 1
+    }
+
     /// The version in the client's CONNECT.
     pub const fn protocol(&self) -> ProtocolLevel {
         self.protocol

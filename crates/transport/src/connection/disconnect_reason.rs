@@ -117,6 +117,11 @@ impl DisconnectReason {
         }
     }
 
+    /// Whether the connection failed, and did not reach the end of its stream.
+    pub(crate) fn is_reset(&self) -> bool {
+        matches!(self, Self::Failed(error) if error.kind() != io::ErrorKind::UnexpectedEof)
+    }
+
     /// Whether the broker or the network has stopped working, which no message is to blame for.
     pub(super) fn is_outage(&self) -> bool {
         use io::ErrorKind::{HostUnreachable, NetworkDown, NetworkUnreachable, TimedOut};

@@ -130,11 +130,11 @@ impl RateLimiter {
         let (until, kind) = self.lock().latest_wait?;
         let (amount, field) = match kind {
             _ if self.clock.monotonic() >= until + THROTTLED_FOR => return None,
-            RateKind::Messages => (format!("{} messages", self.limits.rate?), "rate"),
+            RateKind::Messages => (self.limits.rate?.to_string(), "rate"),
             RateKind::Bytes => (show_size(self.limits.bandwidth?.get()), "bandwidth"),
         };
         Some(format!(
-            "the session sends at most {amount} per second (limits.{field})"
+            "messages are sent at {amount} per second for the whole session (limits.{field})"
         ))
     }
 

@@ -15,6 +15,7 @@ use tokio::time::timeout;
 
 use super::rate_limiter::RateLimiter;
 use crate::SessionConfig;
+use crate::session::collision::CollisionDetector;
 use crate::stats::Counters;
 
 /// One client of a broker, over all of its connections.
@@ -28,6 +29,7 @@ pub(crate) struct SharedClient {
     pub(super) progress: Notify,
     /// The wait before the next attempt to connect.
     pub(crate) delay: ReconnectDelay,
+    collisions: Mutex<CollisionDetector>,
     /// The declared rates.
     pub(crate) limiter: RateLimiter,
     /// How many messages have arrived.
@@ -80,6 +82,7 @@ impl SharedClient {
             });
         Self {
             client: Mutex::new(client),
+            collisions: Mutex::default(),
             limiter: RateLimiter::new(config, Arc::clone(&clock)),
             clock,
             io_waker: AtomicWaker::new(),
@@ -94,6 +97,12 @@ impl SharedClient {
 
     pub(super) fn lock(&self) -> MutexGuard<'_, Client<ResponseSlot>> {
         self.client.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// The record of the messages that were in flight when connections ended.
+    pub(crate) fn collisions(&self) -> MutexGuard<'_, CollisionDetector> {
+        let collisions = self.collisions.lock();
+        collisions.unwrap_or_else(PoisonError::into_inner)
     }
 
     pub(crate) fn now(&self) -> Duration {

@@ -126,6 +126,7 @@ async fn unsubscribe(
     was_held: bool,
 ) -> Result<u64, SubscribeError> {
     let line = &shared.acks.line;
+    line.limiter.request_turn().await;
     let answer = line.unsubscribe(filters).ok_or(SubscribeError::Ended)?;
     let granted = line.granted(answer, shared.config.answer_timeout).await?;
     for (filter, code) in filters.iter().zip(&granted.answer.codes) {

@@ -6,6 +6,14 @@
 //! contains several filters, aedes keeps a denied one, and closes each later connection because of
 //! it. If the connection ends again on a single filter, this filter counts as refused. It is
 //! reported, and requested again from time to time, which costs one connection each time.
+//!
+//! Nothing flows while the session reconnects, so these requests are paced for all filters together:
+//!
+//! | request | when |
+//! |---|---|
+//! | filters that the broker has answered before | first, on every connection |
+//! | a new filter, then one that has ended a single connection | at once, until [`START_BUDGET`] is spent; then after a pause in which the connection is used |
+//! | a refused filter | after its own back-off, and one back-off after the last failed retry of any filter |
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -17,6 +25,17 @@ use bridge_mqtt::Protocol;
 pub(super) const MAX_FILTERS_PER_REQUEST: usize = 8;
 /// After this many closed connections on a single filter, the filter counts as refused.
 const CLOSES_UNTIL_REFUSED: u32 = 2;
+/// For this time in total, connections may be lost on filters without a pause between them.
+const START_BUDGET: Duration = Duration::from_secs(2);
+/// The budget is renewed after this time without such a loss.
+const BUDGET_RENEWED_AFTER: Duration = Duration::from_secs(60);
+/// A lost connection counts with at most this time.
+const MAX_COST: Duration = Duration::from_secs(5);
+/// The pause before a new filter, as a multiple of the time that the last lost connection has cost.
+/// It is short, because the broker may grant the filter.
+const PAUSE_BEFORE_NEW: u32 = 2;
+/// The same before a filter that has already ended a connection.
+const PAUSE_BEFORE_SUSPECT: u32 = 4;
 
 /// What is known about each filter, over all connections. All instants are times of the same
 /// monotonic clock.
@@ -27,10 +46,20 @@ pub(super) struct SubscribePlanner {
     broker: String,
     known: HashMap<(String, TopicFilter), FilterState>,
     in_flight: Vec<TopicFilter>,
+    /// When the latest request was sent.
+    sent_at: Duration,
     one_by_one: bool,
+    /// The time that lost connections have cost since the budget was renewed.
+    spent: Duration,
+    /// What the latest of them has cost; zero within the budget.
+    cost: Duration,
+    /// Since when the current connection has the filters that were answered before.
+    served_since: Duration,
+    /// No refused filter is requested before this time.
+    next_retry: Duration,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum FilterState {
     Answered,
     /// How many connections ended on this filter, and when to request it again.
@@ -46,7 +75,12 @@ impl SubscribePlanner {
             broker: String::new(),
             known: HashMap::new(),
             in_flight: Vec::new(),
+            sent_at: Duration::ZERO,
             one_by_one: protocol == Protocol::V311,
+            spent: Duration::ZERO,
+            cost: Duration::ZERO,
+            served_since: Duration::ZERO,
+            next_retry: Duration::ZERO,
         }
     }
 
@@ -59,6 +93,15 @@ impl SubscribePlanner {
     /// and that only the pending request explains this.
     pub(super) fn connected(&mut self, broker: &str, closed: bool, now: Duration, random: u32) {
         let in_flight = std::mem::take(&mut self.in_flight);
+        if now >= self.served_since + BUDGET_RENEWED_AFTER {
+            (self.spent, self.cost) = (Duration::ZERO, Duration::ZERO);
+        }
+        if closed && !in_flight.is_empty() {
+            let cost = now.saturating_sub(self.sent_at).min(MAX_COST);
+            self.spent += cost;
+            self.cost = cost * u32::from(self.spent > START_BUDGET);
+        }
+        self.served_since = now;
         match &in_flight[..] {
             [alone] if closed => {
                 let times = match self.known(alone) {
@@ -69,6 +112,9 @@ impl SubscribePlanner {
                     Some(more) => self.backoff.delay(more + 1, random),
                     None => Duration::ZERO,
                 };
+                if times > CLOSES_UNTIL_REFUSED {
+                    self.next_retry = now.saturating_add(self.backoff.delay(1, random));
+                }
                 let again = now.saturating_add(wait);
                 let key = (self.broker.clone(), alone.clone());
                 self.known.insert(key, FilterState::Closes(times, again));
@@ -85,17 +131,34 @@ impl SubscribePlanner {
         broker.clone_into(&mut self.broker);
     }
 
+    /// When a filter may be requested; `None` if the broker has answered it before.
+    fn due(&self, filter: &TopicFilter) -> Option<Duration> {
+        let after = |pause: u32| self.served_since + self.cost * pause;
+        Some(match self.known(filter) {
+            Some(FilterState::Answered) => return None,
+            None => after(PAUSE_BEFORE_NEW),
+            Some(FilterState::Closes(times, _)) if times < CLOSES_UNTIL_REFUSED => {
+                after(PAUSE_BEFORE_SUSPECT)
+            }
+            Some(FilterState::Closes(_, again)) => {
+                after(PAUSE_BEFORE_SUSPECT).max(again).max(self.next_retry)
+            }
+        })
+    }
+
     /// The requests to send at `now`, in order.
     pub(super) fn requests(&self, open: &[Subscription], now: Duration) -> Vec<Vec<Subscription>> {
         let (mut answered, mut new, mut closing) = (Vec::new(), Vec::new(), Vec::new());
         for wanted in open.iter().cloned() {
             match self.known(&wanted.filter) {
+                _ if self.due(&wanted.filter) > Some(now) => {}
                 Some(FilterState::Answered) => answered.push(wanted),
                 None => new.push(wanted),
-                Some(FilterState::Closes(_, again)) if again <= now => closing.push(wanted),
-                Some(FilterState::Closes(..)) => {}
+                Some(FilterState::Closes(..)) => closing.push(wanted),
             }
         }
+        // The first one may cost the connection, so the filters take turns.
+        closing.sort_by_key(|wanted| self.known(&wanted.filter));
         let at_a_time = if self.one_by_one {
             1
         } else {
@@ -109,12 +172,43 @@ impl SubscribePlanner {
     }
 
     /// Records that `request` is being sent.
-    pub(super) fn sent(&mut self, request: &[Subscription]) {
+    pub(super) fn sent(&mut self, request: &[Subscription], now: Duration) {
         self.in_flight = request.iter().map(|wanted| wanted.filter.clone()).collect();
+        self.sent_at = now;
+    }
+
+    /// Whether a request has no answer yet.
+    pub(super) const fn awaits_answer(&self) -> bool {
+        !self.in_flight.is_empty()
+    }
+
+    /// Whether the broker has answered a request for any filter.
+    pub(super) fn has_answers(&self) -> bool {
+        let mut known = self.known.iter();
+        known.any(|((broker, _), state)| *broker == self.broker && *state == FilterState::Answered)
+    }
+
+    /// Makes all refused filters due.
+    pub(super) fn retry_now(&mut self) {
+        self.next_retry = Duration::ZERO;
+        for state in self.known.values_mut() {
+            if let FilterState::Closes(_, again) = state {
+                *again = Duration::ZERO;
+            }
+        }
+    }
+
+    /// Records that the connection has the filters that were answered before. A pause begins now.
+    pub(super) const fn resubscribed(&mut self, now: Duration) {
+        self.served_since = now;
     }
 
     /// Records that the broker has answered the pending request, whatever the answer was.
     pub(super) fn answered(&mut self) {
+        if self.in_flight.iter().any(|filter| self.refuses(filter)) {
+            // The access rules have changed, most likely for other filters too.
+            self.retry_now();
+        }
         let answered = self.in_flight.drain(..);
         let answered =
             answered.map(|filter| ((self.broker.clone(), filter), FilterState::Answered));
@@ -126,15 +220,10 @@ impl SubscribePlanner {
         matches!(self.known(filter), Some(FilterState::Closes(times, _)) if times >= CLOSES_UNTIL_REFUSED)
     }
 
-    /// When to request the next filter in `open` that the broker refuses by closing the connection.
+    /// When to request the next filter in `open` that the broker has not answered.
     pub(super) fn next(&self, open: &[Subscription]) -> Option<Duration> {
-        let again = open
-            .iter()
-            .filter_map(|wanted| match self.known(&wanted.filter) {
-                Some(FilterState::Closes(_, again)) => Some(again),
-                _ => None,
-            });
-        again.min()
+        let due = open.iter().filter_map(|wanted| self.due(&wanted.filter));
+        due.min()
     }
 }
 
@@ -167,7 +256,7 @@ mod tests {
         'connection: for number in 0..1_000 {
             planner.connected("b", number > 0, SECOND, 0);
             for request in planner.requests(open, SECOND) {
-                planner.sent(&request);
+                planner.sent(&request, SECOND);
                 if request.iter().any(is_denied) {
                     continue 'connection;
                 }
@@ -197,10 +286,56 @@ mod tests {
             let later = planner.requests(&open, SECOND * 100);
             assert!(later.iter().filter(|request| request.len() == 1).count() >= denied);
             for request in later {
-                planner.sent(&request);
+                planner.sent(&request, SECOND);
                 planner.answered();
             }
             assert!(open.iter().all(|wanted| !planner.refuses(&wanted.filter)));
+        }
+    }
+
+    /// Connects for an hour to a broker that closes the connection on each filter that begins with
+    /// `denied`. A new connection takes `cost`. Returns when the broker has closed connections, and
+    /// when it has granted the last filter.
+    fn an_hour(open: &[Subscription], cost: Duration) -> (Vec<Duration>, Duration) {
+        let again = Backoff::try_new(SECOND * 30, SECOND * 600).unwrap();
+        let mut planner = SubscribePlanner::new(Protocol::V311, again);
+        let (mut now, mut closes, mut granted) = (Duration::ZERO, Vec::new(), None);
+        planner.connected("b", false, now, 0);
+        while now < SECOND * 3_600 {
+            for request in planner.requests(open, now) {
+                planner.sent(&request, now);
+                if request[0].filter.as_str().starts_with("denied") {
+                    closes.push(now);
+                    now += cost;
+                    planner.connected("b", true, now, 0);
+                    break;
+                }
+                planner.answered();
+                granted.get_or_insert(now);
+            }
+            now = now.max(planner.next(open).unwrap());
+        }
+        (closes, granted.unwrap())
+    }
+
+    #[test]
+    fn case_96_a_granted_filter_is_found_soon_and_served_between_the_probes() {
+        let cost = Duration::from_millis(400);
+        for denied in [10, 100] {
+            let names = (0..denied).map(|n| format!("denied/{n}"));
+            let open = wanted(&names.chain(["open".to_owned()]).collect::<Vec<_>>());
+            let (closes, granted) = an_hour(&open, cost);
+            assert!(granted <= cost * 3 * denied, "{granted:?}");
+            let (new, suspects) = (denied as usize, 2 * denied as usize);
+            let served = |closes: &[Duration]| {
+                let pauses = closes
+                    .windows(2)
+                    .map(|pair| pair[1].saturating_sub(pair[0] + cost));
+                pauses.min().unwrap()
+            };
+            assert!(served(&closes[5..new]) >= cost * 2);
+            assert!(served(&closes[new..suspects]) >= cost * 4);
+            assert!(served(&closes[suspects..]) >= SECOND * 15);
         }
     }
 
@@ -226,7 +361,7 @@ mod tests {
         let open = wanted(&["a".to_owned()]);
         planner.connected("first", false, SECOND, 0);
         for _ in 0..CLOSES_UNTIL_REFUSED {
-            planner.sent(&open);
+            planner.sent(&open, SECOND);
             planner.connected("first", true, SECOND, 0);
         }
         assert!(planner.refuses(&open[0].filter));
@@ -242,7 +377,7 @@ mod tests {
             SubscribePlanner::new(Protocol::V5, Backoff::try_new(SECOND, SECOND).unwrap());
         let open = wanted(&["a".to_owned()]);
         for _ in 0..10 {
-            planner.sent(&open);
+            planner.sent(&open, SECOND);
             planner.connected("b", false, SECOND, 0);
         }
         assert!(!planner.refuses(&open[0].filter));

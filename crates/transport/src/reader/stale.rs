@@ -34,6 +34,8 @@ pub(super) struct StaleSubscriptions<'a> {
     broker: String,
     /// The broker has resumed the session.
     resumed: bool,
+    /// The broker has closed the last connection on a request.
+    closed_on_request: bool,
     wanted: Arc<DesiredSubscriptions>,
     /// The filters that the broker may have, as saved on this connection.
     saved: Option<FilterAudiences>,
@@ -58,6 +60,7 @@ impl<'a> StaleSubscriptions<'a> {
             client_id: broker.client_id.to_owned(),
             broker: broker.endpoint.to_owned(),
             resumed: broker.connack.session_present,
+            closed_on_request: broker.closed_on_request,
             wanted: Arc::default(),
             saved: None,
             filters: Vec::new(),
@@ -67,6 +70,10 @@ impl<'a> StaleSubscriptions<'a> {
             shared_available: broker.connack.shared_available,
             logged_refusal: false,
         }
+    }
+
+    pub(super) const fn len(&self) -> usize {
+        self.filters.len()
     }
 
     pub(super) const fn is_empty(&self) -> bool {
@@ -130,6 +137,8 @@ impl<'a> StaleSubscriptions<'a> {
     fn of_an_earlier_connection(&self, shared: &ReaderShared) -> FilterAudiences {
         let known_filters = self.known_filters.at(&self.client_id, &self.broker);
         match (self.resumed, known_filters.is_empty()) {
+            // aedes keeps no session without a subscription, and none was granted yet.
+            (false, _) if self.closed_on_request && !shared.planner(|p| p.has_answers()) => {}
             (false, false) => {
                 // Only count a broker that had the session: another broker in the list never had
                 // it.

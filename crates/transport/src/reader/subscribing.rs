@@ -44,6 +44,14 @@ pub(super) struct SubscriptionStatus {
     pub(super) downgraded: Vec<DowngradedSubscription>,
 }
 
+impl SubscriptionStatus {
+    /// Whether all of `open` are known to be refused.
+    fn covers(&self, open: &[Subscription]) -> bool {
+        let mut open = open.iter();
+        open.all(|one| self.refused.iter().any(|known| known.subscription == *one))
+    }
+}
+
 /// Subscribes, retries refused subscriptions with growing delays, and ends subscriptions that are
 /// no longer wanted. Returns only when the connection can no longer be used.
 pub(super) async fn keep_subscribed(
@@ -125,16 +133,7 @@ async fn serve(
     status.refused.extend(never);
     let mut attempts = 0;
     loop {
-        // Subscribe first, then unsubscribe: a new filter may replace an old one, and no message
-        // may be missed.
-        let asked = match subscribe_all(shared, stale, &mut open, &mut status).await {
-            Ok(()) => stale
-                .unsubscribe(shared)
-                .await
-                .map_err(|why| ("UNSUBSCRIBE", why)),
-            refused => refused,
-        };
-        if let Err(failure) = asked {
+        if let Err(failure) = exchange(shared, stale, wanted, &mut open, &mut status).await {
             return Some(disconnect_reason(shared, failure).await);
         }
         update_status(shared, &status);
@@ -142,14 +141,22 @@ async fn serve(
         let refused: Vec<_> = refused.collect();
         let served = wanted.subscriptions.iter();
         *granted = served
-            .filter(|one| !refused.contains(one))
+            .filter(|one| !refused.contains(one) && !open.contains(one))
             .cloned()
             .collect();
         if shared.config.protocol == Protocol::V311 {
             shared.retained.lock().held.clone_from(granted);
         }
-        shared.answered.send_replace(Arc::clone(wanted));
-        shared.state.set(if refused.is_empty() {
+        if status.covers(&open) {
+            shared.answered.send_replace(Arc::clone(wanted));
+        } else {
+            // Some filters wait for their turn. Publishing need not wait for them.
+            shared.answered.send_modify(|_| {});
+        }
+        if attempts == 0 {
+            shared.planner(|planner| planner.resubscribed(shared.clock.monotonic()));
+        }
+        shared.state.set(if refused.is_empty() && open.is_empty() {
             SourceState::Subscribed
         } else {
             SourceState::Connected
@@ -200,7 +207,29 @@ async fn disconnect_reason(
     DisconnectReason::Unanswered { what, after }
 }
 
-/// Requests all subscriptions in `open`. Afterwards `open` contains only the refused ones.
+/// Subscribes first, and then unsubscribes: a new filter may replace an old one, and no message may
+/// be missed. If the broker has no room for both, the old filters go first.
+async fn exchange(
+    shared: &ReaderShared,
+    stale: &mut StaleSubscriptions<'_>,
+    wanted: &DesiredSubscriptions,
+    open: &mut Vec<Subscription>,
+    status: &mut SubscriptionStatus,
+) -> Result<(), (&'static str, SubscribeError)> {
+    let of_unsubscribe = |why| ("UNSUBSCRIBE", why);
+    let most = shared.config.limits.max_filters;
+    if most.is_some_and(|most| wanted.subscriptions.len() + stale.len() > most) {
+        stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
+    }
+    subscribe_all(shared, stale, open, status).await?;
+    if status.covers(open) {
+        stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
+    }
+    Ok(())
+}
+
+/// Requests the subscriptions in `open` that are due. Afterwards `open` contains only the refused
+/// ones, and those that are not due.
 async fn subscribe_all(
     shared: &ReaderShared,
     stale: &mut StaleSubscriptions<'_>,
@@ -224,8 +253,8 @@ async fn subscribe_all(
                 code: ReasonCode::new(0x80),
                 by_closing: true,
             });
-            again.push(subscription);
         }
+        again.push(subscription);
     }
     // Publish the known refusals now: the remaining requests may take a while.
     update_status(shared, status);
@@ -243,7 +272,7 @@ async fn subscribe_all(
         {
             shared.writer.retained_echoes().take_all();
         }
-        shared.planner(|planner| planner.sent(&request));
+        shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
         stale.end_changed(shared, &request).await?;
         let codes = subscribe_each(shared, &request, &plan).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;

@@ -178,9 +178,8 @@ impl BrokerConnector {
             DisconnectReason::Closed | DisconnectReason::SteppedDown => true,
             // Another client would also take over the session at another broker, and a refused
             // request does not mean that the broker is bad.
-            disconnect_reason if disconnect_reason.is_takeover() || hint == LossHint::Refusal => {
-                true
-            }
+            _ if disconnect_reason.is_takeover() => true,
+            _ if matches!(hint, LossHint::Refusal | LossHint::Collision) => true,
             // The broker said that it ends the connection, or it no longer works correctly.
             DisconnectReason::Disconnected(_)
             | DisconnectReason::Redirected { .. }

@@ -12,7 +12,8 @@
 //! reported as a suspected takeover, unless something else explains the end: an attempt that failed
 //! in between, because then the broker itself comes and goes; a [refusal][LossHint::Refusal]; or
 //! [work][LossHint::Work] that was in progress when the connection was cut. The first attempt
-//! follows after a moment, when a broker that restarts is usually still unavailable.
+//! follows after a moment, when a broker that restarts is usually still unavailable. On a busy line
+//! every close has such an explanation, so [`collision`](super::collision) checks them afterwards.
 //!
 //! ```text
 //!                                 0x8E        closed without reason    a refusal, or during work
@@ -90,6 +91,8 @@ pub(crate) enum LossHint {
     /// Answers had arrived, and more requests were in flight: this usually means a cut connection,
     /// and rarely a takeover.
     Work,
+    /// A long row of connections has ended like this one, and no refusal explains them.
+    Collision,
 }
 
 /// Whether the end of a connection means that another client has the same client id.
@@ -212,6 +215,10 @@ impl ReconnectPolicy {
             }
             LossKind::Unexplained(LossHint::Nothing) if lost.uptime < STABLE_AFTER => {
                 self.unexplained = self.unexplained.saturating_add(1);
+                self.suspect(backoff, random)
+            }
+            LossKind::Unexplained(LossHint::Collision) => {
+                self.unexplained = self.unexplained.saturating_add(1).max(SUSPICIOUS_CLOSES);
                 self.suspect(backoff, random)
             }
             LossKind::Unexplained(LossHint::Nothing | LossHint::Work) => {

@@ -14,7 +14,7 @@ use tracing::warn;
 use super::WriterShared;
 use super::packet::{self, DowngradePolicies, Downgrades};
 use crate::Protocol;
-use crate::connection::{ResponseSlot, SharedClient, answer_of};
+use crate::connection::{IMMEDIATE_CLOSE, ResponseSlot, SharedClient, answer_of};
 
 /// The access to one connection for publishing.
 #[derive(Debug)]
@@ -109,10 +109,19 @@ impl PublishHandle {
         let retained = retained
             .flatten()
             .map(|digest| (Arc::clone(&shared.retained_echoes), digest));
-        Ok(Box::pin(async {
+        let recorded = shared.line.collisions().sent(&message, shared.line.now());
+        let recorded = recorded.map(|sent| (sent, Arc::clone(&shared.line)));
+        // On MQTT 3.1.1, a broker may acknowledge a message that it denies, and then close.
+        let grace = IMMEDIATE_CLOSE * u32::from(config.protocol == Protocol::V311);
+        Ok(Box::pin(async move {
             // The connection always sends an answer, except if its task fails.
             let lost = Answer::Unanswered(Unanswered::MayHaveBeenSent);
             let answer = answer.await.unwrap_or(lost);
+            if let Some((sent, line)) = recorded
+                && matches!(answer, Answer::Answered { code, .. } if !code.is_refusal())
+            {
+                line.collisions().accepted(sent, line.now(), grace);
+            }
             if let (Some((echoes, digest)), Answer::Answered { code, .. }) = (retained, &answer) {
                 let mut echoes = echoes.lock().unwrap_or_else(PoisonError::into_inner);
                 echoes.answered(digest, !code.is_refusal());
