@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bridge_testkit::{
     BridgeProcess, Installation, MessageCollector, Mosquitto, Proxy, RawClient, TestConfig,
-    numbered, wait_for,
+    numbered, wait_for, wait_until,
 };
 use tokio::time::{Instant, sleep};
 
@@ -255,44 +255,41 @@ async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() 
     let mut other = replicas[1].bridge(BRIDGE).spawn();
     other.first_metrics().await;
 
+    // The bridge that notices it first waits so long that the other one may never notice it.
     let began = Instant::now();
-    for (session, _, qos) in BUSY {
-        // With QoS 0, the first bridge that notices it waits so long that the other one may not.
-        let naming = if qos == 0 { 1 } else { 2 };
-        wait_for(&format!("{session} is named"), TIMEOUT * 3, async || {
+    let mut naming = Vec::new();
+    for (session, ..) in BUSY {
+        let bridge = wait_for(&format!("{session} is named"), TIMEOUT * 3, async || {
             sleep(PACE * 5).await;
-            let mut named = 0;
             for bridge in [&one, &other] {
-                named += u8::from(of_session(bridge, SUSPECTED, session).await > 0);
+                if of_session(bridge, SUSPECTED, session).await >= 2 {
+                    return Some(bridge);
+                }
             }
-            (named >= naming).then_some(())
-        })
-        .await;
+            None
+        });
+        naming.push((session, bridge.await));
     }
-    println!("all are named after {:?}", began.elapsed());
+    println!("all are named twice after {:?}", began.elapsed());
     feeding.abort();
-    for bridge in [&one, &other] {
-        wait_for("the condition is raised", TIMEOUT, async || {
-            let kind = [("type", "client_id_taken")];
-            (bridge.metrics().await.whole("bridge_conditions", &kind) >= Some(3)).then_some(())
-        })
-        .await;
+    for (session, bridge) in naming {
+        let condition = format!("another client has used the client id of session {session}:");
+        wait_until(&condition, TIMEOUT, || bridge.output().contains(&condition)).await;
         let log = bridge.output();
-        for (session, _, qos) in BUSY {
-            let connects = of_session(bridge, "bridge_session_connects_total", session).await;
-            let delays: Vec<u64> = (log.lines())
-                .filter(|line| line.contains("session_collision_suspected"))
-                .filter(|line| line.contains(&format!("session={session} ")))
-                .filter_map(|line| line.split("reconnect_in_ms=").nth(1)?.split(' ').next())
-                .map(|millis| millis.parse().unwrap())
-                .collect();
-            println!("{session}: {connects} connects, delays {delays:?}");
-            // If the line turns every close into a reset, it takes 38.
-            assert!(connects <= 50, "{session}: {connects}");
-            assert!(qos == 0 || !delays.is_empty(), "{session}: {log}");
-            assert!(delays.iter().all(|delay| *delay >= 1_000), "{delays:?}");
-        }
+        let delays: Vec<u64> = (log.lines())
+            .filter(|line| line.contains("session_collision_suspected"))
+            .filter(|line| line.contains(&format!("session={session} ")))
+            .filter_map(|line| line.split("reconnect_in_ms=").nth(1)?.split(' ').next())
+            .map(|millis| millis.parse().unwrap())
+            .collect();
+        let connects = of_session(bridge, "bridge_session_connects_total", session).await;
+        println!("{session}: {connects} connects, delays {delays:?}");
+        assert!(delays[0] >= 1_600 && delays[1] >= 3_200, "{delays:?}");
+        // If the line turns every close into a reset, it takes 38.
+        assert!(connects <= 50, "{session}: {connects}");
+    }
+    for bridge in [&one, &other] {
         let dead_letters = bridge.metrics().await.whole("bridge_dead_letters", &[]);
-        assert_eq!(dead_letters, Some(0), "{log}");
+        assert_eq!(dead_letters, Some(0), "{}", bridge.output());
     }
 }
