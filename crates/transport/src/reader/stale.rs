@@ -280,6 +280,7 @@ impl<'a> StaleSubscriptions<'a> {
                 .await?;
             }
             let session = &shared.config.name;
+            line.limiter.request_turn().await;
             match answered("UNSUBSCRIBE", line.unsubscribe(&[filter.to_owned()])).await? {
                 None => info!(
                     event = "subscription_replaced",
