@@ -259,7 +259,8 @@ async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() 
     let began = Instant::now();
     let mut naming = Vec::new();
     for (session, ..) in BUSY {
-        let bridge = wait_for(&format!("{session} is named"), TIMEOUT * 3, async || {
+        let what = format!("{session} is named");
+        let bridge = wait_for(&what, TIMEOUT * 3, async || {
             sleep(PACE * 5).await;
             for bridge in [&one, &other] {
                 if of_session(bridge, SUSPECTED, session).await >= 2 {
