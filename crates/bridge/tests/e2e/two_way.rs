@@ -1,14 +1,15 @@
 //! Routes in both directions, response topics and overlapping filters, between real brokers.
 
+use std::fmt::Display;
 use std::fs;
 
 use bridge_testkit::{
-    Behaviour, BindingLedger, BridgeProcess, CutMode, Installation, Mosquitto, Nats, Proxy,
-    RawClient, RawPacket, RawProperty, RawPublish, ScriptedBroker, TestConfig, wait_for,
-    wait_until,
+    Aedes, Behaviour, BindingLedger, BridgeProcess, ClientOptions, CutMode, Installation,
+    Mosquitto, Nats, ProtocolLevel, Proxy, RawClient, RawPacket, RawProperty, RawPublish,
+    ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 
-use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber};
+use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber, until_drained};
 
 const PLANT: usize = 0;
 const CLOUD: usize = 1;
@@ -101,7 +102,7 @@ impl Site {
     }
 
     /// A message on a bridged topic of one broker.
-    fn message(&self, side: usize, name: &str, payload: impl ToString) -> RawPublish {
+    fn message(&self, side: usize, name: &str, payload: impl Display) -> RawPublish {
         RawPublish::new(
             format!("{}{name}", self.prefixes[side]),
             payload.to_string(),
@@ -285,6 +286,24 @@ async fn case_92_retained_values_do_not_go_back_after_a_reconnect() {
 }
 
 #[tokio::test]
+async fn case_92_values_that_are_restored_at_one_broker_do_not_appear_again_at_the_other() {
+    for protocol in PROTOCOLS {
+        let values = [(PLANT, "xyz/up"), (CLOUD, "xyz/down")];
+        let values = values.map(|(side, topic)| (side, RawPublish::new(topic, "1")));
+        let mut site = Site::with_retained(protocol, BOTH, values).await;
+        site.seen().await;
+        site.cut().await;
+        site.brokers[CLOUD].restart().await;
+        site.subscribers[CLOUD] = subscriber(site.brokers[CLOUD].port()).await;
+        site.repair().await;
+        let restored = site.subscribers[CLOUD].collect(2, TIMEOUT).await.unwrap();
+        let restored = sorted(restored.iter().map(|value| &value.topic));
+        assert_eq!(restored, ["xyz/down", "xyz/up"], "{protocol}");
+        assert_eq!(site.seen().await, [[""; 0]; 2], "{protocol}");
+    }
+}
+
+#[tokio::test]
 async fn a_chain_through_one_session_gets_the_messages_that_the_session_publishes() {
     let chain = format!(
         "{BOTH}, there: {{ from: {{ session: plant, topics: [in/#] }}, bindings: {{ out: {{ session: cloud }} }} }}, \
@@ -308,6 +327,32 @@ async fn a_broker_that_refuses_the_bridge_bit_is_named_with_the_remedy() {
         bridge.stderr().contains("bridge_bit: false")
     })
     .await;
+}
+
+#[tokio::test]
+async fn case_92_aedes_sends_no_echo_to_a_session_with_the_bridge_bit() {
+    let (plant, cloud) = (Mosquitto::start().await, Aedes::denying("denied").await);
+    let config = TestConfig::between(plant.url(), format!("mqtt://127.0.0.1:{}", cloud.port()))
+        .topics(&["xyz/#"])
+        .route("direction: both")
+        .cloud("protocol: 3.1.1");
+    let installation = Installation::new(&config);
+    let bridge = installation.bridge(BRIDGE).start().await;
+    let mut at_plant = subscriber(plant.port()).await;
+    publish(
+        plant.port(),
+        (0..20).map(|n| RawPublish::new("xyz/up", n.to_string())),
+    )
+    .await;
+    until_drained(&bridge, 20).await;
+    let client = ClientOptions::new("device").protocol(ProtocolLevel::V311);
+    let mut client = client.connect(cloud.port()).await.unwrap();
+    client
+        .publish(RawPublish::new("xyz/down", ""))
+        .await
+        .unwrap();
+    let arrived = at_plant.collect(21, TIMEOUT).await.unwrap();
+    assert_eq!(arrived[20].topic, "xyz/down");
 }
 
 fn response_topic(message: &RawPublish) -> &str {
