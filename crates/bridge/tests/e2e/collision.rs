@@ -258,12 +258,14 @@ async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() 
     // The bridge that notices it first waits so long that the other one may never notice it.
     let began = Instant::now();
     let mut naming = Vec::new();
-    for (session, ..) in BUSY {
+    for (session, _, qos) in BUSY {
+        // With QoS 0 no message has passed, so the back-off may already be at its limit.
+        let times = if qos == 0 { 1 } else { 2 };
         let what = format!("{session} is named");
         let bridge = wait_for(&what, TIMEOUT * 3, async || {
             sleep(PACE * 5).await;
             for bridge in [&one, &other] {
-                if of_session(bridge, SUSPECTED, session).await >= 2 {
+                if of_session(bridge, SUSPECTED, session).await >= times {
                     return Some(bridge);
                 }
             }
@@ -271,7 +273,7 @@ async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() 
         });
         naming.push((session, bridge.await));
     }
-    println!("all are named twice after {:?}", began.elapsed());
+    println!("all are named after {:?}", began.elapsed());
     feeding.abort();
     for (session, bridge) in naming {
         let condition = format!("another client has used the client id of session {session}:");
@@ -285,7 +287,8 @@ async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() 
             .collect();
         let connects = of_session(bridge, "bridge_session_connects_total", session).await;
         println!("{session}: {connects} connects, delays {delays:?}");
-        assert!(delays[0] >= 1_600 && delays[1] >= 3_200, "{delays:?}");
+        let is_damped = delays[0] >= 1_600 && delays[1..].iter().all(|delay| *delay >= 3_200);
+        assert!(is_damped, "{delays:?}");
         // If the line turns every close into a reset, it takes 38.
         assert!(connects <= 50, "{session}: {connects}");
     }

@@ -6,6 +6,8 @@ use bridge_transport_kit::{BindingTarget, ReverseRoute, RouteContext};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
+use super::limits::has_fixed_topics;
+
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct MqttBindingSection {
     /// The topic to publish to; `{topic}` is the topic of the received message, `{topic[1]}` its
@@ -62,7 +64,7 @@ impl MqttBindingSection {
     ) -> Option<BindingTarget> {
         let topic = self.template(section, route)?;
         // Without a valid session, this may be the binding of another transport.
-        if section.has("topic") && section.is_valid() {
+        if section.has("topic") && section.is_valid() && !has_fixed_topics(section) {
             warn_of_slips(&section.at("topic"), &self.topic, route, &envelope);
         }
         Some(BindingTarget {

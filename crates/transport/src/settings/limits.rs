@@ -183,10 +183,22 @@ fn check_iot_hub(session: &SessionSection<'_>, config: &SessionConfig) {
     }
 }
 
+/// The section of the session to which a binding publishes.
+fn session_of<'a>(binding: &Cursor<'a>) -> Cursor<'a> {
+    let sessions = binding.root().at("sessions");
+    sessions.at(&binding.at("session").peek())
+}
+
+/// Whether a binding publishes to a service that takes all telemetry on one topic.
+pub(super) fn has_fixed_topics(binding: &Cursor<'_>) -> bool {
+    let written = session_of(binding).at("preset").peek();
+    let fixed = [Preset::AzureIotHub, Preset::Thingsboard];
+    fixed.iter().any(|preset| preset.to_string() == written)
+}
+
 /// Warns if a binding publishes to IoT Hub on topics that it does not have.
 pub(super) fn check_binding(binding: &Cursor<'_>, route: &RouteContext<'_>, topic: &TopicTemplate) {
-    let sessions = binding.root().at("sessions");
-    let session = sessions.at(&binding.at("session").peek());
+    let session = session_of(binding);
     if session.at("preset").peek() != Preset::AzureIotHub.to_string() {
         return;
     }

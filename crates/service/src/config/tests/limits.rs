@@ -24,8 +24,8 @@ sessions:
   a: {{ url: mqtt://localhost, client_id: a }}
   s: {{ {url} client_id: d, {fields} }}
 routes:
-  up: {{ from: {{ session: a, topics: [x] }}, bindings: {{ b: {{ session: s, topic: "{topic}" }} }} }}
-  down: {{ from: {{ session: s, topics: {filters:?} }}, bindings: {{ b: {{ session: a, topic: down }} }} }}
+  up: {{ from: {{ session: a, topics: ["x/#"] }}, bindings: {{ b: {{ session: s, topic: "{topic}" }} }} }}
+  down: {{ from: {{ session: s, topics: {filters:?} }}, bindings: {{ b: {{ session: a, add_prefix: down/ }} }} }}
 "#
     )
 }
@@ -73,13 +73,13 @@ fn aws_iot_gets_its_alpn_protocol_only_on_port_443() {
 
 #[test]
 fn a_preset_alone_causes_no_warning() {
-    for preset in [
-        "aws-iot",
-        "azure-iot-hub",
-        "azure-event-grid",
-        "thingsboard",
+    for (preset, topic) in [
+        ("aws-iot", "{topic}"),
+        ("azure-iot-hub", EVENTS),
+        ("azure-event-grid", "{topic}"),
+        ("thingsboard", "v1/devices/me/telemetry"),
     ] {
-        let (config, report) = validate(&text(&format!("preset: {preset}"), &[COMMANDS], EVENTS));
+        let (config, report) = validate(&text(&format!("preset: {preset}"), &[COMMANDS], topic));
         let shown = report.render(ColorMode::Plain);
         assert!(config.is_some() && !report.has_warnings(), "{shown}");
     }
