@@ -9,6 +9,8 @@ mod explain;
 mod find;
 mod health;
 mod help;
+mod import;
+mod init;
 mod inject;
 mod jobs;
 mod journal;
@@ -54,6 +56,12 @@ enum Command {
     /// Run the bridge until it is told to stop
     #[command(after_help = help::RUN)]
     Run(Box<run::RunArgs>),
+    /// Write a first configuration that carries messages from one URL to another
+    #[command(after_help = help::INIT)]
+    Init(init::InitArgs),
+    /// Write a configuration that replaces the bridges of a mosquitto.conf
+    #[command(after_help = format!("{}\n\n{}", help::IMPORT, import::EXIT_HELP))]
+    Import(import::MosquittoImportArgs),
     /// Check a configuration file, and show all errors at once
     #[command(after_help = help::CHECK)]
     Check(check::CheckArgs),
@@ -146,6 +154,8 @@ impl Command {
     fn run(self) -> anyhow::Result<ExitCode> {
         match self {
             Self::Run(args) => run::run(*args),
+            Self::Init(args) => init::run(&args),
+            Self::Import(args) => import::run(&args),
             Self::Check(args) => check::run(&args),
             Self::Plan(args) => plan::run(&args),
             Self::Reload(args) => reload::run(&args),
@@ -188,6 +198,8 @@ impl Command {
     const fn error_status(&self) -> u8 {
         match self {
             Self::Run(_)
+            | Self::Init(_)
+            | Self::Import(_)
             | Self::Check(_)
             | Self::Explain(_)
             | Self::Health(_)

@@ -13,6 +13,7 @@ mod exit;
 mod identities;
 mod listener_url;
 mod logging;
+mod new_config;
 mod output;
 mod registry;
 #[cfg(feature = "otlp")]

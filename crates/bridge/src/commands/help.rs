@@ -9,7 +9,9 @@ pub(super) const GROUPS: [(&str, &[&str]); 6] = [
     ("Run a bridge", &["run", "reconnect", "demo"]),
     (
         "Configure it",
-        &["check", "explain", "plan", "reload", "schema"],
+        &[
+            "init", "import", "check", "explain", "plan", "reload", "schema",
+        ],
     ),
     ("Watch it", &["status", "health", "find", "tap", "actions"]),
     (
@@ -37,6 +39,14 @@ pub(super) const EXAMPLES: &str = "Examples:
 pub(super) const RUN: &str = "Examples:
   mqtt-bridge run
   mqtt-bridge run -c plant.yaml --log-format json";
+
+pub(super) const INIT: &str = "Examples:
+  mqtt-bridge init mqtt://localhost mqtts://cloud.example.com
+  mqtt-bridge init mqtt://plant mqtt://office --topic 'sensors/#' --output plant.yaml";
+
+pub(super) const IMPORT: &str = "Examples:
+  mqtt-bridge import /etc/mosquitto/mosquitto.conf
+  mqtt-bridge import mosquitto.conf --output -     # only show the result";
 
 pub(super) const CHECK: &str = "Examples:
   mqtt-bridge check --connect

@@ -5,6 +5,7 @@
 )]
 
 mod admin;
+mod import;
 mod offline;
 
 use std::fmt::Write as _;

@@ -1,0 +1,61 @@
+//! `mqtt-bridge init`: writes a first configuration from two URLs.
+
+use std::fmt::Write as _;
+use std::process::ExitCode;
+
+use bridge_config::{ConfigErrors, Host as _, SystemHost};
+use bridge_import::{FirstSettings, first_configuration};
+use clap::Args;
+
+use crate::new_config::NewConfigArgs;
+use crate::output;
+
+/// The arguments of `mqtt-bridge init`.
+#[derive(Debug, Args)]
+pub(super) struct InitArgs {
+    /// The broker to read from, such as mqtt://localhost
+    #[arg(value_name = "SOURCE_URL")]
+    source: String,
+    /// Where the messages go, such as mqtts://cloud.example.com
+    #[arg(value_name = "DESTINATION_URL")]
+    destination: String,
+    /// A topic filter of the messages to carry; may be repeated
+    #[arg(long = "topic", short, value_name = "FILTER", default_value = "#")]
+    topics: Vec<String>,
+    #[command(flatten)]
+    output: NewConfigArgs,
+}
+
+/// Writes the file only if it is valid.
+pub(super) fn run(args: &InitArgs) -> anyhow::Result<ExitCode> {
+    // Two bridges with one client id would disconnect each other.
+    let id = format!("bridge-{}", SystemHost::default().nonce().digits());
+    let text = first_configuration(&FirstSettings {
+        id: &id,
+        data_dir: &args.output.data_dir(),
+        source: &args.source,
+        destination: &args.destination,
+        topics: &args.topics,
+    });
+    let warnings = match args.output.check(&text) {
+        Ok(warnings) => warnings,
+        Err(ConfigErrors(report)) => {
+            output::eprint(report.render(output::paint_stderr()))?;
+            return output::fail(
+                "these arguments give no valid configuration; nothing was written",
+            );
+        }
+    };
+    args.output.write(&text, &[], false)?;
+    let (mut report, file) = (String::new(), args.output.shown());
+    for warning in warnings {
+        writeln!(report, "warning: {warning}")?;
+    }
+    if args.output.file().is_some() {
+        writeln!(report, "Wrote {file}. Next:")?;
+        writeln!(report, "  mqtt-bridge check --connect {file}")?;
+        writeln!(report, "  mqtt-bridge run {file}")?;
+    }
+    args.output.report(&report)?;
+    Ok(ExitCode::SUCCESS)
+}

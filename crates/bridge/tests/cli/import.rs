@@ -1,0 +1,182 @@
+//! `import` and `init`: what they write, and what they say.
+
+use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::Path;
+
+use bridge_testkit::CertificateAuthority;
+
+use super::{bridge, said};
+
+const PLANT: &str = r#"listener 1883
+password_file /etc/mosquitto/passwords
+persistence true
+
+connection Plant
+address cloud.example.com:1883 standby.example.com
+remote_username plant-7
+remote_password correct horse # battery
+bridge_bind_address 10.0.0.7
+start_type lazy
+topic sensors/# out 1 "" plants/7/
+topic commands/# in 2 "" plants/7/
+topic "" out 0 door plants/7/door
+topic lights/# sideways
+"#;
+
+fn import(conf: &str, more: &[&str]) -> (tempfile::TempDir, String) {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("mosquitto.conf"), conf).unwrap();
+    let args = [&["import", "mosquitto.conf", "--hostname", "gw"], more].concat();
+    let said = said(&bridge(folder.path(), &args));
+    (folder, said)
+}
+
+fn read(folder: &Path, name: &str) -> String {
+    fs::read_to_string(folder.join(name)).unwrap()
+}
+
+#[test]
+fn import_writes_a_commented_file_and_says_what_is_left_to_do() {
+    let (folder, said) = import(PLANT, &[]);
+    insta::assert_snapshot!(
+        "import",
+        format!(
+            "{said}--- bridge.yaml\n{}",
+            read(folder.path(), "bridge.yaml")
+        )
+    );
+}
+
+#[test]
+fn a_password_is_only_in_a_file_that_nobody_else_can_read() {
+    let (folder, said) = import(PLANT, &[]);
+    assert!(!said.contains("horse") && !read(folder.path(), "bridge.yaml").contains("horse"));
+    let password = "bridge.plant-remote.password";
+    assert_eq!(read(folder.path(), password), "correct horse # battery");
+    for name in ["bridge.yaml", password] {
+        let mode = fs::metadata(folder.path().join(name))
+            .unwrap()
+            .permissions()
+            .mode();
+        assert_eq!(mode & 0o077, 0, "{name}");
+    }
+    let more = "connection t\naddress u:horse@far\naddress far\nusername horse\nbridge_psk horse\nhorse\ntopic t\n";
+    let (folder, said) = import(&format!("{PLANT}{more}"), &["--output", "-"]);
+    assert!(!said.contains("horse"), "{said}");
+    for expected in [
+        r#"password: "${PLANT_REMOTE_PASSWORD}""#,
+        r#"username: "${T_REMOTE_USERNAME}""#,
+        "ok: the file passes",
+    ] {
+        assert!(said.contains(expected), "{expected}: {said}");
+    }
+    assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+}
+
+#[test]
+fn no_file_is_overwritten_and_no_part_of_a_result_stays() {
+    let import = &["import", "mosquitto.conf"][..];
+    for (args, existing) in [
+        (import, "bridge.yaml"),
+        (import, "bridge.plant-remote.password"),
+        (&["init", "mqtt://a", "mqtt://b"], "bridge.yaml"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        fs::write(folder.path().join("mosquitto.conf"), PLANT).unwrap();
+        fs::write(folder.path().join(existing), "mine").unwrap();
+        let said = said(&bridge(folder.path(), args));
+        assert!(
+            said.starts_with("exit status 1")
+                && said.contains(&format!("{existing} already exists")),
+            "{said}"
+        );
+        assert_eq!(read(folder.path(), existing), "mine");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 2);
+    }
+}
+
+#[test]
+fn configurations_of_the_kinds_that_people_publish_are_ready_for_use() {
+    let authority = CertificateAuthority::new();
+    let (ca, client) = (authority.certificate(), authority.client("device"));
+    let ca = format!("bridge_cafile {}", ca.display());
+    let tls = format!(
+        "{ca}\nbridge_certfile {}\nbridge_keyfile {}",
+        client.certificate.display(),
+        client.key.display()
+    );
+    for conf in [
+        format!("address x1-ats.iot.eu-west-1.amazonaws.com:8883\n{tls}\ntopic down in 1\ntopic up out 1\ntopic shared both 1\ncleansession true\nclientid thing\nnotifications false"),
+        format!("address x1-ats.iot.eu-west-1.amazonaws.com:443\n{tls}\nbridge_alpn x-amzn-mqtt-ca\ntry_private false\ntopic shadow/# both 1 aws/ $aws/things/t/\ntopic # out 2 up/ \"\""),
+        format!("address hub.azure-devices.net:8883\n{ca}\nremote_clientid d\nremote_username hub.azure-devices.net/d/?api-version=2021-04-12\nremote_password SharedAccessSignature sr=x&sig=y\ntry_private false\nnotifications false\ntopic devices/d/messages/events/# out 1\ntopic messages/devicebound/# in 1 az/ devices/d/\ntopic twin/res/# in 1 az/ $iothub/"),
+        format!("address n.westeurope-1.ts.eventgrid.azure.net:8883\n{tls}\nbridge_protocol_version mqttv50\nremote_username d\ntopic plant/# both 1"),
+        "address mqtt.thingsboard.cloud\nremote_username token\ntry_private false\ntopic \"\" out 1 telemetry v1/devices/me/telemetry\ntopic rpc/request/+ in 1 tb/ v1/devices/me/\ntopic attributes both 1 tb/ v1/devices/me/".to_owned(),
+        format!("address mqtt.example.com:8883\n{tls}\ntry_private false\ncleansession true\nlocal_cleansession false\nnotifications_local_only true\nnotification_topic te/health\ntopic s/us/# out 2 c8y/ \"\"\ntopic s/ds in 2 c8y/ \"\"\ntopic s/e in 0 c8y/ \"\""),
+        "address 192.168.1.50\ntopic N/# in 0 victron/\ntopic W/# out 0 victron/\ntopic R/# out 0 victron/".to_owned(),
+        "address core-mosquitto\nremote_username ha\nremote_password secret\ntopic # both 0".to_owned(),
+        "address far\ntopic # out 1\ntopic # in 1\ntopic $SYS/broker/load/# out 0 \"\" gw/".to_owned(),
+        "address far\ntopic # both 1 \"\" a/\nconnection d\naddress other\ntopic # both 2".to_owned(),
+        "address far\ntopic \"\" both 1 here there\nbridge_outgoing_retain false\nbridge_max_packet_size 10\nmax_queued_bytes 1".to_owned(),
+    ] {
+        let (folder, said) = import(&format!("connection c\n{conf}\n"), &[]);
+        assert!(said.starts_with("exit status 0"), "{conf}\n{said}");
+        assert!(bridge(folder.path(), &["check"]).status.success(), "{conf}");
+    }
+}
+
+#[test]
+fn i25_hostile_text_arrives_as_it_is_written() {
+    let prefix = "${HOME}$${x}\\n\u{2028}'{a}\":x/";
+    let conf = format!(
+        "connection \"x:\u{1b}[2J\naddress far\nclientid a\", url: \"b\ntopic t out 1 \"\" {prefix}\n"
+    );
+    let (folder, said) = import(&conf, &[]);
+    assert!(
+        said.starts_with("exit status 0") && !said.contains('\u{1b}'),
+        "{said}"
+    );
+    let explained = bridge(folder.path(), &["explain", "t", "--json"]).stdout;
+    let explained: serde_json::Value = serde_json::from_slice(&explained).unwrap();
+    let topic = serde_json::to_string(&format!("{prefix}t")).unwrap();
+    assert!(explained.to_string().contains(&topic), "{explained}");
+}
+
+#[test]
+fn import_names_what_the_check_finds_and_what_it_cannot_read() {
+    let (_, missing) = import(
+        "connection c\nbridge_cafile /none/ca.pem\naddress far\ntopic t\n",
+        &[],
+    );
+    assert!(
+        missing.starts_with("exit status 1") && missing.contains("to do: bridge.yaml:"),
+        "{missing}"
+    );
+    assert!(missing.contains("/none/ca.pem"), "{missing}");
+    let (folder, nothing) = import("include_dir /none\n", &[]);
+    insta::assert_snapshot!(nothing, @r"
+    exit status 1
+    --- stderr
+    to do: mosquitto.conf:1: `/none` cannot be read: No such file or directory (os error 2); connections in it are missing, so import again when it is readable
+    error: mosquitto.conf and its included files have no `connection` to translate; nothing was written
+    ");
+    assert!(!folder.path().join("bridge.yaml").exists());
+}
+
+#[test]
+fn init_writes_nothing_for_arguments_that_would_not_run() {
+    for (source, destination, expected) in [
+        ("localhost", "mqtt://b", "must begin with a scheme"),
+        ("mqtt://a", "mqtt://a:1883", "loop"),
+        ("mqtt://a", "mqtts://user:horse@b", "nothing was written"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let said = said(&bridge(folder.path(), &["init", source, destination]));
+        assert!(
+            said.starts_with("exit status 1") && said.contains(expected),
+            "{said}"
+        );
+        assert!(!said.contains("horse"), "{said}");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
+    }
+}

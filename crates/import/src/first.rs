@@ -1,0 +1,62 @@
+//! A first configuration: one route between two URLs.
+
+use crate::yaml::{self, YamlWriter};
+
+/// What a first configuration is made of.
+#[derive(Debug)]
+pub struct FirstSettings<'a> {
+    /// The id of the bridge. The client ids begin with it.
+    pub id: &'a str,
+    /// The value of `data_dir`.
+    pub data_dir: &'a str,
+    /// The URL to read from.
+    pub source: &'a str,
+    /// The URL to publish to.
+    pub destination: &'a str,
+    /// The topic filters.
+    pub topics: &'a [String],
+}
+
+/// The text of a configuration that carries the topics from the source to the destination.
+pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
+    let mut yaml = YamlWriter::default();
+    yaml.comment("Written by `mqtt-bridge init`. `mqtt-bridge schema` describes all fields.");
+    yaml.empty_line();
+    yaml::head(&mut yaml, settings.id, settings.data_dir);
+    yaml.section("sessions", |yaml| {
+        for (name, url, suffix) in [
+            ("source", settings.source, "in"),
+            ("destination", settings.destination, "out"),
+        ] {
+            yaml.section(name, |yaml| {
+                yaml.text("url", Some(url));
+                let scheme = url.to_ascii_lowercase();
+                if scheme.starts_with("mqtt") || scheme.starts_with("ws") {
+                    yaml.comment("No other client of this broker may have the same id.");
+                    yaml.text("client_id", Some(&format!("{}-{suffix}", settings.id)));
+                    yaml.comment("If the broker needs a login, or does not know MQTT 5:");
+                    yaml.comment("username: bridge");
+                    yaml.comment(&format!("password_file: {name}.password"));
+                    yaml.comment("protocol: 3.1.1");
+                }
+            });
+        }
+    });
+    yaml.empty_line();
+    yaml.section("routes", |yaml| {
+        yaml.section("messages", |yaml| {
+            yaml.section("from", |yaml| {
+                yaml.field("session", "source");
+                yaml.field("topics", yaml::list(settings.topics));
+            });
+            yaml.section("bindings", |yaml| {
+                yaml.section("destination", |yaml| {
+                    yaml.field("session", "destination");
+                    yaml.comment("To publish below another topic:");
+                    yaml.comment(r#"add_prefix: "plants/7/""#);
+                });
+            });
+        });
+    });
+    yaml.finish()
+}

@@ -1,0 +1,315 @@
+//! Turns the `topic` lines of a connection into routes.
+//!
+//! Mosquitto forwards a message once, also if several lines match it: with the prefixes of the first
+//! matching line that has any. Here, every matching route takes a message. So the lines are put in
+//! an order, and each route excludes the filters before it with `except`.
+
+use bridge_core::TopicFilter;
+
+use crate::conf::ConnectionBlock;
+use crate::directive::{Directive, Directives};
+use crate::notes::ImportNotes;
+use crate::topic::{TopicDirection, TopicMapping, TopicRule};
+use crate::yaml::{self, YamlWriter};
+
+/// The lines that one route stands for.
+pub(crate) struct ImportedRoute<'a> {
+    lines: Vec<&'a Directive>,
+    pub(crate) direction: TopicDirection,
+    filters: Vec<TopicFilter>,
+    except: Vec<TopicFilter>,
+    qos: u8,
+    mapping: TopicMapping,
+    /// Whether the source session publishes topics that it also reads. Mosquitto's bridge does not
+    /// get its own messages.
+    no_local: bool,
+    /// Whether the route asks for the retained values with each connection, as Mosquitto does.
+    always_replays: bool,
+}
+
+/// The options that apply to messages on their way out.
+pub(crate) struct OutgoingOptions {
+    keeps_qos0: bool,
+    upgrades_qos: bool,
+    strips_retain: bool,
+    max_entries: Option<u64>,
+    max_bytes: Option<u64>,
+}
+
+impl OutgoingOptions {
+    pub(crate) fn of(
+        block: &ConnectionBlock,
+        broker: &Directives,
+        notes: &mut ImportNotes,
+    ) -> Self {
+        let options = &block.options;
+        let is_clean = options
+            .flag("local_cleansession", notes)
+            .or(options.flag("cleansession", notes));
+        let queues_qos0 = broker.enabled("queue_qos0_messages", notes).is_some()
+            || options.word("start_type") == Some("lazy");
+        Self {
+            keeps_qos0: queues_qos0 && is_clean != Some(true),
+            upgrades_qos: broker.enabled("upgrade_outgoing_qos", notes).is_some(),
+            strips_retain: options.flag("bridge_outgoing_retain", notes) == Some(false),
+            max_entries: broker.limit("max_queued_messages", notes),
+            max_bytes: broker.limit("max_queued_bytes", notes),
+        }
+    }
+
+    /// Whether one binding can serve both directions.
+    const fn is_symmetric(&self) -> bool {
+        !(self.keeps_qos0 || self.upgrades_qos || self.strips_retain || self.is_limited())
+    }
+
+    const fn is_limited(&self) -> bool {
+        self.max_entries.is_some() || self.max_bytes.is_some()
+    }
+}
+
+/// The routes of a connection, in the order of their lines.
+pub(crate) fn plan<'a>(
+    block: &'a ConnectionBlock,
+    outgoing: &OutgoingOptions,
+    notes: &mut ImportNotes,
+) -> Vec<ImportedRoute<'a>> {
+    let rules = block
+        .topics
+        .iter()
+        .filter_map(|line| TopicRule::parse(line, notes));
+    let rules: Vec<_> = rules.flatten().collect();
+    let mut single = Vec::new();
+    for direction in [TopicDirection::Out, TopicDirection::In] {
+        let ranked = rank(rules.iter().filter(|rule| rule.direction == direction));
+        let opposite: Vec<_> = rules
+            .iter()
+            .filter(|rule| rule.direction != direction)
+            .collect();
+        single.extend(exclude_earlier(&ranked, &opposite, notes));
+    }
+    single.sort_by_key(|route| {
+        (
+            route.lines.first().map(|line| line.line.number),
+            route.direction,
+        )
+    });
+    let mut paired: Vec<ImportedRoute<'_>> = Vec::new();
+    for route in single {
+        note_of_sys_topics(&route, notes);
+        match paired.last_mut() {
+            Some(out) if outgoing.is_symmetric() && out.is_reversed_by(&route) => {
+                out.direction = TopicDirection::Both;
+            }
+            _ => paired.push(route),
+        }
+    }
+    let mut routes: Vec<ImportedRoute<'_>> = Vec::new();
+    for route in paired {
+        match routes.iter_mut().find(|other| other.can_take(&route)) {
+            Some(other) => {
+                other.lines.extend(route.lines);
+                other.filters.extend(route.filters);
+            }
+            None => routes.push(route),
+        }
+    }
+    routes
+}
+
+/// Orders the rules of one direction: the first one that matches a topic decides. Of two rules with
+/// the same mapping, the one with the higher QoS comes first.
+fn rank<'r, 'a>(rules: impl Iterator<Item = &'r TopicRule<'a>>) -> Vec<&'r TopicRule<'a>> {
+    let mut rules: Vec<_> = rules.collect();
+    rules.sort_by_key(|rule| !rule.has_prefix);
+    let mut ranked: Vec<&TopicRule<'_>> = Vec::new();
+    for rule in rules {
+        let last_stronger = ranked.iter().rposition(|other| {
+            other.filter.overlaps(&rule.filter)
+                && (other.mapping != rule.mapping || other.qos >= rule.qos)
+        });
+        ranked.insert(last_stronger.map_or(0, |index| index + 1), rule);
+    }
+    ranked
+}
+
+/// One route for each rule that decides about any topic.
+fn exclude_earlier<'a>(
+    ranked: &[&TopicRule<'a>],
+    opposite: &[&TopicRule<'_>],
+    notes: &mut ImportNotes,
+) -> Vec<ImportedRoute<'a>> {
+    // The two halves of one line need no setting.
+    let no_local = ranked.iter().any(|rule| {
+        let mut others = opposite
+            .iter()
+            .filter(|other| other.directive.line != rule.directive.line);
+        others.any(|other| rule.reads_from(other))
+    });
+    let mut earlier: Vec<&TopicRule<'_>> = Vec::new();
+    let mut routes = Vec::new();
+    for rule in ranked {
+        if let Some(other) = earlier
+            .iter()
+            .find(|other| other.filter.covers(&rule.filter))
+        {
+            if (&other.mapping, other.qos) != (&rule.mapping, rule.qos) {
+                let (filter, line) = (&rule.filter, &other.directive.line);
+                let text = format!(
+                    "`{filter}` has no route of its own: the line {line} takes all of its topics, and its \
+                     prefixes and QoS apply"
+                );
+                notes.differs(&rule.directive.line, text);
+            }
+            continue;
+        }
+        let overlapping = earlier
+            .iter()
+            .filter(|other| other.filter.overlaps(&rule.filter));
+        let except =
+            overlapping.filter_map(|other| TopicFilter::parse(other.filter.pattern()).ok());
+        routes.push(ImportedRoute {
+            lines: vec![rule.directive],
+            direction: rule.direction,
+            filters: vec![rule.filter.clone()],
+            except: except.collect(),
+            qos: rule.qos,
+            mapping: rule.mapping.clone(),
+            no_local: no_local && rule.filter.share_group().is_none(),
+            // After a restart, the old value of one broker could replace the new value of the other.
+            // With QoS 0 that is the smaller risk: else no value of an outage would ever cross.
+            always_replays: rule.qos == 0 || !opposite.iter().any(|other| rule.reads_from(other)),
+        });
+        earlier.push(rule);
+    }
+    routes
+}
+
+fn note_of_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
+    for (filter, line) in route.filters.iter().zip(&route.lines) {
+        let published = match &route.mapping {
+            TopicMapping::Fixed(topic) => topic.clone(),
+            TopicMapping::Prefix { strip, add } => filter.pattern().replacen(strip, add, 1),
+        };
+        if route.direction == TopicDirection::In
+            && published.starts_with("$SYS")
+            && !published.starts_with("$SYS/broker/connection/")
+        {
+            let text = "Mosquitto does not let a client publish below `$SYS`; give the route another `add_prefix`";
+            notes.to_do(&line.line, text);
+        }
+    }
+}
+
+impl ImportedRoute<'_> {
+    /// Whether messages go to the remote broker with QoS 1 or 2.
+    pub(crate) fn sends_acknowledged(&self) -> bool {
+        self.direction != TopicDirection::In && self.qos > 0
+    }
+
+    /// Whether `back` is the other half of the same line, and `direction: both` can say so.
+    fn is_reversed_by(&self, back: &Self) -> bool {
+        let number = |route: &Self| route.lines.first().map(|line| line.line.number);
+        number(self) == number(back)
+            && [self, back]
+                .iter()
+                .all(|route| route.is_simple() && !route.no_local)
+    }
+
+    fn can_take(&self, other: &Self) -> bool {
+        (self.direction, self.qos, &self.mapping) == (other.direction, other.qos, &other.mapping)
+            && (self.no_local, self.always_replays) == (other.no_local, other.always_replays)
+            && self.is_simple()
+            && other.is_simple()
+    }
+
+    fn is_simple(&self) -> bool {
+        self.except.is_empty() && matches!(self.mapping, TopicMapping::Prefix { .. })
+    }
+
+    /// Writes the route between the sessions `local` and `remote`. `remote_has_no_local` says
+    /// whether the remote broker can leave out the messages of its session.
+    pub(crate) fn write(
+        &self,
+        yaml: &mut YamlWriter,
+        name: &str,
+        (local, remote): (&str, &str),
+        remote_has_no_local: bool,
+        outgoing: &OutgoingOptions,
+    ) {
+        for Directive { line, value, .. } in &self.lines {
+            yaml.comment(&format!("{line}: topic {value}"));
+        }
+        let (source, destination, binding) = match self.direction {
+            TopicDirection::In => (remote, local, "local"),
+            TopicDirection::Out | TopicDirection::Both => (local, remote, "remote"),
+        };
+        yaml.section(name, |yaml| {
+            if self.direction == TopicDirection::Both {
+                yaml.field("direction", "both");
+            }
+            yaml.section("from", |yaml| {
+                yaml.field("session", source);
+                yaml.field("topics", yaml::list(self.filters.iter().map(TopicFilter::as_str)));
+                if !self.except.is_empty() {
+                    yaml.comment("Other routes take these topics.");
+                    yaml.field("except", yaml::list(self.except.iter().map(TopicFilter::as_str)));
+                }
+                if self.qos == 0 {
+                    yaml.comment("Every message travels with QoS 0, as before. With 1, messages of QoS 1 and 2 outlast an outage.");
+                }
+                yaml.field("qos", self.qos);
+                if self.no_local && (source == local || remote_has_no_local) {
+                    yaml.comment("Messages that have just come from the other broker do not go back.");
+                    yaml.field("no_local", true);
+                }
+                if self.always_replays {
+                    yaml.field("retained_replays", "always");
+                }
+            });
+            yaml.section("bindings", |yaml| {
+                yaml.section(binding, |yaml| {
+                    yaml.field("session", destination);
+                    let is_out = self.direction == TopicDirection::Out;
+                    self.write_binding(yaml, is_out.then_some(outgoing));
+                });
+            });
+        });
+    }
+
+    fn write_binding(&self, yaml: &mut YamlWriter, outgoing: Option<&OutgoingOptions>) {
+        match &self.mapping {
+            TopicMapping::Fixed(topic) => {
+                yaml.text("topic", Some(&topic.replace('{', "{{").replace('}', "}}")));
+            }
+            TopicMapping::Prefix { strip, add } => {
+                for (name, prefix) in [("strip_prefix", strip), ("add_prefix", add)] {
+                    yaml.text(name, Some(prefix.as_str()).filter(|text| !text.is_empty()));
+                }
+            }
+        }
+        let upgrades = self.qos > 0 && outgoing.is_some_and(|options| options.upgrades_qos);
+        if upgrades {
+            yaml.field("qos", self.qos);
+        }
+        if outgoing.is_some_and(|options| options.strips_retain) {
+            yaml.field("retain", "never");
+        }
+        yaml.section("queue", |yaml| {
+            if !upgrades && !outgoing.is_some_and(|options| options.keeps_qos0) {
+                yaml.comment("As in Mosquitto, QoS 0 is not sent after an outage. `keep` sends it.");
+                yaml.field("qos0", "drop");
+            }
+            let Some(options) = outgoing.filter(|options| options.is_limited()) else {
+                return;
+            };
+            yaml.comment("The limits of Mosquitto's queue. Without these fields, a million messages or 1 GiB can wait.");
+            if let Some(entries) = options.max_entries {
+                yaml.field("max_entries", entries.min(1_000_000_000));
+            }
+            if let Some(bytes) = options.max_bytes {
+                yaml.field("max_bytes", format_args!("{} B", bytes.clamp(1 << 10, 1 << 40)));
+            }
+            yaml.field("on_full", "drop_newest");
+        });
+    }
+}
