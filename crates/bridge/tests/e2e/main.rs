@@ -28,6 +28,7 @@ mod field;
 mod full;
 mod health;
 mod hostile;
+mod import;
 mod judged;
 mod log;
 mod mapping;
