@@ -218,7 +218,7 @@ async fn case_09_whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sen
     let broker = ScriptedBroker::start(|mut connection| async move {
         let connect = connection.expect_connect().await;
         // One exchange could have been finished, but the broker has forgotten the session.
-        assert_eq!(connect.clean_start, connection.number() != 1);
+        assert!(!connect.clean_start);
         connection.connack(&[]).await;
         if connection.number() > 0 {
             connection.behave(&Behaviour::new()).await;
@@ -278,8 +278,8 @@ async fn case_09_whatever_its_state_a_message_ends_once_and_nothing_of_it_is_sen
 async fn case_62_what_had_been_released_is_finished_on_the_next_connection_and_not_sent_again() {
     let broker = ScriptedBroker::start(|mut connection| async move {
         let connect = connection.expect_connect().await;
-        assert_eq!(connect.clean_start, connection.number() == 0);
-        let connack = RawConnAck::with_session(!connect.clean_start);
+        assert!(!connect.clean_start);
+        let connack = RawConnAck::with_session(connection.number() > 0);
         connection.send_packet(&RawPacket::ConnAck(connack)).await;
         if connection.number() == 0 {
             for id in 1..=3 {

@@ -109,7 +109,9 @@ async fn the_birth_goes_before_everything_and_the_offline_message_before_the_dis
 #[tokio::test]
 async fn the_will_waits_a_moment_and_the_session_with_it() {
     let broker = ScriptedBroker::accepting().await;
-    let writer = writer(with_status(config(broker.port(), "w")));
+    let mut config = with_status(config(broker.port(), "w"));
+    config.kind = bridge_transport::SessionKind::Ephemeral;
+    let writer = writer(config);
     up(&writer, 0).await;
     let connect = broker.connects().remove(0);
     assert!(connect.clean_start);

@@ -65,7 +65,7 @@ async fn messages_of_every_qos_reach_mosquitto_without_their_properties() {
     assert_eq!((stats.properties_lost, stats.answered), (3, 6));
     writer.close().await;
     gone(&broker, "w", 1).await;
-    assert!(broker.log().contains("(p2, c1, k"), "{}", broker.log());
+    assert!(broker.log().contains("(p2, c0, k"), "{}", broker.log());
 }
 
 #[tokio::test]
@@ -334,6 +334,12 @@ async fn a_message_that_is_not_acknowledged_comes_again_after_a_reconnect() {
     let reader = reader(config_311(broker.port(), "r"), "t");
     let first = next(&reader).await;
     broker.reset_all();
+    wait_until("the session is resumed", DEADLINE, || {
+        reader.stats().connects == 2
+    })
+    .await;
+    let repeated = RawPacket::Publish(RawPublish::new("t", "x").qos(2).id(7));
+    broker.send_packet_to_all(&repeated).await;
     let again = next(&reader).await;
     assert_eq!(again.message.payload, "x");
     first.acknowledge.settled();
