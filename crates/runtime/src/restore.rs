@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, Clock, Name, RetainedError, RetainedRequest, Sink, Source, SourceState, Timestamp,
-    TopicFilter,
+    Backoff, Clock, LinkState, Name, RetainedError, RetainedRequest, Sink, Source, SourceState,
+    Timestamp, TopicFilter,
 };
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -42,7 +42,11 @@ impl Restorer {
         let (mut in_a_row, mut latest) = (0_u32, Duration::ZERO);
         loop {
             let link = self.sink.link();
-            if self.sink.state_lost() == handled {
+            if matches!(link, LinkState::Up { limits, .. } if !limits.retain_available) {
+                // This destination has no values to lose.
+                handled = self.sink.state_lost();
+            }
+            if self.sink.state_lost() == handled || !link.is_up() {
                 self.sink.changed(link).await;
                 continue;
             }
