@@ -122,6 +122,8 @@ pub(crate) struct ReconnectPolicy {
     /// Connections that ended because of a refusal since the last useful connection. An earlier
     /// outage does not matter.
     refused: u32,
+    /// How many of the latest lost connections in a row ended because of a refusal.
+    refusals_in_a_row: u32,
     /// Lost connections since the last stable one.
     losses: u32,
     /// How many of the latest lost connections in a row were short.
@@ -137,6 +139,7 @@ impl ReconnectPolicy {
             backoff,
             failures: 0,
             refused: 0,
+            refusals_in_a_row: 0,
             losses: 0,
             short_lived: 0,
             taken_over: 0,
@@ -191,6 +194,14 @@ impl ReconnectPolicy {
         } else {
             0
         };
+        self.refusals_in_a_row = match lost.end {
+            LossKind::Unexplained(LossHint::Refusal) => self.refusals_in_a_row.saturating_add(1),
+            _ => 0,
+        };
+        if self.refusals_in_a_row >= REFUSALS && self.unexplained < SUSPICIOUS_CLOSES {
+            // A single close among refusals was a refusal too: the broker was slow to close.
+            self.unexplained = 0;
+        }
         let was_there = lost.made_progress || lost.uptime >= LASTING_AFTER;
         let backoff = if was_there && self.losses == 1 {
             short_delay(random)

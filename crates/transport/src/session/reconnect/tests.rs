@@ -323,6 +323,21 @@ fn i06_connections_that_end_on_refusals_are_no_collision_and_are_made_anew_after
 }
 
 #[test]
+fn i06_single_closes_without_a_hint_among_refusals_are_no_collision() {
+    let mut policy = hasty();
+    for _ in 0..10 {
+        ends(
+            &mut policy,
+            LossKind::Unexplained(LossHint::Refusal),
+            SECOND,
+            3,
+        );
+        let seen = ends(&mut policy, UNEXPLAINED, SECOND, 1);
+        assert_eq!(seen, [(TakeoverFinding::Nothing, 0)]);
+    }
+}
+
+#[test]
 fn i06_an_outage_does_not_slow_down_what_refusals_need_afterwards() {
     let mut policy = slow_reconnect();
     for _ in 0..10 {
