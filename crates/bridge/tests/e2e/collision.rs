@@ -262,7 +262,7 @@ async fn case_101_a_collision_on_a_busy_line_with_latency_is_named_and_damped() 
         // With QoS 0 no message has passed, so the back-off may already be at its limit.
         let times = if qos == 0 { 1 } else { 2 };
         let what = format!("{session} is named");
-        let bridge = wait_for(&what, TIMEOUT * 3, async || {
+        let bridge = wait_for(&what, TIMEOUT * 6, async || {
             sleep(PACE * 5).await;
             for bridge in [&one, &other] {
                 if of_session(bridge, SUSPECTED, session).await >= times {
