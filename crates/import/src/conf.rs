@@ -167,7 +167,7 @@ impl ConfReader<'_> {
         let text = format!(
             "`{path}` {why}; connections in it are missing, so import again when it is readable"
         );
-        self.notes.to_do(&directive.line, text);
+        self.notes.needs_action(&directive.line, text);
     }
 }
 
@@ -181,7 +181,7 @@ fn add_to_connection(
         Some(_) if directive.value.is_empty() => directive.note_invalid("a value", notes),
         Some(block) if directive.name != "topic" => block.options.insert(directive),
         Some(block) if block.topics.len() < MAX_TOPICS => block.topics.push(directive),
-        Some(block) => notes.to_do(
+        Some(block) => notes.needs_action(
             &block.head.line,
             format!("only the first {MAX_TOPICS} `topic` lines were translated; add routes for the others"),
         ),

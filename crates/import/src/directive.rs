@@ -54,7 +54,7 @@ impl Directive {
             }
             let line = ConfLine { file, number };
             let Ok(text) = std::str::from_utf8(bytes) else {
-                notes.to_do(
+                notes.needs_action(
                     &line,
                     "this line is not UTF-8, and was left out; correct it, and import again",
                 );
@@ -92,7 +92,7 @@ impl Directive {
         let text = format!(
             "`{name}` needs {expected}, so this line was left out; correct it, and import again"
         );
-        notes.to_do(&self.line, text);
+        notes.needs_action(&self.line, text);
     }
 
     /// Like [`Self::note_invalid`], for a function that returns the value.

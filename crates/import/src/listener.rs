@@ -122,7 +122,7 @@ impl<'a> ListenerCandidate<'a> {
         if self.is_encrypted() {
             let text =
                 format!("this listener needs TLS; add `tls` to the local session, or {REMEDY}");
-            notes.to_do(&self.head.line, text);
+            notes.needs_action(&self.head.line, text);
         }
         for (name, effect) in [
             (
@@ -135,7 +135,7 @@ impl<'a> ListenerCandidate<'a> {
             ),
         ] {
             if let Some(option) = self.options.get(name) {
-                notes.to_do(&option.line, format!("`{name}` {effect}; {REMEDY}"));
+                notes.needs_action(&option.line, format!("`{name}` {effect}; {REMEDY}"));
             }
         }
         if let Some(option) = self.options.enabled("use_username_as_clientid", notes) {

@@ -51,7 +51,7 @@ impl fmt::Display for ImportNote {
 }
 
 impl ImportNotes {
-    pub(crate) fn to_do(&mut self, line: &ConfLine, text: impl Into<String>) {
+    pub(crate) fn needs_action(&mut self, line: &ConfLine, text: impl Into<String>) {
         self.add(NoteKind::ToDo, line, text.into());
     }
 

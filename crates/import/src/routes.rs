@@ -195,7 +195,7 @@ fn note_of_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
             && !published.starts_with("$SYS/broker/connection/")
         {
             let text = "Mosquitto does not let a client publish below `$SYS`; give the route another `add_prefix`";
-            notes.to_do(&line.line, text);
+            notes.needs_action(&line.line, text);
         }
     }
 }

@@ -120,7 +120,7 @@ impl SessionWriter<'_> {
                  client of it; create a user (`mosquitto_passwd`), and add `username` and `password_file` to the \
                  session `{name}`"
             );
-            self.notes.to_do(
+            self.notes.needs_action(
                 listener.line.as_ref().unwrap_or(&self.block.head.line),
                 text,
             );
@@ -214,7 +214,7 @@ impl SessionWriter<'_> {
                     let text = format!(
                         "an address is not `host` or `host:port`, and was left out; add it to `url` of the session `{name}`"
                     );
-                    self.notes.to_do(&address.line, text);
+                    self.notes.needs_action(&address.line, text);
                     continue;
                 };
                 let url = format!("{scheme}://{host}:{port}");
@@ -226,7 +226,7 @@ impl SessionWriter<'_> {
         } else {
             let text =
                 format!("this connection has no `address`; fill in `url` of the session `{name}`");
-            self.notes.to_do(&self.block.head.line, text);
+            self.notes.needs_action(&self.block.head.line, text);
         }
         match urls.as_slice() {
             [] => yaml.text("url", Some(&format!("{scheme}://"))),
@@ -276,7 +276,7 @@ impl SessionWriter<'_> {
                 let text = format!(
                     "this secret is not printed; put it into the environment variable {name}"
                 );
-                self.notes.to_do(&secret.line, text);
+                self.notes.needs_action(&secret.line, text);
                 self.secrets.push(ImportedSecret { name, value });
             }
         }
@@ -390,7 +390,7 @@ impl SessionWriter<'_> {
                 let text = format!(
                     "the bridge reads authorities from one file; create it beside the configuration: cat {folder}/*.0 > {file}"
                 );
-                self.notes.to_do(&option.line, text);
+                self.notes.needs_action(&option.line, text);
                 ca_file = Some(file);
             }
         }
@@ -416,7 +416,7 @@ impl SessionWriter<'_> {
                 "the bridge has no TLS with a pre-shared key (`bridge_psk`, `bridge_identity`); give the broker a \
                  listener with a certificate, and set `tls.ca_file` and a login in the session `{session}`"
             );
-            self.notes.to_do(&option.line, text);
+            self.notes.needs_action(&option.line, text);
         }
         if let Some(option) = options.enabled("bridge_insecure", self.notes) {
             let text = format!(

@@ -68,7 +68,7 @@ pub fn translate(
         let outgoing = OutgoingOptions::of(block, &conf.broker, &mut notes);
         let routes = routes::plan(block, &outgoing, &mut notes);
         if routes.is_empty() {
-            notes.to_do(line, "this connection has no valid `topic` line, and was left out; add one, and import again");
+            notes.needs_action(line, "this connection has no valid `topic` line, and was left out; add one, and import again");
             continue;
         }
         note_of_clean_session(block, &routes, &mut notes);

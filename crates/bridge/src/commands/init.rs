@@ -13,11 +13,15 @@ use crate::output;
 /// The arguments of `mqtt-bridge init`.
 #[derive(Debug, Args)]
 pub(super) struct InitArgs {
-    /// The broker to read from, such as mqtt://localhost
-    #[arg(value_name = "SOURCE_URL")]
+    #[arg(
+        value_name = "SOURCE_URL",
+        help = "The broker to read from, such as mqtt://localhost"
+    )]
     source: String,
-    /// Where the messages go, such as mqtts://cloud.example.com
-    #[arg(value_name = "DESTINATION_URL")]
+    #[arg(
+        value_name = "DESTINATION_URL",
+        help = "Where the messages go, such as mqtts://cloud.example.com"
+    )]
     destination: String,
     /// A topic filter of the messages to carry; may be repeated
     #[arg(long = "topic", short, value_name = "FILTER", default_value = "#")]
