@@ -202,6 +202,10 @@ impl MessageHandler for DeliveryHandler {
             self.shared.config.keep_alive / 2,
         );
         self.overflows = false;
+        if self.received_before.is_none() {
+            // The CONNACK needs no room. Only one small read of messages can arrive with it.
+            return true;
+        }
         if self.shared.inbox.has_room(cx, now, timeout) {
             self.answer_delay.take_if(|_| self.shared.inbox.is_empty());
             return true;

@@ -268,3 +268,23 @@ async fn i18_the_permit_of_a_writer_also_fences_the_connection_of_its_reader() {
     permit.set(granted);
     up(&writer, 1).await;
 }
+
+#[tokio::test]
+async fn i31_a_full_inbox_does_not_keep_the_connack_out() {
+    let broker = Mosquitto::builder().terse().start().await;
+    let proxy = Proxy::start(broker.port()).await;
+    let (reader, writer) = both(config(proxy.port(), "both")).await;
+    send(&broker, too_many_bytes()).await;
+    wait_until("the inbox is full", DEADLINE, || {
+        reader.stats().received >= 32
+    })
+    .await;
+    proxy.cut(CutMode::Reset);
+    // The session does not read, so it notices the cut when it writes.
+    publish(&writer, message("out", "x", QoS::AtLeastOnce)).await;
+    up(&writer, 1).await;
+    assert!(is_accepted(&writer).await);
+    for number in 0..40 {
+        assert_eq!(take(&reader).await.payload[0], number);
+    }
+}
