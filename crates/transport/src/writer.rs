@@ -11,6 +11,7 @@ mod broker_state;
 mod packet;
 mod publish_handle;
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -40,7 +41,8 @@ use publish_handle::PublishHandle;
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
 /// finished.
 const SESSION_EXPIRY: u32 = 300;
-/// How long a SUBSCRIBE waits for the answers to published messages.
+/// How long a SUBSCRIBE waits for the answers to published messages, and how long messages wait for
+/// its SUBACK.
 const PAUSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The client id with which a writer connects.
@@ -227,10 +229,22 @@ impl WriterShared {
         })
     }
 
+    /// Runs `request` while nothing is published, as far as [`PAUSE_TIMEOUT`] allows. So if the broker
+    /// closes the connection, no message is suspected, and no filter is suspected because of a
+    /// message.
+    pub(crate) async fn while_paused<T>(&self, request: impl Future<Output = T>) -> T {
+        let window = self.pause().await;
+        let mut request = pin!(request);
+        if let Ok(answer) = timeout(PAUSE_TIMEOUT, &mut request).await {
+            return answer;
+        }
+        drop(window);
+        request.await
+    }
+
     /// Waits until the broker has answered all published messages and has kept the connection open.
-    /// Nothing is published while the result exists. So if the broker closes the connection on the
-    /// next packet, no message is suspected, and no filter is suspected because of a message.
-    pub(crate) async fn pause(&self) -> Option<OwnedSemaphorePermit> {
+    /// Nothing is published while the result exists.
+    async fn pause(&self) -> Option<OwnedSemaphorePermit> {
         let publish_handle = self.publish_handle().filter(|_| self.role.publishes())?;
         let paused = async {
             let window = publish_handle.whole_window().await;

@@ -375,14 +375,13 @@ async fn subscribe(
         subscription.qos = subscription.qos.min(highest);
     }
     line.limiter.request_turn().await;
-    let _paused = shared.writer.pause().await;
-    let answer = line
-        .subscribe(&request, plan.begin(shared, &request), identifier)
-        .ok_or(SubscribeError::Ended)?;
-    let answer = line
-        .granted(answer, shared.config.answer_timeout)
-        .await?
-        .answer;
+    let exchange = async {
+        let answer = line
+            .subscribe(&request, plan.begin(shared, &request), identifier)
+            .ok_or(SubscribeError::Ended)?;
+        line.granted(answer, shared.config.answer_timeout).await
+    };
+    let answer = shared.writer.while_paused(exchange).await?.answer;
     if let Some(reason_string) = answer.reason_string {
         info!(
             event = "subscriptions_answered",

@@ -288,3 +288,33 @@ async fn i31_a_full_inbox_does_not_keep_the_connack_out() {
         assert_eq!(take(&reader).await.payload[0], number);
     }
 }
+
+#[tokio::test]
+async fn i31_a_missing_suback_does_not_stop_publishing() {
+    let broker = ScriptedBroker::start(|mut connection| async move {
+        connection.accept(&[]).await;
+        let first = connection.expect_subscribe().await;
+        connection.suback(first.id, &[2]).await;
+        while let Some(packet) = connection.read_packet().await {
+            if let RawPacket::Publish(publish) = packet {
+                connection.puback(publish.id, 0).await;
+            }
+        }
+    })
+    .await;
+    let (reader, writer) = both(SessionConfig {
+        answer_timeout: DEADLINE * 10,
+        ..config(broker.port(), "both")
+    })
+    .await;
+    let filters = ["in", "new"].map(|filter| subscription(filter, QoS::ExactlyOnce));
+    reader.set_subscriptions(filters.to_vec().into());
+    wait_until("the second SUBSCRIBE has arrived", DEADLINE, || {
+        let mut packets = broker.packets();
+        packets.retain(|(_, packet)| matches!(packet, RawPacket::Subscribe(_)));
+        packets.len() == 2
+    })
+    .await;
+    assert!(is_accepted(&writer).await);
+    assert_eq!(broker.connections(), 1);
+}
