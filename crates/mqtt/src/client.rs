@@ -10,7 +10,7 @@ use bridge_core::{Message, QoS, ReasonCode, Subscription};
 
 use crate::inbound::{AckDecision, AckScope, AckTicket, ArrivalKind, InboundPublish, InboundState};
 use crate::keep_alive::{KeepAlive, KeepAliveStatus, PingDeadline};
-use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState};
+use crate::outbound::{Exchange, ExchangeStage, InterruptedExchange, OutboundState, RetainedValue};
 use crate::output::OutputBuffer;
 use crate::packet::{Ack, ConnAck, Disconnect, Packet, Publish, SubAck};
 use crate::progress::{ConnectionProgress, Timeouts};
@@ -234,8 +234,16 @@ impl<C> Client<C> {
             return PublishResult::NotNow(claim);
         }
         if qos > QoS::AtMostOnce {
-            self.release_leftovers(qos, now);
+            self.release_abandoned(qos, now);
         }
+        let content =
+            (qos == QoS::ExactlyOnce).then(|| self.digests.hash_one(MessageIdentity(message)));
+        let left = match content.and_then(|content| self.outbound.take_interrupted(content)) {
+            Some(InterruptedExchange::Answered(ack)) => return PublishResult::Finished(claim, ack),
+            Some(InterruptedExchange::At(packet_id, stage)) => Some((packet_id, stage)),
+            None => None,
+        };
+        let retained = self.release_replaced(message, left.map(|(packet_id, _)| packet_id), now);
         self.sequence += 1;
         let (number, begins) = (self.sequence, self.encoded);
         if qos == QoS::AtMostOnce {
@@ -249,13 +257,9 @@ impl<C> Client<C> {
             }
             return PublishResult::Sent;
         }
-        let content =
-            (qos == QoS::ExactlyOnce).then(|| self.digests.hash_one(MessageIdentity(message)));
-        let left = content.and_then(|content| self.outbound.take_interrupted(content));
         let dup = left.is_some();
         let (packet_id, stage) = match left {
-            Some(InterruptedExchange::Answered(ack)) => return PublishResult::Finished(claim, ack),
-            Some(InterruptedExchange::At(packet_id, stage)) => (packet_id, stage),
+            Some(left) => left,
             None => match self
                 .outbound
                 .next_id(|id| self.subscribe_requests.contains_key(&id))
@@ -283,6 +287,7 @@ impl<C> Client<C> {
             // The broker may have received a repeated message before this connection began.
             stream_offset: if dup { 0 } else { begins },
             content: content.unwrap_or_default(),
+            retained,
         };
         self.outbound.put(packet_id, exchange);
         PublishResult::Sent
@@ -290,26 +295,75 @@ impl<C> Client<C> {
 
     /// Ends the QoS 2 exchanges that nobody will continue, before a message with `qos` is published.
     /// In a session that the broker keeps, they would stay for ever.
-    fn release_leftovers(&mut self, qos: QoS, now: Duration) {
-        if qos == QoS::ExactlyOnce && self.unknown_ids.is_due() {
-            let ping = (self.protocol == Protocol::V311).then(|| {
-                self.ping(now);
-                self.progress.latest_request()
-            });
-            let count = self.outbound.ids_in_turn();
-            self.unknown_ids.released(count, ping);
-            for packet_id in 1..=count {
-                self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
-            }
+    fn release_abandoned(&mut self, qos: QoS, now: Duration) {
+        if qos == QoS::ExactlyOnce {
+            self.release_unknown(now);
         }
         if now.saturating_sub(self.connected_at) > REPUBLISH_WITHIN {
-            for packet_id in self.outbound.abandon_resends() {
-                self.sequence += 1;
-                if let Some(open) = self.outbound.get(packet_id) {
-                    open.stage = ExchangeStage::Released(self.sequence);
-                }
-                self.release(packet_id, now);
+            let abandoned = self.outbound.abandon_resends();
+            self.release_all(abandoned, now);
+        }
+    }
+
+    /// Ends the interrupted exchanges of older values, before `message` is published. Mosquitto
+    /// retains a QoS 2 message at its PUBREL, so a later PUBREL would bring an old value back.
+    /// `continued` is the id of the exchange that the message continues.
+    fn release_replaced(
+        &mut self,
+        message: &Message,
+        continued: Option<u16>,
+        now: Duration,
+    ) -> Option<RetainedValue> {
+        if !message.retain {
+            return None;
+        }
+        let first = continued.and_then(|packet_id| self.outbound.get(packet_id)?.retained);
+        let value = first.unwrap_or_else(|| RetainedValue {
+            topic: self.digests.hash_one(&message.topic),
+            number: self.sequence + 1,
+        });
+        let replaced = self.outbound.abandon_replaced(value);
+        self.release_all(replaced, now);
+        Some(value)
+    }
+
+    fn release_all(&mut self, packet_ids: Vec<u16>, now: Duration) {
+        for packet_id in packet_ids {
+            self.sequence += 1;
+            if let Some(open) = self.outbound.get(packet_id) {
+                open.stage = ExchangeStage::Released(self.sequence);
             }
+            self.release(packet_id, now);
+        }
+    }
+
+    /// Releases the packet ids of an earlier process, if that is still to do.
+    fn release_unknown(&mut self, now: Duration) {
+        if !self.unknown_ids.is_due() {
+            return;
+        }
+        let ping = (self.protocol == Protocol::V311).then(|| {
+            self.ping(now);
+            self.progress.latest_request()
+        });
+        let count = self.outbound.ids_in_turn();
+        self.unknown_ids.released(count, ping);
+        for packet_id in 1..=count {
+            self.acknowledge(AckKind::PubRel, packet_id, ReasonCode::SUCCESS, now);
+        }
+    }
+
+    /// Call this before a retained message of any QoS, if the broker supports QoS 2: an earlier
+    /// process may have left an older value unreleased.
+    ///
+    /// A client that needs no QoS 2 must not depend on the answers. So this is tried once, and not
+    /// on MQTT 3.1.1, where a broker without QoS 2 may close or hang on a PUBREL.
+    pub fn prepare_retained(&mut self, now: Duration) {
+        if self.phase == ConnectionPhase::Up
+            && self.protocol == Protocol::V5
+            && !self.unknown_ids.was_tried()
+        {
+            self.release_unknown(now);
         }
     }
 

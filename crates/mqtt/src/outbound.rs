@@ -44,6 +44,17 @@ pub(crate) struct Exchange<C> {
     pub(crate) stream_offset: u64,
     /// A digest of the parts that make two messages equal; only for QoS 2.
     pub(crate) content: u64,
+    /// Only for a retained message.
+    pub(crate) retained: Option<RetainedValue>,
+}
+
+/// The place of a retained message among the values of its topic.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RetainedValue {
+    /// A digest of the topic.
+    pub(crate) topic: u64,
+    /// The number with which the message was first published.
+    pub(crate) number: u64,
 }
 
 /// The answer that the broker has to send next.
@@ -190,16 +201,38 @@ impl<C> OutboundState<C> {
     }
 
     /// Messages of earlier connections will not be published again. Returns the packet ids that the
-    /// broker may keep until it gets a PUBREL.
+    /// broker may keep until it gets a PUBREL. Those of retained messages are in their first order.
     pub(crate) fn abandon_resends(&mut self) -> Vec<u16> {
         let abandoned = std::mem::take(&mut self.interrupted).into_iter();
         let unanswered = abandoned.filter(|(_, answer)| answer.is_none());
-        unanswered
+        let mut open: Vec<_> = unanswered
             .filter_map(|((_, packet_id), _)| {
                 let open = self.get(packet_id)?;
-                matches!(open.stage, ExchangeStage::Published(_)).then_some(packet_id)
+                let number = open.retained.map(|value| value.number);
+                matches!(open.stage, ExchangeStage::Published(_)).then_some((number, packet_id))
             })
-            .collect()
+            .collect();
+        open.sort_unstable();
+        open.into_iter().map(|(_, id)| id).collect()
+    }
+
+    /// Like [`Self::abandon_resends`], only for the values that `newer` replaces, the oldest first.
+    pub(crate) fn abandon_replaced(&mut self, newer: RetainedValue) -> Vec<u16> {
+        let mut replaced = Vec::new();
+        self.interrupted.retain(|&(_, packet_id), answer| {
+            let open = self.slots.get(usize::from(packet_id) - 1);
+            let older = open
+                .and_then(Option::as_ref)
+                .filter(|open| {
+                    answer.is_none() && matches!(open.stage, ExchangeStage::Published(_))
+                })
+                .and_then(|open| open.retained)
+                .filter(|value| value.topic == newer.topic && value.number < newer.number);
+            replaced.extend(older.map(|value| (value.number, packet_id)));
+            older.is_none()
+        });
+        replaced.sort_unstable();
+        replaced.into_iter().map(|(_, id)| id).collect()
     }
 
     /// The packet ids for which a PUBREL was sent, in that order: MQTT 5 §4.6.
@@ -267,6 +300,7 @@ mod tests {
             number,
             stream_offset: number,
             content: number,
+            retained: None,
         };
         outbound.put(packet_id, exchange);
     }

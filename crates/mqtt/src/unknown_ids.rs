@@ -28,6 +28,8 @@ pub(crate) struct UnknownIds {
     unanswered: u16,
     /// The request number of the ping before the PUBREL packets, until the first PUBCOMP.
     ping: Option<u64>,
+    /// The PUBREL packets were sent on some connection.
+    was_tried: bool,
 }
 
 impl UnknownIds {
@@ -37,6 +39,7 @@ impl UnknownIds {
             attempts_left: if session_present { MAX_ATTEMPTS } else { 0 },
             unanswered: 0,
             ping: None,
+            was_tried: false,
         }
     }
 
@@ -47,7 +50,11 @@ impl UnknownIds {
 
     /// Records `count` PUBREL packets, and the ping before them.
     pub(crate) const fn released(&mut self, count: u16, ping: Option<u64>) {
-        (self.unanswered, self.ping) = (count, ping);
+        (self.unanswered, self.ping, self.was_tried) = (count, ping, true);
+    }
+
+    pub(crate) const fn was_tried(&self) -> bool {
+        self.was_tried
     }
 
     pub(crate) const fn is_releasing(&self) -> bool {

@@ -87,6 +87,9 @@ impl PublishHandle {
             if self.window_permits.is_closed() {
                 return PublishResult::NotNow(claim);
             }
+            if message.retain && self.limits.maximum_qos == QoS::ExactlyOnce {
+                client.prepare_retained(now);
+            }
             client.publish(&message, claim, now)
         });
         if matches!(published, PublishResult::Sent) {

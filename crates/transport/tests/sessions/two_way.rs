@@ -318,3 +318,25 @@ async fn i31_a_missing_suback_does_not_stop_publishing() {
     assert!(is_accepted(&writer).await);
     assert_eq!(broker.connections(), 1);
 }
+
+#[tokio::test]
+async fn a_value_that_a_killed_process_has_left_replaces_no_newer_one() {
+    let broker = Mosquitto::start().await;
+    let killed = ClientOptions::new("both").resumed(DEADLINE);
+    let mut killed = killed.connect(broker.port()).await.unwrap();
+    let mut old = RawPublish::new("value", "old").qos(2).id(7);
+    old.retain = true;
+    let unfinished = RawPacket::Publish(old).encode_as(ProtocolLevel::V5);
+    killed.send(&unfinished).await.unwrap();
+    killed.read_packet(DEADLINE).await.unwrap();
+    killed.reset();
+
+    let (_reader, writer) = both(config(broker.port(), "both")).await;
+    let mut new = message("value", "new", QoS::AtLeastOnce);
+    new.retain = true;
+    publish(&writer, new).await;
+    publish(&writer, message("out", "x", QoS::ExactlyOnce)).await;
+    let mut receiver = RawClient::connect(broker.port(), "receiver").await.unwrap();
+    receiver.subscribe(&[("value", 1)]).await.unwrap();
+    assert_eq!(receiver.recv(DEADLINE).await.unwrap().payload, b"new"[..]);
+}

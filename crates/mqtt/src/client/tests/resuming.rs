@@ -309,3 +309,50 @@ fn the_answer_to_a_repeated_pubrel_confirms_no_later_message() {
     assert_eq!(talk.client.progress.unconfirmed_qos0(), 1);
     assert_eq!(talk.client.progress.waiting_since(), None);
 }
+
+/// Publishes a retained value, and returns the ids that are released before it.
+fn released_before_value(talk: &mut ClientHarness, qos: QoS, number: u32) -> Vec<u16> {
+    let mut value = message(qos, number);
+    value.retain = true;
+    talk.client.publish(&value, number, talk.now);
+    released_and_published(talk).0
+}
+
+#[test]
+fn an_abandoned_retained_value_is_released_before_a_newer_one_of_any_qos() {
+    for qos in [QoS::AtMostOnce, QoS::AtLeastOnce, QOS_2] {
+        let mut talk = ClientHarness::new(Protocol::V5);
+        for number in 1..=2 {
+            released_before_value(&mut talk, QOS_2, number);
+        }
+        talk.resume();
+        assert_eq!(released_before_value(&mut talk, qos, 3), [1, 2], "{qos}");
+        talk.now += REPUBLISH_WITHIN + SECOND;
+        assert_eq!(released_before_value(&mut talk, qos, 4), [0; 0], "{qos}");
+    }
+}
+
+#[test]
+fn a_repeated_retained_value_releases_only_older_ones() {
+    let mut talk = ClientHarness::new(Protocol::V5);
+    for number in 1..=3 {
+        released_before_value(&mut talk, QOS_2, number);
+    }
+    for _ in 0..2 {
+        talk.resume();
+        assert_eq!(released_before_value(&mut talk, QOS_2, 1), [0; 0]);
+    }
+    assert_eq!(released_before_value(&mut talk, QOS_2, 3), [2]);
+}
+
+#[test]
+fn a_retained_message_releases_unknown_ids_once_and_only_on_mqtt_5() {
+    for (protocol, first) in [(Protocol::V5, 1_024), (Protocol::V311, 0)] {
+        let mut talk = restarted(protocol);
+        for expected in [first, 0] {
+            talk.client.prepare_retained(talk.now);
+            assert_eq!(talk.said().len(), expected, "{protocol}");
+            talk.resume();
+        }
+    }
+}
