@@ -173,7 +173,7 @@ pub(crate) struct ConnectionHistory {
     pub(crate) hint: LossHint,
     /// When the broker last refused something, if it has not accepted anything since.
     refused: Option<Instant>,
-    /// The broker has answered a SUBSCRIBE or UNSUBSCRIBE.
+    /// The broker has answered a SUBSCRIBE or UNSUBSCRIBE, or has kept the subscriptions.
     subscribed: bool,
     /// When the broker last accepted something.
     accepted: Option<Instant>,

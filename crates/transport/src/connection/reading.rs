@@ -196,6 +196,8 @@ impl<R: MessageHandler> MqttConnection<R> {
                 .line
                 .publish_status(&status.online(&limits), &self.window_permits);
         }
+        // On MQTT 3.1.1, a resumed session sends no SUBSCRIBE.
+        self.history.subscribed = params.connack.session_present;
         if let Some(receive) = &mut self.receive {
             receive.connected(&params);
         }

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Answer, Permission, QoS, Sink, Source, SourceState, Unanswered};
+use bridge_core::{Answer, Backoff, Permission, QoS, Sink, Source, SourceState, Unanswered};
 use bridge_testkit::{
     Behaviour, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, PublishReply, Rabbitmq,
-    RawClient, RawPacket, RawPublish, ScriptedBroker, ScriptedPermit, wait_until,
+    RawClient, RawConnAck, RawPacket, RawPublish, ScriptedBroker, ScriptedPermit, wait_until,
 };
 use bridge_transport::{MqttReader, MqttWriter, Protocol, SessionConfig, SessionKind};
 
@@ -339,4 +339,28 @@ async fn a_value_that_a_killed_process_has_left_replaces_no_newer_one() {
     let mut receiver = RawClient::connect(broker.port(), "receiver").await.unwrap();
     receiver.subscribe(&[("value", 1)]).await.unwrap();
     assert_eq!(receiver.recv(DEADLINE).await.unwrap().payload, b"new"[..]);
+}
+
+#[tokio::test]
+async fn i06_refusals_do_not_lengthen_the_back_off_of_a_resumed_session() {
+    let broker = ScriptedBroker::start(|mut connection| async move {
+        connection.expect_connect().await;
+        let connack = RawConnAck::with_session(connection.number() > 0);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
+        while let Some(RawPacket::Subscribe(request)) = connection.read_packet().await {
+            connection.suback(request.id, &[2]).await;
+        }
+        connection.close();
+    })
+    .await;
+    let (_reader, writer) = both(SessionConfig {
+        protocol: Protocol::V311,
+        backoff: Backoff::try_new(DEADLINE * 10, DEADLINE * 20).unwrap(),
+        ..config(broker.port(), "both")
+    })
+    .await;
+    for _ in 0..6 {
+        let answer = publish(&writer, message("denied", "x", QoS::AtLeastOnce)).await;
+        assert_eq!(answer, Answer::Unanswered(Unanswered::MayHaveBeenSent));
+    }
 }
