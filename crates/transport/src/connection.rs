@@ -177,6 +177,9 @@ pub(crate) struct ConnectionHistory {
     subscribed: bool,
     /// When the broker last accepted something.
     accepted: Option<Instant>,
+    /// The same time, while that answer is the last packet and a close may still belong to it. Only
+    /// kept on MQTT 3.1.1 after a suspicious close, because it costs a ping.
+    pub(crate) unconfirmed_accept: Option<Instant>,
     /// The connection ended before the broker had answered the birth message.
     pub(crate) birth_in_flight: bool,
     /// A SUBSCRIBE or UNSUBSCRIBE was pending at the end, and no message was.
@@ -470,7 +473,8 @@ impl<R: MessageHandler> MqttConnection<R> {
             .history
             .accepted
             .is_some_and(|at| at.elapsed() < IMMEDIATE_CLOSE);
-        let accepted = accepted && self.config.protocol == Protocol::V311;
+        let accepted = (accepted && self.config.protocol == Protocol::V311)
+            || self.history.unconfirmed_accept.is_some();
         // A QoS 0 message has no answer, but a broker may refuse it by closing the connection.
         let (mut unheard, mut passed) = (false, false);
         if let Some((first, last)) = self.written_off {

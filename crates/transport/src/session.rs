@@ -401,7 +401,10 @@ impl MqttSession {
             _ if disconnect_reason.is_reset() => CloseKind::Reset,
             _ => CloseKind::Closed,
         };
-        if self.line.collisions().ended(kind, uptime, self.line.now()) {
+        // The broker may have decided to close when it sent its last answer.
+        let delay = history.unconfirmed_accept.map(|at| at.elapsed());
+        let closed_at = self.line.now().saturating_sub(delay.unwrap_or_default());
+        if self.line.collisions().ended(kind, uptime, closed_at) {
             history.hint = LossHint::Collision;
         }
         self.connector

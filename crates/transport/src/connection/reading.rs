@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::task::{Context, Poll};
 
 use bridge_core::ConnectionLimits;
-use bridge_mqtt::{ClientEvent, ConnectionParams, ProtocolViolation};
+use bridge_mqtt::{ClientEvent, ConnectionParams, Protocol, ProtocolViolation};
 use bytes::BytesMut;
 use tokio::time::Instant;
 use tokio_util::io::poll_read_buf;
@@ -49,6 +49,9 @@ impl<R: MessageHandler> MqttConnection<R> {
         }
         if !self.process_input()? {
             self.line.fragments.fetch_add(1, Ordering::Relaxed);
+        } else if self.history.unconfirmed_accept.is_some() && self.line.lock().unanswered() == 0 {
+            // A busy machine can delay the close by any time. Only a later packet rules it out.
+            self.line.with_client(bridge_mqtt::Client::ping);
         }
         self.line.activity.notify_waiters();
         Ok(true)
@@ -142,6 +145,7 @@ impl<R: MessageHandler> MqttConnection<R> {
 
     fn on_event(&mut self, event: ClientEvent<ResponseSlot>) -> Result<(), DisconnectReason> {
         let counters = &self.counters;
+        self.history.unconfirmed_accept = None;
         match event {
             ClientEvent::Connected(params) => self.connected(*params),
             ClientEvent::Refused(connack) => return Err(DisconnectReason::refused(*connack)),
@@ -165,6 +169,11 @@ impl<R: MessageHandler> MqttConnection<R> {
                 } else {
                     (self.history.made_progress, self.history.refused) = (true, None);
                     self.history.accepted = Some(Instant::now());
+                    if self.config.protocol == Protocol::V311
+                        && self.line.collisions().is_recording()
+                    {
+                        self.history.unconfirmed_accept = self.history.accepted;
+                    }
                 }
                 claim.complete(answer_of(ack), counters);
             }

@@ -156,6 +156,11 @@ impl CollisionDetector {
         Some(silence)
     }
 
+    /// Whether a suspicious close has begun a row.
+    pub(crate) const fn is_recording(&self) -> bool {
+        self.recording
+    }
+
     /// Ends the row.
     pub(crate) fn reset(&mut self) {
         *self = Self::default();

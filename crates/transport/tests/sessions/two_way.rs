@@ -364,3 +364,29 @@ async fn i06_refusals_do_not_lengthen_the_back_off_of_a_resumed_session() {
         assert_eq!(answer, Answer::Unanswered(Unanswered::MayHaveBeenSent));
     }
 }
+
+#[tokio::test]
+async fn i06_a_late_close_behind_an_acknowledgement_is_no_collision() {
+    let broker = ScriptedBroker::start(|mut connection| async move {
+        connection.accept(&[]).await;
+        let request = connection.expect_subscribe().await;
+        connection.suback(request.id, &[2]).await;
+        let denied = connection.expect_publish().await;
+        connection.puback(denied.id, 0).await;
+        // Mosquitto on a busy machine.
+        tokio::time::sleep(Duration::from_millis(40)).await;
+        connection.close();
+    })
+    .await;
+    let (reader, writer) = both(SessionConfig {
+        protocol: Protocol::V311,
+        ..config(broker.port(), "both")
+    })
+    .await;
+    // Enough closes for both ways in which a collision is found.
+    for epoch in 1..=16 {
+        publish(&writer, message("denied", "x", QoS::AtLeastOnce)).await;
+        up(&writer, epoch).await;
+    }
+    assert_eq!(reader.stats().suspected_collisions, 0);
+}
