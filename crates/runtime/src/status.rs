@@ -41,7 +41,7 @@ pub struct ServiceFacts {
     /// The sessions that wait for the lease. They are not expected to be connected.
     pub standby: BTreeSet<Name>,
     /// The sessions that read and write on one connection.
-    pub two_way: BTreeSet<Name>,
+    pub one_connection: BTreeSet<Name>,
     /// The free space for the queues in bytes, if it is known.
     pub free_bytes: Option<u64>,
 }
@@ -256,7 +256,7 @@ impl StatusReader {
             });
         }
         symptoms.extend(sources.into_values().flat_map(SourceFacts::symptoms));
-        for session in &service.two_way {
+        for session in &service.one_connection {
             diagnosis::join_outages(&mut symptoms, session);
         }
         symptoms

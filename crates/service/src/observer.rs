@@ -54,7 +54,7 @@ struct Applied {
     readers: BTreeMap<Name, Arc<dyn SessionReader>>,
     writers: BTreeMap<Name, Arc<dyn SessionWriter>>,
     /// The sessions whose reader and writer share a connection.
-    two_way: BTreeSet<Name>,
+    one_connection: BTreeSet<Name>,
 }
 
 impl Applied {
@@ -65,7 +65,7 @@ impl Applied {
             certificates: symptoms::certificate_files(config),
             readers: sessions.readers.clone(),
             writers: sessions.writers.clone(),
-            two_way: (config.sessions.keys())
+            one_connection: (config.sessions.keys())
                 .filter(|name| has_one_connection(config, name))
                 .cloned()
                 .collect(),
@@ -74,7 +74,7 @@ impl Applied {
 
     /// Each connection with its session, its role and its counters.
     fn connections(&self) -> impl Iterator<Item = (&Name, &'static str, SessionStats)> {
-        let is_shared = |name| self.two_way.contains(name);
+        let is_shared = |name| self.one_connection.contains(name);
         let readers = self.readers.iter().map(move |(name, reader)| {
             let role = if is_shared(name) { "both" } else { "reader" };
             (name, role, reader.stats())
@@ -123,7 +123,7 @@ impl Observer {
     /// What the routes cannot know of the conditions.
     fn facts(&self) -> ServiceFacts {
         let (mut facts, applied) = (ServiceFacts::default(), self.applied());
-        facts.two_way.clone_from(&applied.two_way);
+        facts.one_connection.clone_from(&applied.one_connection);
         self.storage.add_facts(&mut facts);
         if let Some(lease) = &self.lease {
             lease.add_facts(&mut facts);

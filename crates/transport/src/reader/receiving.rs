@@ -35,8 +35,7 @@ pub(super) struct DeliveryHandler {
     answer_delay: Option<(Pin<Box<Sleep>>, u64)>,
     /// The bytes of the latest read have no room in the inbox.
     overflows: bool,
-    /// A QoS 1 or 2 message of this connection has found no room.
-    has_overflowed: bool,
+    logged_overflow: bool,
     logged_invalid_topic: bool,
     logged_invalid_properties: bool,
     logged_too_large: bool,
@@ -50,7 +49,7 @@ impl DeliveryHandler {
             received_before: None,
             answer_delay: None,
             overflows: false,
-            has_overflowed: false,
+            logged_overflow: false,
             logged_invalid_topic: false,
             logged_invalid_properties: false,
             logged_too_large: false,
@@ -82,14 +81,13 @@ impl DeliveryHandler {
         let is_kept = shared.session_expiry().is_some();
         if is_kept {
             shared.acks.skip(ticket);
+            shared.leaving.store(true, Ordering::Relaxed);
+            shared.overflowed.notify_one();
         } else {
             Box::new(AckHandle::new(&shared.acks, Some(ticket))).settled();
             shared.counters.dropped_overflow.add(1);
         }
-        if !std::mem::replace(&mut self.has_overflowed, true) {
-            if is_kept {
-                shared.overflowed.notify_one();
-            }
+        if !std::mem::replace(&mut self.logged_overflow, true) {
             warn!(
                 event = "source_overflow",
                 session = %shared.config.name,
@@ -227,7 +225,6 @@ impl MessageHandler for DeliveryHandler {
     }
 
     fn message(&mut self, publish: Publish, ticket: Option<AckTicket>) {
-        let owed = ticket.is_some();
         if self.shared.closed.is_cancelled() {
             // The connection only publishes now.
             if let Some(ticket) = ticket {
@@ -235,17 +232,17 @@ impl MessageHandler for DeliveryHandler {
             }
             return;
         }
-        // No message may overtake one that has stayed with the broker.
-        let is_behind = owed && self.has_overflowed && self.shared.session_expiry().is_some();
-        if self.overflows || is_behind {
+        if self.overflows {
             return self.overflow(ticket);
         }
-        let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
-        if owed && self.shared.leaving.load(Ordering::Relaxed) {
+        if self.shared.leaving.load(Ordering::Relaxed)
+            && let Some(ticket) = ticket
+        {
             // This message would overtake the one that was left. The broker sends both again, in
             // order.
-            return receipt.leave();
+            return self.shared.acks.skip(ticket);
         }
+        let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
         let message = match publish.content {
             Ok(message) => message,
             Err(why) => {
