@@ -465,8 +465,11 @@ async fn open_trail(
     clock: &Arc<dyn Clock>,
 ) -> Result<(Trail, Option<TrailThread>), ServiceError> {
     let Some(limits) = config.trail else {
-        let folder = TrailFolder::new(config.data_dir.join(TRAIL));
-        if let Err(error) = spawn_blocking(move || folder.mark_off()).await? {
+        let path = config.data_dir.join(TRAIL);
+        // Without an old trail no other thread runs, so a simulated start is the same each time.
+        if path.exists()
+            && let Err(error) = spawn_blocking(move || TrailFolder::new(path).mark_off()).await?
+        {
             warn!(
                 event = "trail_failed",
                 %error,
