@@ -29,11 +29,16 @@ pub(super) fn shown_by(bridges: &[Bridge]) -> ShownConditions {
 }
 
 impl Judge<'_> {
-    /// If a message waits, and the destination accepts nothing for five seconds, a condition that can
+    /// If a message waits, and the destination settles nothing for five seconds, a condition that can
     /// stop messages names the binding.
     pub(super) fn every_standstill_has_a_condition(&mut self, shown: &ShownConditions) {
-        let accepted = self.arrivals.iter().filter(|one| one.code() == Some(0));
-        let moves: BTreeSet<Instant> = accepted.flat_map(|one| [one.at, one.answered]).collect();
+        // A message that becomes a dead letter moves too, and that is a condition of its own.
+        let settles = |code| code == 0 || super::verdicts::is_final(code);
+        let settled = self
+            .arrivals
+            .iter()
+            .filter(|one| one.code().is_some_and(settles));
+        let moves: BTreeSet<Instant> = settled.flat_map(|one| [one.at, one.answered]).collect();
         // A message waits from its publication until it arrives. One that never arrives has expired,
         // was lost or was given up, and other promises are about those.
         // A retained one that was lost may still arrive with a later subscription.

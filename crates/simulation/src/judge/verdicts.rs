@@ -147,8 +147,11 @@ impl Judge<'_> {
             return Ok(());
         };
         let answers = || earlier.iter().filter_map(|offer| self.heard(offer));
-        let stops = self.plan.has(Trouble::ends_the_process);
-        // After a stop, a retained message is repeated behind an older one that had not settled.
+        let stops = self.plan.has(|trouble| {
+            trouble.ends_the_process() || matches!(trouble, Trouble::SessionChanges(_))
+        });
+        // When its lane starts again, a retained message is repeated behind an older one that had not
+        // settled.
         ensure(
             answers().all(|code| code != 0) || stops && history.publish.retain,
             "I09",
