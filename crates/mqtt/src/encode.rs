@@ -233,7 +233,7 @@ pub(crate) fn subscribe(
         };
         match (retained, subscription.qos) {
             (RetainHandling::Always, qos) | (RetainHandling::AtQos0, qos @ QoS::AtMostOnce) => {
-                put(qos, 0)
+                put(qos, 0);
             }
             (RetainHandling::IfNew, qos) => put(qos, 1),
             (RetainHandling::Never, qos) => put(qos, 2),

@@ -252,10 +252,9 @@ impl ReplayTracker {
         let unmarked = others.iter().rev().find(|other| !other.is_marked);
         let owner = unmarked.filter(|_| latest.is_marked).unwrap_or(latest);
         let receivers = owner.receivers.clone();
-        let is_repetition = |replay: &mut &mut FilterReplay| {
-            replay.is_repetition(value, is_marked || flag_is_proof, now)
-        };
-        if repeats && matching.iter_mut().any(is_repetition) {
+        let is_replay = is_marked || flag_is_proof;
+        let mut all = matching.iter_mut();
+        if repeats && all.any(|replay| replay.is_repetition(value, is_replay, now)) {
             return nobody;
         }
         // A message without a payload clears a value, and is never part of a replay.
