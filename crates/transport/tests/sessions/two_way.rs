@@ -296,8 +296,10 @@ async fn i31_a_missing_suback_does_not_stop_publishing() {
         let first = connection.expect_subscribe().await;
         connection.suback(first.id, &[2]).await;
         while let Some(packet) = connection.read_packet().await {
-            if let RawPacket::Publish(publish) = packet {
-                connection.puback(publish.id, 0).await;
+            match packet {
+                RawPacket::Publish(publish) => connection.puback(publish.id, 0).await,
+                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+                _ => {}
             }
         }
     })
