@@ -30,7 +30,7 @@ const fn ensure(holds: bool, promise: &'static str, otherwise: &'static str) -> 
 }
 
 /// Whether a reason code refuses a message for good.
-const fn is_final(code: u8) -> bool {
+pub(super) const fn is_final(code: u8) -> bool {
     code >= 0x80 && !matches!(code, NOT_AUTHORIZED | QUOTA_EXCEEDED)
 }
 
