@@ -24,7 +24,7 @@ use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
-use crate::{RetainPolicy, RetainedReplays, RouteSpec};
+use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
 pub(crate) const UNSETTLED_KIB: u32 = 64 * 1024;
@@ -122,7 +122,7 @@ fn keep_receivers(
     }
     let before = bindings.len();
     for (route, _) in routes {
-        if route.retained_replays == RetainedReplays::Skip {
+        if route.retained_replays == ReplayPolicy::Skip {
             bindings.retain(|binding| binding.key.route != route.name);
         }
     }
@@ -388,7 +388,7 @@ mod tests {
             source: Name::parse("s").unwrap(),
             subscriptions: subscriptions.collect(),
             except: Vec::new(),
-            retained_replays: RetainedReplays::Forward,
+            retained_replays: ReplayPolicy::Forward,
             expect_every: None,
             trail_key: None,
             mode: DeliveryMode::StoreAndForward,

@@ -52,8 +52,8 @@ pub use runtime::{
 pub use settings::{BindingSection, RouteDirection, RouteSection, SourceSection};
 pub use spec::{
     BindingSpec, CatchUp, CatchUpOrder, DeadLetterBounds, DeferralSpec, DeliveryMode,
-    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Qos0Policy, QueueBounds, RetainPolicy,
-    RetainedReplays, RouteSpec,
+    OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Qos0Policy, QueueBounds, ReplayPolicy,
+    RetainPolicy, RouteSpec,
 };
 pub use status::{BindingStatus, RuntimeStatus, ServiceFacts, StatusReader};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

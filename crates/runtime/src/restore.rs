@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::topology::{SharedTopology, Topology};
-use crate::{RetainPolicy, RetainedReplays, RouteSpec};
+use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -107,7 +107,7 @@ impl Restorer {
         let (mut filters, mut bindings) = (Vec::new(), Vec::new());
         for (route, spec, binding) in topology.in_order() {
             if (&route.source, &spec.sink) == (&self.source, &self.destination)
-                && route.retained_replays != RetainedReplays::Skip
+                && route.retained_replays != ReplayPolicy::Skip
                 && spec.retain != RetainPolicy::Never
             {
                 filters.extend(filters_of(route));

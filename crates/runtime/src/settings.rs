@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 use crate::spec::{
     CatchUp, DeadLetterBounds, DeferralSpec, DeliveryMode, OnDeadLettersFull, OnExpired, OnRemoved,
-    QueueBounds, RetainedReplays,
+    QueueBounds, ReplayPolicy,
 };
 
 /// The largest number of filters that are compared with each other. This is only for a warning.
@@ -93,7 +93,7 @@ pub struct SourceSection {
     /// What happens to the retained values that the broker sends because the bridge subscribes; `skip`
     /// suits a destination that takes each message for an event.
     #[schemars(extend("default" = "forward"))]
-    pub retained_replays: RetainedReplays,
+    pub retained_replays: ReplayPolicy,
 }
 
 #[derive(Deserialize, JsonSchema)]

@@ -28,7 +28,7 @@ pub struct RouteSpec {
     /// Topics that the route does not take, although a subscription matches.
     pub except: Vec<TopicFilter>,
     /// What happens to the retained values that the source sends after a subscription.
-    pub retained_replays: RetainedReplays,
+    pub retained_replays: ReplayPolicy,
     /// When the source is acknowledged.
     pub mode: DeliveryMode,
     /// The route is silent, which is a condition, if it receives nothing for this long.
@@ -66,7 +66,7 @@ impl RouteSpec {
 /// What a route does with the retained values that its source sends after a subscription.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum RetainedReplays {
+pub enum ReplayPolicy {
     /// They are forwarded like other messages.
     #[default]
     Forward,

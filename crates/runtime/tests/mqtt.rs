@@ -119,7 +119,7 @@ impl Line {
                 source: name("source"),
                 subscriptions: vec![subscription()],
                 except: Vec::new(),
-                retained_replays: bridge_runtime::RetainedReplays::Forward,
+                retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,
                 mode: DeliveryMode::StoreAndForward,

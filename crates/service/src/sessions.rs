@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
-use bridge_runtime::{RetainedReplays, RouteSpec, Runtime, subscriptions_of};
+use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
 use bridge_transport_kit::{
     DesiredSubscriptions, Roles, SessionReader, SessionUse, SessionWriter, Side, SkippedBy,
 };
@@ -198,10 +198,10 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
     let subscriptions = subscriptions_of(routes.clone());
     let always = routes
         .clone()
-        .filter(|route| route.retained_replays == RetainedReplays::Always);
+        .filter(|route| route.retained_replays == ReplayPolicy::Always);
     let always_replayed = subscriptions
         .iter()
-        .filter(|asked| always.clone().any(|route| is_behind(route, asked)));
+        .filter(|asked| always.clone().any(|route| is_fed_by(route, asked)));
     DesiredSubscriptions {
         always_replayed: always_replayed.map(|asked| asked.filter.clone()).collect(),
         audiences: audiences(&subscriptions, &routes),
@@ -215,24 +215,24 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
 
 /// Whether a route may get messages through a subscription. Of overlapping subscriptions, any one may
 /// be the one whose copy is taken.
-fn is_behind(route: &RouteSpec, asked: &Subscription) -> bool {
+fn is_fed_by(route: &RouteSpec, asked: &Subscription) -> bool {
     let mut wanted = route.subscriptions.iter();
     wanted.any(|wanted| asked.filter.overlaps(&wanted.filter))
 }
 
 fn skips_replays(route: &RouteSpec) -> bool {
-    route.retained_replays == RetainedReplays::Skip
+    route.retained_replays == ReplayPolicy::Skip
 }
 
-/// Which routes behind a subscription skip its retained values, if any.
+/// Which routes of a subscription skip its retained values, if any.
 fn skipped_by<'a>(
     asked: &Subscription,
     routes: impl Iterator<Item = &'a RouteSpec> + Clone,
 ) -> Option<SkippedBy> {
-    let mut behind = routes.filter(|route| is_behind(route, asked));
-    let any = behind.clone().any(skips_replays);
+    let mut fed = routes.filter(|route| is_fed_by(route, asked));
+    let any = fed.clone().any(skips_replays);
     any.then(|| {
-        if behind.all(skips_replays) {
+        if fed.all(skips_replays) {
             SkippedBy::All
         } else {
             SkippedBy::Some
@@ -247,7 +247,7 @@ fn audiences<'a>(
     routes: &(impl Iterator<Item = &'a RouteSpec> + Clone),
 ) -> BTreeMap<String, String> {
     let of = |asked: &Subscription| {
-        let takes = |route: &&RouteSpec| is_behind(route, asked) && !skips_replays(route);
+        let takes = |route: &&RouteSpec| is_fed_by(route, asked) && !skips_replays(route);
         let bindings = routes.clone().filter(takes).flat_map(|route| {
             // `except` is part of the line: after a change, the binding needs the retained messages
             // that `except` has left out before.

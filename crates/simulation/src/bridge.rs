@@ -210,7 +210,7 @@ impl Bridge {
                 source: name(READER),
                 subscriptions: subscriptions.to_vec(),
                 except: Vec::new(),
-                retained_replays: bridge_runtime::RetainedReplays::Forward,
+                retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,
                 mode: plan.mode,

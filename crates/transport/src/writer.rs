@@ -7,9 +7,9 @@
 //! next connection, because the broker already has the message. If the caller publishes this
 //! message again, it gets the answer of that exchange.
 
-mod broker_state;
 mod packet;
 mod publish_handle;
+mod state_loss;
 
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -35,8 +35,8 @@ use crate::session::{CloseReason, ConnectedBroker, MqttSession, SessionRole};
 use crate::stats::Counters;
 use crate::{Protocol, SessionConfig, SessionKind, SessionStats};
 
-use broker_state::BrokerState;
 use publish_handle::PublishHandle;
+use state_loss::StateLossDetector;
 
 /// How many seconds a broker keeps an ephemeral session that publishes, so that QoS 2 exchanges can be
 /// finished.
@@ -74,7 +74,7 @@ pub(crate) struct WriterShared {
     counters: Arc<Counters>,
     line: Arc<SharedClient>,
     link: LinkWatch,
-    broker_state: Mutex<BrokerState>,
+    state_loss: Mutex<StateLossDetector>,
     /// The resumed session has subscriptions of an earlier use, so the next one has to be new.
     has_subscriptions: AtomicBool,
     found_subscriptions: Notify,
@@ -184,7 +184,7 @@ impl Sink for MqttWriter {
     }
 
     fn state_lost(&self) -> Option<Duration> {
-        self.shared.broker_state().lost()
+        self.shared.state_loss().lost()
     }
 
     fn changed(&self, seen: LinkState) -> BoxFuture<'_, LinkState> {
@@ -216,7 +216,7 @@ impl WriterShared {
         let is_persistent = config.kind != SessionKind::Ephemeral;
         let brokers = config.brokers.iter().count();
         Arc::new(Self {
-            broker_state: Mutex::new(BrokerState::new(is_persistent, brokers, line.now())),
+            state_loss: Mutex::new(StateLossDetector::new(is_persistent, brokers, line.now())),
             has_subscriptions: AtomicBool::new(false),
             found_subscriptions: Notify::new(),
             role,
@@ -254,8 +254,8 @@ impl WriterShared {
         timeout(PAUSE_TIMEOUT, paused).await.ok().flatten()
     }
 
-    fn broker_state(&self) -> MutexGuard<'_, BrokerState> {
-        self.broker_state
+    fn state_loss(&self) -> MutexGuard<'_, StateLossDetector> {
+        self.state_loss
             .lock()
             .unwrap_or_else(PoisonError::into_inner)
     }
@@ -316,7 +316,7 @@ impl SessionRole for WriterRole {
         let publish_handle = PublishHandle::new(broker.limits, Arc::clone(broker.window_permits));
         shared.set(Some(Arc::new(publish_handle)));
         shared
-            .broker_state()
+            .state_loss()
             .publishing(broker.endpoint, broker.after_refusal);
         shared.link.set(LinkState::Up {
             epoch: broker.epoch,
@@ -356,7 +356,7 @@ impl MessageHandler for WriterHandler {
 
     fn connected(&mut self, params: &ConnectionParams) {
         self.resumed = params.connack.session_present;
-        self.shared.broker_state().connected(self.resumed);
+        self.shared.state_loss().connected(self.resumed);
         self.shared
             .has_subscriptions
             .store(false, Ordering::Relaxed);
@@ -381,7 +381,7 @@ impl Drop for WriterHandler {
     /// The link must be down before a publisher learns that its answer will not arrive.
     fn drop(&mut self) {
         let shared = &self.shared;
-        shared.broker_state().ended(shared.line.now());
+        shared.state_loss().ended(shared.line.now());
         shared.set(None);
         shared.link.set(LinkState::Down);
     }

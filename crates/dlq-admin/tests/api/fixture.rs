@@ -248,7 +248,7 @@ impl Fixture {
             source: name("plant"),
             subscriptions: vec![asked],
             except: Vec::new(),
-            retained_replays: bridge_runtime::RetainedReplays::Forward,
+            retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,
             trail_key: Some(bridge_trail::TrailKey::parse("/order").unwrap()),
             mode: DeliveryMode::StoreAndForward,

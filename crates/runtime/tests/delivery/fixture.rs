@@ -165,7 +165,7 @@ impl Setup {
                 no_local: false,
             }],
             except: Vec::new(),
-            retained_replays: bridge_runtime::RetainedReplays::Forward,
+            retained_replays: bridge_runtime::ReplayPolicy::Forward,
             expect_every: None,
             trail_key: None,
             mode: self.mode,

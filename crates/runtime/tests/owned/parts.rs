@@ -192,7 +192,7 @@ impl Running {
                 source: name("reader"),
                 subscriptions: vec![asking("t")],
                 except: Vec::new(),
-                retained_replays: bridge_runtime::RetainedReplays::Forward,
+                retained_replays: bridge_runtime::ReplayPolicy::Forward,
                 expect_every: None,
                 trail_key: None,
                 mode,

@@ -14,7 +14,7 @@ use bridge_transport_kit::{
 
 use super::loops::{self, Loop};
 use super::sessions::SessionTable;
-use super::two_way::{self, Handover, OwnMessages};
+use super::two_way::{self, OwnMessages, TopicMatch};
 
 /// The name of the binding of a way back, and the end of the name of its route. Stored messages
 /// have these names, so they must never change.
@@ -28,9 +28,9 @@ const SHARED: EchoCause = EchoCause {
 /// The valid routes, before their sessions are read.
 pub(super) struct PendingRoutes<'a> {
     routes: Vec<PendingRoute<'a>>,
-    /// The sessions with routes in opposite directions, and the handovers at these sessions.
+    /// The sessions with routes in opposite directions, and the topic matches at these sessions.
     opposite: BTreeSet<Name>,
-    handovers: Vec<Handover>,
+    topic_matches: Vec<TopicMatch>,
 }
 
 /// A route whose bindings do not have the default `max_in_flight` of their sessions yet.
@@ -65,12 +65,12 @@ pub(super) fn read<'a>(section: &Cursor<'a>, sessions: &mut SessionTable<'a>) ->
     }
     let specs: Vec<_> = routes.iter().map(|route| &route.spec).collect();
     let opposite = two_way::opposite_sessions(&specs, |name| sessions.has_no_local(name));
-    let handovers = two_way::handovers(&specs, |name| opposite.contains(name));
+    let topic_matches = two_way::topic_matches(&specs, |name| opposite.contains(name));
     let mut echoes: BTreeMap<Name, Vec<&TopicShape>> = BTreeMap::new();
-    for handover in handovers.iter().filter(|one| !one.ways_back.is_empty()) {
-        if let Some(reader) = specs.get(handover.reader) {
+    for topic_match in topic_matches.iter().filter(|one| !one.ways_back.is_empty()) {
+        if let Some(reader) = specs.get(topic_match.reader) {
             let topics = echoes.entry(reader.source.clone()).or_default();
-            topics.extend(&handover.topics);
+            topics.extend(&topic_match.topics);
         }
     }
     for (name, topics) in echoes {
@@ -84,7 +84,7 @@ pub(super) fn read<'a>(section: &Cursor<'a>, sessions: &mut SessionTable<'a>) ->
     PendingRoutes {
         routes,
         opposite,
-        handovers,
+        topic_matches,
     }
 }
 
@@ -124,20 +124,20 @@ pub(super) fn connect(
     }
     let mut warned = BTreeSet::new();
     let is_other = |name: &Name| own.has_no_local(name) && !pending.opposite.contains(name);
-    let others = two_way::handovers(&specs, is_other);
-    for handover in pending.handovers.iter().chain(&others) {
+    let others = two_way::topic_matches(&specs, is_other);
+    for topic_match in pending.topic_matches.iter().chain(&others) {
         let route = |index| pending.routes.get(index);
-        let Some((publisher, reader)) = route(handover.publisher).zip(route(handover.reader))
+        let Some((publisher, reader)) = route(topic_match.publisher).zip(route(topic_match.reader))
         else {
             continue;
         };
-        let (session, topics) = (&reader.spec.source, &handover.topics);
+        let (session, topics) = (&reader.spec.source, &topic_match.topics);
         if let Some(missed) = topics.iter().find(|t| own.are_left_out(session, t)) {
-            reader.report_missed(publisher, handover, missed);
+            reader.report_missed(publisher, topic_match, missed);
         }
-        if !handover.ways_back.is_empty()
+        if !topic_match.ways_back.is_empty()
             && let Some(cause) = topics.iter().find_map(|t| echo_cause(session, t))
-            && warned.insert(handover.reader)
+            && warned.insert(topic_match.reader)
         {
             reader.source.warn(
                 format_args!(
@@ -195,20 +195,23 @@ impl PendingRoutes<'_> {
 }
 
 impl PendingRoute<'_> {
-    /// Reports a binding of this route that does not get the `topics` of `handover`, because of a No
+    /// Reports a binding of this route that does not get the `topics` of a match, because of a No
     /// Local that the route has not asked for.
-    fn report_missed(&self, publisher: &Self, handover: &Handover, topics: &TopicShape) {
+    fn report_missed(&self, publisher: &Self, topic_match: &TopicMatch, topics: &TopicShape) {
         let origin = &publisher.spec;
         // In a mesh, the first route delivers the message to every other broker by itself.
         let is_served = |binding: &BindingSpec| {
-            !handover.ways_back.is_empty() && origin.bindings.iter().any(|b| b.sink == binding.sink)
+            !topic_match.ways_back.is_empty()
+                && origin.bindings.iter().any(|b| b.sink == binding.sink)
         };
         let bindings = self.spec.bindings.iter().enumerate();
         let missing = bindings
-            .filter(|(index, binding)| !handover.ways_back.contains(index) && !is_served(binding))
+            .filter(|(index, binding)| {
+                !topic_match.ways_back.contains(index) && !is_served(binding)
+            })
             .map(|(_, binding)| binding)
             .min_by_key(|binding| binding.sink == origin.source);
-        let sent = origin.bindings.get(handover.binding);
+        let sent = origin.bindings.get(topic_match.binding);
         let Some((binding, sent)) = missing.zip(sent).filter(|_| !self.no_local) else {
             return;
         };

@@ -17,7 +17,7 @@ use super::loops;
 /// A binding publishes topics that a route reads from the same session. Routes and bindings are
 /// indexes.
 #[derive(Debug)]
-pub(super) struct Handover {
+pub(super) struct TopicMatch {
     pub(super) publisher: usize,
     pub(super) binding: usize,
     pub(super) reader: usize,
@@ -42,11 +42,11 @@ pub(super) fn opposite_sessions(
     opposite.map(|&(from, _)| from.clone()).collect()
 }
 
-/// The handovers at the sessions for which `has_no_local` is true.
-pub(super) fn handovers(
+/// The topic matches at the sessions for which `has_no_local` is true.
+pub(super) fn topic_matches(
     routes: &[&RouteSpec],
     has_no_local: impl Fn(&Name) -> bool,
-) -> Vec<Handover> {
+) -> Vec<TopicMatch> {
     let shapes = |route: &RouteSpec| -> Vec<TopicShape> {
         let subscriptions = route.subscriptions.iter();
         subscriptions.map(|s| TopicShape::of(&s.filter)).collect()
@@ -68,7 +68,7 @@ pub(super) fn handovers(
                 let topics: Vec<_> = outputs
                     .iter()
                     .flat_map(|output| filters.iter().filter_map(|f| f.intersection(output)))
-                    .filter(|met| !next.except.iter().any(|filter| met.is_within(filter)))
+                    .filter(|common| !next.except.iter().any(|filter| common.is_within(filter)))
                     .collect();
                 if topics.is_empty() {
                     continue;
@@ -77,7 +77,7 @@ pub(super) fn handovers(
                 let ways_back = bindings.filter(|(_, back)| {
                     has_no_local(&route.source) && is_pair([(route, spec), (next, back)])
                 });
-                found.push(Handover {
+                found.push(TopicMatch {
                     publisher,
                     binding,
                     reader: *reader,
@@ -110,7 +110,7 @@ pub(super) fn set_no_local(routes: &mut [&mut RouteSpec], echoes: &[&TopicShape]
     // The standard forbids the option in a shared subscription.
     let ordinary = subscriptions.filter(|asked| asked.filter.share_group().is_none());
     let (mut echoing, others): (Vec<_>, Vec<_>) =
-        ordinary.partition(|asked| echoes.iter().any(|topics| meets(asked, topics)));
+        ordinary.partition(|asked| echoes.iter().any(|topics| intersects(asked, topics)));
     for asked in &mut echoing {
         asked.no_local = true;
     }
@@ -120,7 +120,7 @@ pub(super) fn set_no_local(routes: &mut [&mut RouteSpec], echoes: &[&TopicShape]
     }
 }
 
-fn meets(asked: &Subscription, topics: &TopicShape) -> bool {
+fn intersects(asked: &Subscription, topics: &TopicShape) -> bool {
     TopicShape::of(&asked.filter).intersection(topics).is_some()
 }
 
@@ -156,22 +156,27 @@ impl OwnMessages {
         subscriptions.any(|(asked, _)| asked.no_local)
     }
 
-    fn meeting(&self, session: &Name, topics: &TopicShape) -> impl Iterator<Item = &Subscription> {
+    fn intersecting(
+        &self,
+        session: &Name,
+        topics: &TopicShape,
+    ) -> impl Iterator<Item = &Subscription> {
         let subscriptions = self.0.get(session).into_iter().flatten();
         subscriptions.filter_map(move |(asked, shape)| shape.intersection(topics).map(|_| asked))
     }
 
     /// One of these subscriptions through which `session` gets back its messages with these topics.
     pub(super) fn returning(&self, session: &Name, topics: &TopicShape) -> Option<Subscription> {
-        let mut meeting = self.meeting(session, topics);
-        meeting.find(|asked| !asked.no_local).cloned()
+        let mut intersecting = self.intersecting(session, topics);
+        intersecting.find(|asked| !asked.no_local).cloned()
     }
 
     /// Whether the broker leaves out some of the messages that `session` publishes to these topics.
     pub(super) fn are_left_out(&self, session: &Name, topics: &TopicShape) -> bool {
         let gets_all = |asked: &Subscription| !asked.no_local && topics.is_within(&asked.filter);
-        self.meeting(session, topics).any(|asked| asked.no_local)
-            && !self.meeting(session, topics).any(gets_all)
+        self.intersecting(session, topics)
+            .any(|asked| asked.no_local)
+            && !self.intersecting(session, topics).any(gets_all)
     }
 }
 

@@ -70,7 +70,7 @@ pub(super) struct FetcherState {
     pub(super) tracker: ReplayTracker,
     requests: VecDeque<(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>)>,
     /// The subscriptions that the broker certainly has, if it resumes the session.
-    pub(super) held: Vec<Subscription>,
+    pub(super) broker_subscriptions: Vec<Subscription>,
     unanswered: u8,
 }
 
@@ -165,7 +165,7 @@ impl RetainedFetcher {
             state: Mutex::new(FetcherState {
                 tracker: ReplayTracker::new(config.protocol, config.bridge_bit),
                 requests: VecDeque::new(),
-                held: Vec::new(),
+                broker_subscriptions: Vec::new(),
                 unanswered: 0,
             }),
             due: Notify::new(),

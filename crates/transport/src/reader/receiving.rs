@@ -184,7 +184,7 @@ impl MessageHandler for DeliveryHandler {
         self.writer.connected(params);
         self.received_before = Some(self.shared.acks.line.received_count());
         if !connack.session_present || params.repeats_all {
-            self.shared.retained.lock().held.clear();
+            self.shared.retained.lock().broker_subscriptions.clear();
         }
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
@@ -293,7 +293,7 @@ impl Drop for DeliveryHandler {
         self.shared.retained.disconnected();
         if self.received_before.is_none() {
             // The broker may have begun a new session, although its CONNACK has not arrived.
-            self.shared.retained.lock().held.clear();
+            self.shared.retained.lock().broker_subscriptions.clear();
         }
     }
 }

@@ -38,7 +38,7 @@ pub(super) struct ReplayTracker {
     requested: Vec<FilterReplay>,
     /// The latest replays of each filter, the oldest first.
     latest: Vec<FilterReplay>,
-    /// The latest message with QoS 1 or 2 was a replay that some binding needed.
+    /// The latest message with QoS 1 or 2 was a replay with receivers, so more of it may follow.
     ends_with_replay: bool,
 }
 
@@ -48,7 +48,7 @@ struct FilterReplay {
     subscription: Subscription,
     receivers: Receivers,
     phase: ReplayPhase,
-    /// It only completes the replay before it, of which the broker may have dropped values.
+    /// This replay was requested because the broker may have dropped values of the previous one.
     completes: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
@@ -61,8 +61,9 @@ struct FilterReplay {
     has_values: bool,
     /// The digests of topics and payloads that the receivers have got.
     forwarded: HashMap<u64, u64>,
-    /// The values that have arrived with QoS 0, until they have arrived again, and their order.
+    /// The topics that have arrived with QoS 0, each with its payload while a second copy is due.
     once: HashMap<u64, Option<u64>>,
+    /// The topics whose second copies are due, in the order of their first copies.
     order: VecDeque<u64>,
 }
 
@@ -74,7 +75,7 @@ enum ReplayPhase {
     MaybeCut,
     /// The values arrive with QoS 0, until the PINGRESP.
     AtQos0,
-    /// The PINGRESP has arrived. So many values have arrived again, in a row.
+    /// The PINGRESP has arrived. The number counts the second copies that have arrived in a row.
     Repeating(u32),
     Over,
 }
@@ -140,7 +141,8 @@ impl ReplayTracker {
         for mut replay in std::mem::take(&mut self.requested) {
             let is_unneeded = replay.receivers.as_deref().is_some_and(<[_]>::is_empty);
             if is_unneeded && had_messages && self.ends_with_replay {
-                // The rest of an interrupted replay is arriving, and looks like this one.
+                // The broker still sends an interrupted replay. Its values cannot be told from those
+                // of the new replay, so all bindings get both.
                 replay.receivers = None;
             }
             self.follow(&mut replay);
@@ -152,8 +154,8 @@ impl ReplayTracker {
         }
     }
 
-    /// Lets a new replay take over from the earlier ones of its filter. The rest of these may still
-    /// wait at the broker, so the latest marked one and the latest unmarked one are kept.
+    /// Copies the state of the earlier replays of a filter to a `new` replay, and removes old replays.
+    /// The latest marked and the latest unmarked replay stay: the broker may still send their values.
     fn follow(&mut self, new: &mut FilterReplay) {
         let filter = new.subscription.filter.clone();
         if let Some(before) = self.of(&filter) {
@@ -187,8 +189,8 @@ impl ReplayTracker {
         }
     }
 
-    /// The connection has ended. Values with QoS 0 are lost with it, so a replay that only completes
-    /// another one is due again.
+    /// The connection has ended. Values with QoS 0 are lost with it, so an unfinished request for
+    /// dropped values has to be repeated.
     pub(super) fn disconnected(&mut self) {
         self.requested.clear();
         for replay in &mut self.latest {
@@ -248,7 +250,7 @@ impl ReplayTracker {
         if (flag_is_proof || message.qos == QoS::AtMostOnce) && latest.is_late_copy(value, now) {
             return nobody;
         }
-        // A marked replay has brought all its values, so a further one belongs to an earlier replay.
+        // A marked replay is complete at its PINGRESP, so later values belong to an unmarked replay.
         let unmarked = others.iter().rev().find(|other| !other.is_marked);
         let owner = unmarked.filter(|_| latest.is_marked).unwrap_or(latest);
         let receivers = owner.receivers.clone();
@@ -274,7 +276,7 @@ impl ReplayTracker {
         self.of(filter).map(|it| it.progress).unwrap_or_default()
     }
 
-    /// Whether the latest replay of `filter` lacks values that the one before it has brought.
+    /// Whether the latest replay of `filter` lacks topics that the previous replay had.
     pub(super) fn has_gaps(&self, filter: &TopicFilter) -> bool {
         self.of(filter)
             .is_some_and(|it| it.is_marked && it.forwarded.len() > it.once.len())
@@ -360,7 +362,7 @@ impl FilterReplay {
         is_new
     }
 
-    /// Whether a replay that completes another one brings a known value behind its PINGRESP. Some
+    /// Whether a request for dropped values brings an already forwarded value after the PINGRESP. Some
     /// brokers send the values in the background.
     fn is_late_copy(&mut self, value @ (topic, _): (u64, u64), now: Duration) -> bool {
         let is_first = self.completes
@@ -394,7 +396,7 @@ impl FilterReplay {
                 (self.phase, self.last_at) = (ReplayPhase::Repeating(run.saturating_add(1)), now);
             }
             _ if is_replay => {}
-            // That one was a live message with the same value, and its copy takes its place.
+            // The single match was a live message. Its second copy is forwarded in its place.
             ReplayPhase::Repeating(1) => self.phase = ReplayPhase::Repeating(0),
             ReplayPhase::Repeating(2..) => self.order.clear(),
             _ => {}
@@ -402,7 +404,7 @@ impl FilterReplay {
         is_copy
     }
 
-    /// Records a value that is forwarded as a live message, or that only its flag marks.
+    /// Records a retained message that is forwarded and is not part of a replay with QoS 0.
     fn arrived_unmarked(&mut self, (topic, payload): (u64, u64), now: Duration) {
         if self.phase == ReplayPhase::Over {
             return;

@@ -62,8 +62,8 @@ pub(super) async fn keep_subscribed(
     let mut changes = shared.wanted.subscribe();
     // The subscriptions that the broker has. On MQTT 3.1.1 they are not requested again, because the
     // broker would send all its retained values.
-    let mut granted = shared.retained.lock().held.clone();
-    granted.retain(|held| !changes.borrow().always_replayed.contains(&held.filter));
+    let mut granted = shared.retained.lock().broker_subscriptions.clone();
+    granted.retain(|known| !changes.borrow().always_replayed.contains(&known.filter));
     loop {
         let wanted = changes.borrow_and_update().clone();
         stale.find(shared, Arc::clone(&wanted)).await;
@@ -80,7 +80,9 @@ fn set_wanted(shared: &ReaderShared, wanted: &[Subscription], stale: &[TopicFilt
     shared.writer.retained_echoes().set_wanted(wanted);
     let mut retained = shared.retained.lock();
     retained.tracker.set_wanted(wanted);
-    retained.held.retain(|held| wanted.contains(held));
+    retained
+        .broker_subscriptions
+        .retain(|known| wanted.contains(known));
     drop(retained);
     let mut overlaps = shared.overlaps();
     overlaps.set_wanted(wanted, stale);
@@ -145,7 +147,11 @@ async fn serve(
             .cloned()
             .collect();
         if shared.config.protocol == Protocol::V311 {
-            shared.retained.lock().held.clone_from(granted);
+            shared
+                .retained
+                .lock()
+                .broker_subscriptions
+                .clone_from(granted);
         }
         if status.covers(&open) {
             shared.answered.send_replace(Arc::clone(wanted));

@@ -62,7 +62,7 @@ fn route(number: usize, source: &str, filters: &[&str], bindings: &[(&str, &str)
             })
             .collect(),
         except: Vec::new(),
-        retained_replays: bridge_runtime::RetainedReplays::Forward,
+        retained_replays: bridge_runtime::ReplayPolicy::Forward,
         expect_every: None,
         trail_key: None,
         mode: DeliveryMode::StoreAndForward,

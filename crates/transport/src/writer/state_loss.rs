@@ -7,7 +7,7 @@ use std::time::Duration;
 
 /// What is known about the brokers of a session. All instants are times of the same monotonic clock.
 #[derive(Debug)]
-pub(super) struct BrokerState {
+pub(super) struct StateLossDetector {
     /// The session asks its brokers to keep it.
     is_persistent: bool,
     has_several_brokers: bool,
@@ -23,7 +23,7 @@ pub(super) struct BrokerState {
     lost: Option<Duration>,
 }
 
-impl BrokerState {
+impl StateLossDetector {
     pub(super) const fn new(is_persistent: bool, brokers: usize, now: Duration) -> Self {
         Self {
             is_persistent,
@@ -81,7 +81,7 @@ mod tests {
     /// Whether each connection finds a loss. A connection is the name of its broker, with `+` if the
     /// session is present; `-` is a failed attempt.
     fn losses(is_persistent: bool, brokers: usize, connections: &str) -> Vec<bool> {
-        let mut state = BrokerState::new(is_persistent, brokers, Duration::ZERO);
+        let mut state = StateLossDetector::new(is_persistent, brokers, Duration::ZERO);
         let mut losses = Vec::new();
         for (second, connection) in (1..).zip(connections.split(' ')) {
             if connection != "-" {
