@@ -83,12 +83,16 @@ impl Restorer {
                     );
                     return lost;
                 }
-                Err(error @ RetainedError::Incomplete { .. }) => {
+                Err(RetainedError::Incomplete { values }) => {
                     warn!(
                         event = "retained_not_restored",
                         source = %self.source,
                         destination = %self.destination,
-                        "the destination may lack retained values: {error} with `mqtt-bridge resync`"
+                        values,
+                        "the destination may lack retained values, because the bridge or the source \
+                         broker had no room for all of them; if bridge_session_qos0_dropped_total has \
+                         risen, wait until the bindings have caught up; otherwise, with Mosquitto, \
+                         raise max_queued_messages; then run `mqtt-bridge resync ROUTE`"
                     );
                     return lost;
                 }

@@ -63,6 +63,11 @@ impl RetainedEchoes {
         self.replays_end = now + REPLAYS_END_AFTER;
     }
 
+    /// Whether a replay may still be taken for an echo.
+    pub(crate) fn expects_echoes(&self) -> bool {
+        !self.expected.is_empty()
+    }
+
     /// The session asks for the retained messages on purpose, so all of them are taken.
     pub(crate) fn take_all(&mut self) {
         self.expected.clear();

@@ -278,7 +278,11 @@ impl MessageHandler for DeliveryHandler {
     fn request_answered(&mut self) {
         let shared = &self.shared;
         let had_messages = self.received_before != Some(shared.acks.line.received_count());
+        let expects_echoes = shared.writer.retained_echoes().expects_echoes();
         let tracker = &mut shared.retained.lock().tracker;
+        if expects_echoes {
+            tracker.mark_as_partial();
+        }
         tracker.subscribed(had_messages, shared.clock.monotonic());
     }
 

@@ -50,6 +50,8 @@ struct FilterReplay {
     phase: ReplayPhase,
     /// This replay was requested because the broker may have dropped values of the previous one.
     completes: bool,
+    /// The receivers may not get all values.
+    is_partial: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
     progress: ReplayProgress,
@@ -57,8 +59,6 @@ struct FilterReplay {
     last_at: Duration,
     /// When the latest replay of this filter for all bindings began.
     sent_to_all: Option<Duration>,
-    /// Whether a retained message of this filter has ever arrived.
-    has_values: bool,
     /// The digests of topics and payloads that the receivers have got.
     forwarded: HashMap<u64, u64>,
     /// The topics that have arrived with QoS 0, each with its payload while a second copy is due.
@@ -126,14 +126,21 @@ impl ReplayTracker {
             },
             is_marked: false,
             completes: false,
+            is_partial: false,
             progress: ReplayProgress::default(),
             last_at: Duration::ZERO,
             sent_to_all: None,
-            has_values: false,
             forwarded: HashMap::new(),
             once: HashMap::new(),
             order: VecDeque::new(),
         });
+    }
+
+    /// The reader may drop values of the requested replays as echoes, so they replace no restore.
+    pub(super) fn mark_as_partial(&mut self) {
+        for replay in &mut self.requested {
+            replay.is_partial = true;
+        }
     }
 
     /// A SUBACK has arrived. `had_messages` says whether messages came before it on this connection.
@@ -146,7 +153,7 @@ impl ReplayTracker {
                 replay.receivers = None;
             }
             self.follow(&mut replay);
-            if replay.receivers.is_none() && !replay.completes {
+            if replay.receivers.is_none() && !replay.completes && !replay.is_partial {
                 replay.sent_to_all = Some(now);
             }
             replay.last_at = now;
@@ -158,9 +165,7 @@ impl ReplayTracker {
     /// The latest marked and the latest unmarked replay stay: the broker may still send their values.
     fn follow(&mut self, new: &mut FilterReplay) {
         let filter = new.subscription.filter.clone();
-        if let Some(before) = self.of(&filter) {
-            (new.sent_to_all, new.has_values) = (before.sent_to_all, before.has_values);
-        }
+        new.sent_to_all = self.of(&filter).and_then(|before| before.sent_to_all);
         let mut kept = Vec::new();
         self.latest.reverse();
         self.latest.retain_mut(|before| {
@@ -226,7 +231,6 @@ impl ReplayTracker {
             |replay: &&mut FilterReplay| replay.subscription.filter.matches(&message.topic);
         let mut matching: Vec<_> = self.latest.iter_mut().filter(matches).collect();
         for replay in &mut matching {
-            replay.has_values = true;
             replay.expire(now);
         }
         let Some((latest, others)) = matching.split_last_mut() else {
@@ -298,12 +302,10 @@ impl ReplayTracker {
         latest.any(|replay| replay.phase == ReplayPhase::AtQos0)
     }
 
-    /// Whether all bindings have got the values of `filter` after `since`, or there are none.
+    /// Whether all bindings have got the values of `filter` after `since`.
     pub(super) fn is_sent_since(&self, filter: &TopicFilter, since: Duration) -> bool {
-        self.of(filter).is_some_and(|replay| {
-            let sent = replay.sent_to_all;
-            sent.is_some_and(|at| at >= since || !replay.has_values)
-        })
+        let sent = self.of(filter).and_then(|replay| replay.sent_to_all);
+        sent.is_some_and(|at| at >= since)
     }
 
     /// A filter of which the broker may have dropped values, and when its latest value arrived.

@@ -227,3 +227,45 @@ async fn resync_says_why_a_route_has_no_values_to_fetch() {
         assert!(said.code == 1 && said.err.contains(why), "{}", said.all());
     }
 }
+
+/// The source replays its values by itself, but a two-way route leaves out the known ones.
+#[tokio::test]
+async fn case_97_a_two_way_route_restores_values_after_both_connections_were_lost() {
+    for (session, replays) in [
+        ("session_mode: ephemeral", "forward"),
+        (PROTOCOLS[2], "always"),
+    ] {
+        let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+        let mut line = Proxy::start(plant.port()).await;
+        retain(plant.port(), "v", 20, "1").await;
+        let sessions = [
+            mqtt("plant", &line.url(), session),
+            mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
+        ];
+        let fields = format!("], retained_replays: {replays} }}, direction: both");
+        let rig = Rig::start(&sessions, &[&ALL.replace("] }", &fields)]).await;
+        rig.delivers("all", 20).await;
+        line.refuse().await;
+        line.cut(CutMode::Reset);
+        cloud.restart().await;
+        line.accept().await;
+        until_same_values(cloud.port(), plant.port()).await;
+        assert_eq!(values(cloud.port()).await.len(), 20);
+    }
+}
+
+/// Without the bridge bit, a live message does not show that the source has retained it.
+#[tokio::test]
+async fn case_97_values_are_restored_from_a_source_that_was_empty_at_first() {
+    let (plant, mut cloud) = (Mosquitto::start().await, Mosquitto::start().await);
+    let sessions = [
+        mqtt("plant", &plant.url(), PROTOCOLS[1]),
+        mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
+    ];
+    let route = ALL.replace("cloud", "cloud, retain: always");
+    let rig = Rig::start(&sessions, &[&route]).await;
+    retain(plant.port(), "v", 20, "1").await;
+    rig.delivers("all", 20).await;
+    cloud.restart().await;
+    until_same_values(cloud.port(), plant.port()).await;
+}
