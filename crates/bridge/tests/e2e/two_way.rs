@@ -231,6 +231,77 @@ async fn case_92_a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
     }
 }
 
+/// The bridge does not know the options of the subscriptions, so it makes them again.
+#[tokio::test]
+async fn case_92_after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its_values() {
+    let values = ["xyz/up", "more/kept"].map(|topic| (PLANT, RawPublish::new(topic, "1")));
+    let mut site = Site::with_retained("protocol: 5", BOTH, values).await;
+    site.seen().await;
+    site.stop().await;
+    fs::remove_dir_all(site.installation.config_path().with_file_name("data")).unwrap();
+    site.publish(PLANT, [site.message(PLANT, "up", 2).retained()])
+        .await;
+    site.set_routes(&BOTH.replace("xyz/#", "xyz/#, more/#"));
+    site.start_again().await;
+    let [at_plant, mut at_cloud] = site.seen().await;
+    // The new filter may bring the value back once, if it has reached the cloud before the SUBSCRIBE.
+    at_cloud.dedup_by(|a, b| a == b && a.starts_with("more"));
+    assert_eq!(at_cloud, ["more/kept=1", "up=2"]);
+    assert!(!at_plant.contains(&"up=1".to_owned()), "{at_plant:?}");
+}
+
+#[tokio::test]
+async fn case_92_a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_direction() {
+    let value = (PLANT, RawPublish::new("xyz/kept", "1"));
+    let mut site = Site::with_retained("protocol: 5", BOTH, [value]).await;
+    site.seen().await;
+    site.set_routes(FORWARD);
+    site.bridge.sighup();
+    wait_until("the plant has replaced the subscription", TIMEOUT, || {
+        site.brokers[PLANT]
+            .log()
+            .matches("Received UNSUBSCRIBE")
+            .count()
+            == 2
+    })
+    .await;
+    site.publish(CLOUD, [site.message(CLOUD, "down", 1)]).await;
+    site.publish(PLANT, [site.message(PLANT, "up", 1)]).await;
+    let [at_plant, at_cloud] = site.seen_after_markers(&[PLANT, PLANT]).await;
+    assert_eq!(at_plant, ["up=1"]);
+    assert_eq!(at_cloud, ["down=1", "up=1"]);
+}
+
+#[tokio::test]
+async fn case_92_messages_of_qos_2_cross_once_in_each_direction_and_keep_their_qos() {
+    for protocol in PROTOCOLS {
+        let mut site = Site::start(protocol, &BOTH.replace("#]", "#], qos: 2")).await;
+        let messages = |side, name| -> Vec<_> {
+            (0..50)
+                .map(|n| site.message(side, name, n).qos(2))
+                .collect()
+        };
+        tokio::join!(
+            site.publish(PLANT, messages(PLANT, "up")),
+            site.publish(CLOUD, messages(CLOUD, "down"))
+        );
+        for subscriber in &mut site.subscribers {
+            let arrived = subscriber.collect(100, TIMEOUT).await.unwrap();
+            let arrived = arrived
+                .iter()
+                .map(|it| format!("{}={}", it.topic, it.text()));
+            let all = numbers("xyz/up", 50).chain(numbers("xyz/down", 50));
+            assert_eq!(sorted(arrived), sorted(all), "{protocol}");
+        }
+        assert_eq!(site.seen().await, [[""; 0]; 2], "{protocol}");
+        for broker in &site.brokers {
+            let log = broker.log();
+            let received = log.matches("Received PUBLISH from bridge (d0, q2");
+            assert_eq!(received.count(), 50, "{protocol}");
+        }
+    }
+}
+
 #[tokio::test]
 async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
     let mut site = Site::start("protocol: 5", FORWARD).await;

@@ -10,7 +10,6 @@ use bridge_core::{
     QoS, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription, TopicFilter,
 };
 use bridge_mqtt::{Protocol, RetainHandling};
-use bridge_transport_kit::{DesiredSubscriptions, SkippedBy};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -46,17 +45,6 @@ pub(super) enum ReplayPlan {
     AtQos0(Receivers),
 }
 
-/// What the broker knows of a filter, and what its bindings have got.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum FilterHistory {
-    /// The broker does not have the subscription.
-    New,
-    /// The broker may have the subscription, but some bindings have not got its values.
-    Outdated,
-    /// The broker has the subscription, and all bindings have got its values.
-    Served,
-}
-
 /// The state of a session that concerns retained values.
 #[derive(Debug)]
 pub(super) struct RetainedFetcher {
@@ -85,28 +73,6 @@ pub(super) enum Fetch {
 // === impl ReplayPlan ===
 
 impl ReplayPlan {
-    /// The plan for subscribing to `filter`.
-    pub(super) fn of(
-        shared: &ReaderShared,
-        wanted: &DesiredSubscriptions,
-        filter: &TopicFilter,
-        history: FilterHistory,
-    ) -> Self {
-        let skipped_by = wanted.skipped_by(filter);
-        let is_unneeded = history == FilterHistory::Served || skipped_by == SkippedBy::All;
-        let receivers = is_unneeded.then(Arc::default);
-        let flag_is_proof = shared.retained.lock().tracker.flag_is_proof();
-        match (shared.config.protocol, skipped_by, history) {
-            _ if filter.share_group().is_some() => Self::Existing,
-            (Protocol::V5, SkippedBy::All, _) => Self::Never,
-            (Protocol::V5, _, FilterHistory::Served) => Self::Existing,
-            (Protocol::V5, SkippedBy::None, FilterHistory::New) => Self::New,
-            (_, SkippedBy::None, _) if !is_unneeded => Self::Plain(receivers),
-            _ if flag_is_proof => Self::Plain(receivers),
-            _ => shared.retained.at_qos0(receivers),
-        }
-    }
-
     /// The plan for a second SUBSCRIBE, if the broker may have taken only one of the two equal
     /// filters of a [`Self::AtQos0`]: the one without values, or the one with QoS 0.
     pub(super) fn repair(

@@ -11,7 +11,7 @@ use tracing::{info, warn};
 
 use super::DesiredSubscriptions;
 use super::ReaderShared;
-use super::fetching::{FilterHistory, ReplayPlan};
+use super::fetching::ReplayPlan;
 use super::known_filters::{FilterAudiences, KnownFilters};
 use super::planner::MAX_FILTERS_PER_REQUEST;
 use crate::connection::SubscribeError;
@@ -207,15 +207,29 @@ impl<'a> StaleSubscriptions<'a> {
 
     /// What the SUBSCRIBE for `filter` asks about retained values.
     pub(super) fn replay_plan(&self, shared: &ReaderShared, filter: &TopicFilter) -> ReplayPlan {
-        let history = if self.wants_retained(filter) || self.wanted.always_replayed.contains(filter)
-        {
-            FilterHistory::Outdated
-        } else if self.new.contains(filter.as_str()) {
-            FilterHistory::New
-        } else {
-            FilterHistory::Served
-        };
-        ReplayPlan::of(shared, &self.wanted, filter, history)
+        let is_outdated =
+            self.wants_retained(filter) || self.wanted.always_replayed.contains(filter);
+        // The broker has the subscription, and all bindings have got its values.
+        let is_served = !is_outdated && !self.new.contains(filter.as_str());
+        let skipped_by = self.wanted.skipped_by(filter);
+        let receivers = (is_served || skipped_by == SkippedBy::All).then(Arc::default);
+        let flag_is_proof = shared.retained.lock().tracker.flag_is_proof();
+        match (shared.config.protocol, skipped_by) {
+            _ if filter.share_group().is_some() => ReplayPlan::Existing,
+            (Protocol::V5, SkippedBy::All) => ReplayPlan::Never,
+            // After the UNSUBSCRIBE, the broker takes the subscription for a new one.
+            (Protocol::V5, _) if is_served && self.is_changed(filter) => ReplayPlan::Never,
+            (Protocol::V5, _) if is_served => ReplayPlan::Existing,
+            (Protocol::V5, SkippedBy::None) if !is_outdated => ReplayPlan::New,
+            (_, SkippedBy::None) if !is_served => ReplayPlan::Plain(receivers),
+            _ if flag_is_proof => ReplayPlan::Plain(receivers),
+            _ => shared.retained.at_qos0(receivers),
+        }
+    }
+
+    /// Whether [`Self::end_changed`] ends the subscription, which may change its replay plan.
+    pub(super) fn is_changed(&self, filter: &TopicFilter) -> bool {
+        self.changed.contains(filter.as_str())
     }
 
     /// Records that the broker has granted these subscriptions, and sends their retained messages.
@@ -251,7 +265,7 @@ impl<'a> StaleSubscriptions<'a> {
             let request = request.ok_or((what, SubscribeError::Ended))?;
             let response = line.granted(request, timeout).await;
             let codes = response.map_err(|why| (what, why))?.answer.codes;
-            Ok(codes.into_iter().find(|code| code.is_refusal()))
+            Ok(codes.first().copied())
         };
         for asked in request {
             let filter = asked.filter.as_str();
@@ -273,28 +287,32 @@ impl<'a> StaleSubscriptions<'a> {
                     no_local: false,
                 };
                 line.limiter.request_turn().await;
+                // Mosquitto 2.0.11 would send retained values for a shared subscription too.
                 answered(
                     "SUBSCRIBE",
-                    line.subscribe(&[substitute], RetainHandling::IfNew, None),
+                    line.subscribe(&[substitute], RetainHandling::Never, None),
                 )
                 .await?;
             }
             let session = &shared.config.name;
             line.limiter.request_turn().await;
             match answered("UNSUBSCRIBE", line.unsubscribe(&[filter.to_owned()])).await? {
-                None => info!(
-                    event = "subscription_replaced",
-                    %session,
-                    filter,
-                    "ending a subscription and making it again, to change its No Local option"
-                ),
-                Some(code) => warn!(
+                Some(NO_SUBSCRIPTION_EXISTED) => {
+                    self.new.insert(filter.to_owned());
+                }
+                Some(code) if code.is_refusal() => warn!(
                     event = "subscription_not_replaced",
                     %session,
                     filter,
                     reason = %code,
                     "the broker does not end a subscription whose No Local option has to change; \
                      if it keeps the old option, give the session a new client_id"
+                ),
+                _ => info!(
+                    event = "subscription_replaced",
+                    %session,
+                    filter,
+                    "ending a subscription and making it again, to change its No Local option"
                 ),
             }
         }

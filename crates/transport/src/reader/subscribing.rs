@@ -266,12 +266,12 @@ async fn subscribe_all(
     update_status(shared, status);
     let planned = |request: Vec<Subscription>| {
         let plan = |asked: &Subscription| stale.replay_plan(shared, &asked.filter);
-        let parts = request.chunk_by(|a, b| plan(a) == plan(b));
-        let parts = parts.filter_map(|part| Some((part.to_vec(), plan(part.first()?))));
-        parts.collect::<Vec<_>>()
+        let is_kept = |asked: &Subscription| !stale.is_changed(&asked.filter);
+        let parts = request.chunk_by(|a, b| plan(a) == plan(b) && is_kept(a) && is_kept(b));
+        parts.map(<[_]>::to_vec).collect::<Vec<_>>()
     };
     let requests: Vec<_> = requests.into_iter().flat_map(planned).collect();
-    for (request, plan) in requests {
+    for request in requests {
         if request
             .iter()
             .any(|asked| stale.wants_retained(&asked.filter))
@@ -280,6 +280,10 @@ async fn subscribe_all(
         }
         shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
         stale.end_changed(shared, &request).await?;
+        let Some(first) = request.first() else {
+            continue;
+        };
+        let plan = stale.replay_plan(shared, &first.filter);
         let codes = subscribe_each(shared, &request, &plan).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
         shared.planner(SubscribePlanner::answered);
