@@ -40,6 +40,9 @@ pub(super) struct ReplayTracker {
     latest: Vec<FilterReplay>,
     /// The latest message with QoS 1 or 2 was a replay with receivers, so more of it may follow.
     ends_with_replay: bool,
+    /// How many live messages with QoS 1 or 2 have arrived on this connection since the queue of the
+    /// broker was last known to be empty.
+    backlog: u64,
 }
 
 /// The values that one SUBSCRIBE has caused for one filter.
@@ -54,6 +57,8 @@ struct FilterReplay {
     is_partial: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
+    /// No binding has got the values, and live messages may wait before their second copies.
+    is_behind_backlog: bool,
     progress: ReplayProgress,
     /// When the latest value arrived, or the SUBACK.
     last_at: Duration,
@@ -98,6 +103,7 @@ impl ReplayTracker {
             requested: Vec::new(),
             latest: Vec::new(),
             ends_with_replay: false,
+            backlog: 0,
         }
     }
 
@@ -125,6 +131,7 @@ impl ReplayTracker {
                 ReplayPhase::Unmarked
             },
             is_marked: false,
+            is_behind_backlog: false,
             completes: false,
             is_partial: false,
             progress: ReplayProgress::default(),
@@ -146,8 +153,7 @@ impl ReplayTracker {
     /// A SUBACK has arrived. `had_messages` says whether messages came before it on this connection.
     pub(super) fn subscribed(&mut self, had_messages: bool, now: Duration) {
         for mut replay in std::mem::take(&mut self.requested) {
-            let is_unneeded = replay.receivers.as_deref().is_some_and(<[_]>::is_empty);
-            if is_unneeded && had_messages && self.ends_with_replay {
+            if replay.is_unneeded() && had_messages && self.ends_with_replay {
                 // The broker still sends an interrupted replay. Its values cannot be told from those
                 // of the new replay, so all bindings get both.
                 replay.receivers = None;
@@ -190,6 +196,7 @@ impl ReplayTracker {
         for replay in &mut self.latest {
             if replay.phase == ReplayPhase::AtQos0 {
                 replay.phase = ReplayPhase::Repeating(0);
+                replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
             }
         }
     }
@@ -205,8 +212,10 @@ impl ReplayTracker {
                 } else {
                     ReplayPhase::Repeating(0)
                 };
+                replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
             }
         }
+        self.backlog = 0;
     }
 
     /// Records a message that has arrived. Returns who gets it, if it is known to be a replay.
@@ -217,6 +226,12 @@ impl ReplayTracker {
             let is_needed =
                 |it: &RetainedReplay| !it.bindings.as_deref().is_some_and(<[_]>::is_empty);
             self.ends_with_replay = replay.as_ref().is_some_and(is_needed);
+            if replay.is_none() {
+                self.backlog += 1;
+            } else if self.awaits_ping() {
+                // The broker has sent a second copy at once, so no message waited before it.
+                self.backlog = 0;
+            }
         }
         replay
     }
@@ -232,6 +247,7 @@ impl ReplayTracker {
         let mut matching: Vec<_> = self.latest.iter_mut().filter(matches).collect();
         for replay in &mut matching {
             replay.expire(now);
+            replay.check_backlog(self.backlog);
         }
         let Some((latest, others)) = matching.split_last_mut() else {
             return to(None, message.qos).filter(|_| flag_is_proof);
@@ -326,6 +342,22 @@ impl ReplayTracker {
 }
 
 impl FilterReplay {
+    fn is_unneeded(&self) -> bool {
+        self.receivers.as_deref().is_some_and(<[_]>::is_empty)
+    }
+
+    /// Stops expecting second copies behind a backlog. Live messages may look like them, and the real
+    /// copies cannot take their place if the full queue of the broker has dropped them.
+    ///
+    /// On a two-way route a repeated value can replace a newer one. There the copies are expected as
+    /// long as the queue has room for the `backlog`, a live message for each value, and the copies.
+    fn check_backlog(&mut self, backlog: u64) {
+        let fits = backlog + 2 * self.once.len() as u64 <= USUAL_QUEUE_LIMIT;
+        if self.is_behind_backlog && !(self.subscription.no_local && fits) {
+            self.order.clear();
+        }
+    }
+
     fn expire(&mut self, now: Duration) {
         let can_end = matches!(
             self.phase,
@@ -503,6 +535,30 @@ mod tests {
         let sent = "a=1/0 b=1/0 c=1/0 | a=1/1 x=1/1 a=1/1 b=1/1 c=1/1";
         let got = receivers(&mut fetching(Protocol::V311, true), sent);
         assert_eq!(got, "one one one | none live live none none");
+    }
+
+    #[test]
+    fn behind_a_backlog_a_live_message_is_not_taken_for_a_second_copy() {
+        for (no_local, backlog, sent, expected) in [
+            (false, 1, "| a=1/1 b=1/1", "| live live"),
+            (false, 1, "a=1/1 | b=1/1", "none | none"),
+            (true, 1, "| a=1/1 b=1/1", "| none none"),
+            (true, USUAL_QUEUE_LIMIT - 3, "| a=1/1 b=1/1", "| live live"),
+        ] {
+            let mut tracker = ReplayTracker::new(Protocol::V311, true);
+            for _ in 0..backlog {
+                receivers(&mut tracker, "z=1/1");
+            }
+            let asked = Subscription { no_local, ..all() };
+            tracker.request(&asked, Some(Arc::default()), true);
+            tracker.subscribed(true, NOW);
+            assert_eq!(receivers(&mut tracker, "a=1/0 b=1/0"), "none none");
+            assert_eq!(
+                receivers(&mut tracker, sent),
+                expected,
+                "{no_local} {backlog}"
+            );
+        }
     }
 
     #[test]

@@ -141,3 +141,23 @@ async fn a_route_that_always_asks_gets_a_value_that_has_changed_with_qos_0_durin
         rig.delivers("all", 21 + again).await;
     }
 }
+
+/// The backlog ends like the second copies of a replay, and the broker has no room for the real ones.
+#[tokio::test]
+async fn a_backlog_that_looks_like_a_replay_is_not_lost_with_the_bridge_bit() {
+    let (source, cloud) = (
+        Mosquitto::builder().stock().start().await,
+        Mosquitto::start().await,
+    );
+    let sessions = [
+        mqtt("plant", &source.url(), PROTOCOLS[2]),
+        mqtt("app", &cloud.url(), PROTOCOLS[0]),
+    ];
+    let mut rig = Rig::start(&sessions, &[ALL]).await;
+    rig.stop().await;
+    let events = (0..300).map(|_| RawPublish::new("v/event", "x"));
+    let values = (0..600).map(|n| RawPublish::new(format!("v/{n}"), "1").retained());
+    publish(source.port(), events.chain(values)).await;
+    rig.start_again().await;
+    until_same_values(cloud.port(), source.port()).await;
+}
