@@ -240,8 +240,9 @@ fn skipped_by<'a>(
     })
 }
 
-/// For each topic filter, the bindings that get its messages, one line each. If a line is new, the
-/// session subscribes again, so that the broker sends the retained messages once more.
+/// For each topic filter, the bindings and route filters that get its messages, one line each.
+/// If a line is new, the session subscribes again, so that the broker sends the retained messages
+/// once more.
 fn audiences<'a>(
     subscriptions: &[Subscription],
     routes: &(impl Iterator<Item = &'a RouteSpec> + Clone),
@@ -253,15 +254,18 @@ fn audiences<'a>(
             // that `except` has left out before.
             let except = route.except.iter().map(|filter| format!(" -{filter}"));
             let except: String = except.collect();
-            let bindings = route.bindings.iter();
-            bindings.map(move |binding| {
+            let bindings = route.bindings.iter().map(move |binding| {
                 format!("{} {} {}{except}", binding.sink, binding.topic, route.name)
-            })
+            });
+            // A new filter of a route may have no subscription of its own.
+            let filters = route.subscriptions.iter().map(|wanted| &wanted.filter);
+            let filters = filters.filter(|filter| filter.overlaps(&asked.filter));
+            let prefix = DesiredSubscriptions::ROUTE_FILTER;
+            bindings.chain(filters.map(move |filter| format!("{prefix}{} {filter}", route.name)))
         });
         let bindings: BTreeSet<_> = bindings.collect();
         if bindings.is_empty() {
-            // An empty text would stand for an unknown audience.
-            return "nobody".to_owned();
+            return DesiredSubscriptions::NO_AUDIENCE.to_owned();
         }
         bindings.into_iter().collect::<Vec<_>>().join("\n")
     };

@@ -42,6 +42,22 @@ impl From<Vec<Subscription>> for DesiredSubscriptions {
 }
 
 impl DesiredSubscriptions {
+    /// The audience of a filter whose retained values no binding gets. An empty text would stand for
+    /// an unknown audience.
+    pub const NO_AUDIENCE: &str = "nobody";
+    /// The beginning of a line of an audience that names a topic filter of a route.
+    pub const ROUTE_FILTER: &str = "+";
+
+    /// Whether the audience of `filter` has a line that the `saved` audience lacks. Older versions
+    /// have saved no [`Self::ROUTE_FILTER`] lines, so these count only if `saved` has some.
+    pub fn has_new_audience(&self, filter: &str, saved: &str) -> bool {
+        let is_filter = |line: &str| line.starts_with(Self::ROUTE_FILTER);
+        let has_filters = saved.lines().any(is_filter);
+        let now = self.audience(filter);
+        let mut now = now.lines().filter(|line| has_filters || !is_filter(line));
+        !saved.is_empty() && !now.all(|line| saved.lines().any(|known| known == line))
+    }
+
     /// The receivers of the messages for `filter`.
     pub fn audience(&self, filter: &str) -> String {
         self.audiences.get(filter).cloned().unwrap_or_default()
@@ -62,5 +78,21 @@ impl DesiredSubscriptions {
     pub fn shares(&self) -> bool {
         let mut filters = self.subscriptions.iter().map(|asked| &asked.filter);
         filters.any(|filter| filter.share_group().is_some())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_filter_of_a_route_is_a_new_audience_but_an_upgrade_is_not() {
+        let wanted = DesiredSubscriptions {
+            audiences: [("#".to_owned(), "+r a\n+r b\nout".to_owned())].into(),
+            ..DesiredSubscriptions::default()
+        };
+        assert!(wanted.has_new_audience("#", "+r a\nout"));
+        assert!(wanted.has_new_audience("#", "other"));
+        assert!(!wanted.has_new_audience("#", "out"));
     }
 }

@@ -600,3 +600,19 @@ async fn case_94_without_subscription_identifiers_the_log_warns_and_nothing_is_l
         }
     }
 }
+
+#[tokio::test]
+async fn case_94_a_new_filter_that_another_route_covers_gets_its_retained_value() {
+    let routes = |filters| {
+        [
+            route("wide", "xyz/#", 1, ""),
+            route("few", filters, 1, "few/"),
+        ]
+    };
+    let value = (PLANT, RawPublish::new("xyz/y/1", "kept"));
+    let mut site = Site::with_retained("protocol: 5", &routes("+/alarm").join(", "), [value]).await;
+    site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap();
+    site.set_routes(&routes("+/alarm, xyz/y/#").join(", "));
+    site.bridge.sighup();
+    while site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap().topic != "few/xyz/y/1" {}
+}

@@ -125,11 +125,8 @@ impl<'a> StaleSubscriptions<'a> {
             .partition(|(filter, _)| is_wanted(filter));
         self.filters = left.into_keys().collect();
         self.outdated = still;
-        self.outdated.retain(|filter, audience| {
-            let now = self.wanted.audience(filter);
-            let mut now = now.lines();
-            !audience.is_empty() && !now.all(|who| audience.lines().any(|known| known == who))
-        });
+        self.outdated
+            .retain(|filter, saved| self.wanted.has_new_audience(filter, saved));
         self.save(shared).await;
     }
 
