@@ -143,7 +143,7 @@ const SESSION_GAUGES: [Metric<SessionStats>; 3] = [
 ];
 
 /// The counters of a session.
-const SESSION_COUNTERS: [Metric<SessionStats>; 23] = [
+const SESSION_COUNTERS: [Metric<SessionStats>; 24] = [
     ("connects_total", "Established connections.", |stats| {
         stats.connects
     }),
@@ -191,6 +191,11 @@ const SESSION_COUNTERS: [Metric<SessionStats>; 23] = [
         "invalid_properties_total",
         "Messages received with an invalid text in their properties, and not passed on.",
         |stats| stats.invalid_properties,
+    ),
+    (
+        "overlap_copies_total",
+        "Further copies of messages that match overlapping filters: acknowledged and dropped.",
+        |stats| stats.overlap_copies,
     ),
     (
         "too_large_total",

@@ -28,6 +28,8 @@ pub struct SessionStats {
     pub invalid_topics: u64,
     /// Messages with an invalid text in their properties (MQTT 5 §1.5.4); acknowledged and dropped.
     pub invalid_properties: u64,
+    /// Further copies of messages that match overlapping subscriptions; acknowledged and dropped.
+    pub overlap_copies: u64,
     /// Messages that were larger than the session accepts, from a broker that does not know the
     /// limit (MQTT 3.1.1); acknowledged and lost.
     pub too_large: u64,

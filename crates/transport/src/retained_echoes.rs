@@ -99,6 +99,12 @@ impl RetainedEchoes {
         let expected = self.expected.remove(&topic);
         if let Some(expected) = expected.filter(|_| now < self.replays_end) {
             self.replays_end = now + REPLAYS_END_AFTER;
+            if let Some(known) = self.known.get_mut(&topic) {
+                // The message may have expired. If it is published again, it is recorded again.
+                known
+                    .unanswered
+                    .take_if(|latest| Some(*latest) == expected.unanswered);
+            }
             if expected.payload == Some(payload) || expected.unanswered.is_some() {
                 return true;
             }
@@ -167,6 +173,12 @@ mod tests {
 
     #[test]
     fn a_replay_does_not_go_back_while_a_newer_value_is_unanswered() {
-        assert!(reconnected(None, false).is_echo(&value("older"), NOW));
+        let mut echoes = reconnected(None, false);
+        assert!(echoes.is_echo(&value("older"), NOW));
+        echoes.connected(false, NOW);
+        assert!(
+            !echoes.is_echo(&value("older"), NOW),
+            "it was not published again"
+        );
     }
 }

@@ -119,6 +119,7 @@ counters!(
     answer_timeouts,
     invalid_topics,
     invalid_properties,
+    overlap_copies,
     too_large,
     odd_packets,
     properties_lost,

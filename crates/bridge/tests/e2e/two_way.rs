@@ -9,7 +9,7 @@ use bridge_testkit::{
     ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 
-use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber, until_drained};
+use crate::setup::{BRIDGE, TIMEOUT, of_session, publish, said, subscriber, until_drained};
 
 const PLANT: usize = 0;
 const CLOUD: usize = 1;
@@ -512,6 +512,8 @@ async fn case_94_overlapping_filters_deliver_once_for_each_binding() {
         let live = (1..100).map(|n| site.message(PLANT, "line1/alarm", n));
         site.publish(PLANT, live).await;
         let [_, mut arrived] = site.seen_after_markers(&[PLANT]).await;
+        let copies = of_session(&site.bridge, "bridge_session_overlap_copies_total", "plant");
+        assert_eq!(copies.await, 100, "{routes}");
         site.stop().await;
         // These wait at the broker, and arrive before the bridge has subscribed again.
         let waiting = (100..200).map(|n| site.message(PLANT, "line1/alarm", n));

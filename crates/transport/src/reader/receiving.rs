@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge as _, Delivery, Message, SourceState};
+use bridge_core::{Acknowledge as _, Delivery, Message, RetainedReplay, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
@@ -251,15 +251,19 @@ impl MessageHandler for DeliveryHandler {
             }
         };
         if self.is_redundant(&message, &publish.subscription_ids) {
+            self.shared.counters.overlap_copies.add(1);
             return receipt.settled();
         }
         let (retained, now) = (&self.shared.retained, self.shared.clock.monotonic());
-        let replay = retained.lock().tracker.classify(&message, now);
+        let mut replay = retained.lock().tracker.classify(&message, now);
         if message.retain {
             retained.notify_if_cut();
-            // The value of a two-way route does not go back.
+            // The value of a two-way route does not go back. It counts as a skipped replay.
             if self.shared.writer.retained_echoes().is_echo(&message, now) {
-                return receipt.settled();
+                replay = Some(RetainedReplay {
+                    bindings: Some(Arc::default()),
+                    qos: message.qos,
+                });
             }
         }
         let counters = &self.shared.counters;
