@@ -13,6 +13,8 @@ pub(super) struct StateLossDetector {
     has_several_brokers: bool,
     /// The broker of the latest connection that could publish.
     broker: Option<String>,
+    /// `true` once that broker has resumed the session; `false` if a refusal has lost it before that.
+    keeps_sessions: Option<bool>,
     is_publishing: bool,
     /// When that connection ended, or the session began.
     ended: Duration,
@@ -29,6 +31,7 @@ impl StateLossDetector {
             is_persistent,
             has_several_brokers: brokers > 1,
             broker: None,
+            keeps_sessions: None,
             is_publishing: false,
             ended: now,
             had_no_session: false,
@@ -47,16 +50,24 @@ impl StateLossDetector {
     }
 
     /// The connection to `broker` begins to publish. `after_refusal` says that the broker has closed
-    /// the last one because of a refusal, so it has not restarted.
+    /// the last one with a message open. That explains a missing session only at a broker that keeps
+    /// no sessions: a broker that dies looks the same.
     pub(super) fn publishing(&mut self, broker: &str, after_refusal: bool) {
         let had_no_session = std::mem::take(&mut self.had_no_session);
         let was_away = std::mem::take(&mut self.was_away);
+        let is_same = self.broker.as_deref() == Some(broker);
+        let is_refusal = after_refusal && self.keeps_sessions == Some(false);
+        self.keeps_sessions = match (had_no_session, is_same) {
+            (false, _) => Some(true),
+            (true, true) => self.keeps_sessions.or(after_refusal.then_some(false)),
+            (true, false) => None,
+        };
         let is_lost = match self.broker.replace(broker.to_owned()) {
             // An earlier process may have used another broker.
             None => had_no_session || self.has_several_brokers,
-            Some(before) if before != broker => true,
+            Some(_) if !is_same => true,
             // A broker never has an ephemeral session, so only an outage suggests a restart.
-            Some(_) => had_no_session && !after_refusal && (self.is_persistent || was_away),
+            Some(_) => had_no_session && !is_refusal && (self.is_persistent || was_away),
         };
         self.is_publishing = true;
         if is_lost {
@@ -79,7 +90,7 @@ mod tests {
     use super::*;
 
     /// Whether each connection finds a loss. A connection is the name of its broker, with `+` if the
-    /// session is present; `-` is a failed attempt.
+    /// session is present and with `!` after a refusal; `-` is a failed attempt.
     fn losses(is_persistent: bool, brokers: usize, connections: &str) -> Vec<bool> {
         let mut state = StateLossDetector::new(is_persistent, brokers, Duration::ZERO);
         let mut losses = Vec::new();
@@ -87,7 +98,10 @@ mod tests {
             if connection != "-" {
                 let before = state.lost();
                 state.connected(connection.ends_with('+'));
-                state.publishing(connection.trim_end_matches('+'), false);
+                state.publishing(
+                    connection.trim_end_matches(['+', '!']),
+                    connection.ends_with('!'),
+                );
                 losses.push(state.lost() != before);
             }
             state.ended(Duration::from_secs(second));
@@ -100,5 +114,11 @@ mod tests {
         assert_eq!(losses(true, 1, "a+ a+ - a+ a"), [false, false, false, true]);
         assert_eq!(losses(true, 2, "a+ a+ b+ a+"), [true, false, true, true]);
         assert_eq!(losses(false, 1, "a a - a"), [true, false, true]);
+    }
+
+    #[test]
+    fn case_97_a_refusal_explains_a_missing_session_only_if_the_broker_never_resumes() {
+        assert_eq!(losses(true, 1, "a a! a!"), [true, true, false]);
+        assert_eq!(losses(true, 1, "a+ a! a!"), [false, true, true]);
     }
 }
