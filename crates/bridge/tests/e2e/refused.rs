@@ -17,6 +17,7 @@ async fn refused(installation: &Installation) -> String {
     bridge.stderr()
 }
 
+/// With two connections, No Local cannot stop the echoes.
 #[tokio::test]
 async fn case_10_everything_in_both_directions_is_refused_before_anything_connects() {
     let one = ScriptedBroker::accepting().await;
@@ -26,8 +27,8 @@ async fn case_10_everything_in_both_directions_is_refused_before_anything_connec
             "bridge: {{ id: storm }}\n\
              data_dir: data\n\
              sessions:\n\
-             \x20 one: {{ url: \"{}\", client_id: one }}\n\
-             \x20 other: {{ url: \"{}\", client_id: other }}\n\
+             \x20 one: {{ url: \"{}\", client_id: one, publisher_client_id: a }}\n\
+             \x20 other: {{ url: \"{}\", client_id: other, publisher_client_id: b }}\n\
              routes:\n\
              \x20 there:\n\
              \x20   from: {{ session: one, topics: [\"#\"] }}\n\
