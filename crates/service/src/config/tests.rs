@@ -539,9 +539,9 @@ fn case_92_both_directions_are_the_two_routes_that_one_would_write() {
     let forward = r#"
     from: { session: a, topics: [s/#, s/+/state], except: ["+/test/#", s/x], qos: 2 }
     bindings: { b: { session: b, strip_prefix: s/, add_prefix: p/7/, max_attempts: 3 } }"#;
-    let back = r#"
+    let back = r"
     from: { session: b, topics: [p/7/#, p/7/+/state], except: [p/7/test/#, p/7/x], qos: 2 }
-    bindings: { back: { session: a, strip_prefix: p/7/, add_prefix: s/, max_attempts: 3 } }"#;
+    bindings: { back: { session: a, strip_prefix: p/7/, add_prefix: s/, max_attempts: 3 } }";
     let both = routes(&format!("  r:\n    direction: both{forward}"));
     assert_eq!(both, routes(&format!("  r:{forward}\n  r-back:{back}")));
     let mut subscriptions = both.iter().flat_map(|route| &route.subscriptions);

@@ -175,11 +175,14 @@ mod tests {
     const FILTERS: [&str; 4] = ["a/+/+", "+/b/+", "+/+/c", "+/+/d"];
     const TOPICS: [&str; 5] = ["a/b/c", "a/b/d", "a/x/c", "x/b/c", "a/x/x"];
 
+    /// The QoS and the identifiers of each copy of a message.
+    type Copies = Vec<(QoS, Vec<u32>)>;
+
     /// The subscriptions that a broker keeps, and the copies of each message that it has sent.
     #[derive(Default)]
     struct Broker {
         subscriptions: BTreeMap<TopicFilter, (QoS, Option<NonZeroU32>)>,
-        sent: Vec<(Topic, Vec<(QoS, Vec<u32>)>)>,
+        sent: Vec<(Topic, Copies)>,
     }
 
     impl Broker {

@@ -477,8 +477,8 @@ mod tests {
         }
     }
 
-    fn one_binding() -> Receivers {
-        Some(Arc::new(["route/binding".parse().unwrap()]))
+    fn one_binding() -> Arc<[BindingKey]> {
+        Arc::new(["route/binding".parse().unwrap()])
     }
 
     /// Who gets each message of `text`, which is a list of topic, payload and QoS as in `a=x/0`. A
@@ -508,7 +508,7 @@ mod tests {
 
     fn fetching(protocol: Protocol, bridge_bit: bool) -> ReplayTracker {
         let mut tracker = ReplayTracker::new(protocol, bridge_bit);
-        tracker.request(&all(), one_binding(), true);
+        tracker.request(&all(), Some(one_binding()), true);
         assert_eq!(
             receivers(&mut tracker, "z=0/0") == "live",
             !tracker.flag_is_proof
@@ -577,14 +577,14 @@ mod tests {
         let mut tracker = ReplayTracker::new(Protocol::V311, false);
         tracker.request(&all(), None, false);
         tracker.subscribed(false, NOW);
-        tracker.request(&all(), one_binding(), true);
+        tracker.request(&all(), Some(one_binding()), true);
         tracker.subscribed(true, NOW);
         let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1");
         assert_eq!(got, "one one | none none all");
 
         let mut tracker = fetching(Protocol::V311, true);
         receivers(&mut tracker, "a=1/0 b=1/0 | a=1/1");
-        tracker.request(&all(), one_binding(), true);
+        tracker.request(&all(), Some(one_binding()), true);
         tracker.subscribed(true, NOW);
         let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1 b=1/1");
         assert_eq!(got, "one one | none none none live");
