@@ -218,14 +218,12 @@ fn private_key(field: &Cursor<'_>, file: &FilePath) -> Option<Arc<dyn SigningKey
     let bytes = field.accept_file(file.read(MAX_BYTES))?;
     let is_encrypted = String::from_utf8_lossy(&bytes).contains("ENCRYPTED");
     field.reject_file(match PrivateKeyDer::from_pem_slice(&bytes) {
-        Ok(key) => match any_supported_type(&key) {
-            Ok(key) => return Some(key),
-            Err(_) => {
-                let what =
-                    format!("contains a private key of an unsupported type; {SUPPORTED_KEYS}");
-                return field.reject_file(what);
-            }
-        },
+        Ok(key) => {
+            let what = format!("contains a private key of an unsupported type; {SUPPORTED_KEYS}");
+            return any_supported_type(&key)
+                .ok()
+                .or_else(|| field.reject_file(what));
+        }
         Err(_) if is_encrypted => {
             "contains an encrypted private key: remove its passphrase with `openssl pkey`"
         }
