@@ -496,6 +496,7 @@ pub(crate) fn log_protocol(config: &SessionConfig, client_id: &str, role: &'stat
             _ => unsaid.reading,
         })
         .map(|unsaid| unsaid.name)
+        .filter(|name| !(config.bridge_bit && matches!(*name, "retain_as_published" | "no_local")))
         .collect();
     if unsaid.is_empty() {
         return;
@@ -506,8 +507,8 @@ pub(crate) fn log_protocol(config: &SessionConfig, client_id: &str, role: &'stat
         role,
         protocol = %config.protocol,
         without = unsaid.join(","),
-        "the session's protocol does not support some features that the bridge uses; the most \
-         important one: a broker cannot refuse a message"
+        "the session's protocol does not support some features that the bridge uses; the \
+         chapter \"MQTT 3.1.1\" of the book explains each one"
     );
     if client_id.len() > PORTABLE_CLIENT_ID {
         warn!(
