@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 use crate::directive::{ConfFiles, Directive, Directives};
 use crate::notes::ImportNotes;
 
+const UNKNOWN: &str =
+    "this is not a known option of Mosquitto, and was left out; check its spelling";
+
 /// The options of a `connection`, of Mosquitto 2.0 and 2.1.
 pub(crate) const CONNECTION_OPTIONS: &str = "address bridge_alpn bridge_attempt_unsubscribe \
     bridge_bind_address bridge_cafile bridge_capath bridge_certfile bridge_ciphers \
@@ -130,10 +133,8 @@ impl ConfReader<'_> {
                 }
                 _ if of_broker => conf.broker.insert(directive),
                 // The name is not shown: the line may be the second half of a password.
-                _ => self.notes.differs(
-                    &directive.line,
-                    "this is not a known option of Mosquitto, and was left out; check its spelling",
-                ),
+                _ if connection.is_some() => self.notes.needs_action(&directive.line, UNKNOWN),
+                _ => self.notes.differs(&directive.line, UNKNOWN),
             }
         }
         Ok(())

@@ -118,7 +118,7 @@ impl<'a> ListenerCandidate<'a> {
     }
 
     fn accept(&self, notes: &mut ImportNotes) -> LocalListener {
-        const REMEDY: &str = "add `listener 1883 127.0.0.1` (or a free port) to Mosquitto, and use it as `url` of the local session";
+        const REMEDY: &str = "add a listener with a free port to Mosquitto, such as `listener 1884 127.0.0.1`, and use it as `url` of the local session";
         if self.is_encrypted() {
             let text =
                 format!("this listener needs TLS; add `tls` to the local session, or {REMEDY}");

@@ -424,7 +424,7 @@ impl SessionWriter<'_> {
                  another name, set `tls.server_name` of the session `{session}` to it, or use \
                  `tls.pinned_certificate_file` in place of `tls.ca_file`"
             );
-            self.notes.differs(&option.line, text);
+            self.notes.needs_action(&option.line, text);
         }
         if let Some(option) = options.enabled("bridge_require_ocsp", self.notes) {
             let text = "`bridge_require_ocsp` is not translated: the bridge does not notice a revoked certificate; \

@@ -71,7 +71,7 @@ impl<'a> TopicRule<'a> {
             filter.filter(|_| !prefix.contains(['+', '#']))
         };
         let (Some(at_local), Some(at_remote)) = (side(local), side(remote)) else {
-            return directive.reject("prefixes without wildcards, each of which is a valid filter together with the pattern", notes);
+            return directive.reject("a pattern that is a valid topic filter, also behind each prefix, and prefixes without wildcards", notes);
         };
         let rule = |direction: &TopicDirection| {
             let (from, to) = match direction {

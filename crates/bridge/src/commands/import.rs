@@ -96,7 +96,7 @@ pub(super) fn run(args: &MosquittoImportArgs) -> anyhow::Result<ExitCode> {
             output::eprint(format!("{}\n", escape(&note.to_string())))?;
         }
         return Err(anyhow!(
-            "{main} and its included files have no `connection` to translate; nothing was written"
+            "{main} and its included files have no `connection` that can be translated; nothing was written"
         ));
     }
     let secrets = translation.secrets.iter();
@@ -116,11 +116,12 @@ pub(super) fn run(args: &MosquittoImportArgs) -> anyhow::Result<ExitCode> {
     let checked = args.output.check(&text);
     args.output
         .report(&render(&args.output, &translation, &checked)?)?;
-    let is_done = translation
-        .notes
-        .iter()
-        .all(|note| note.kind != NoteKind::ToDo);
-    Ok(exit::status(is_done && checked.is_ok()))
+    Ok(exit::status(is_done(&translation) && checked.is_ok()))
+}
+
+fn is_done(translation: &Translation) -> bool {
+    let mut notes = translation.notes.iter();
+    notes.all(|note| note.kind != NoteKind::ToDo)
 }
 
 fn render(
@@ -165,12 +166,18 @@ fn render(
     } else {
         format!("mqtt-bridge run {file}")
     };
+    let next = if is_done(translation) && checked.is_ok() {
+        "Next"
+    } else {
+        "When you have done what is listed as `to do`"
+    };
     write!(
         text,
-        "\nNext:\n  \
+        "\n{next}:\n  \
          1. Remove the `connection` blocks from Mosquitto ({blocks}), and restart it.\n     \
             Do this first, because this bridge uses the same client ids, and do it while the old\n     \
-            bridge is connected, because its queue is lost.\n  \
+            bridge is connected, because its queue is lost. To lose no message at all, see\n     \
+            \"Coming from Mosquitto's bridge\" in the book.\n  \
          2. mqtt-bridge check --connect {file}\n  \
          3. {start}\n"
     )?;

@@ -15,11 +15,13 @@ use crate::output;
 pub(super) struct InitArgs {
     #[arg(
         value_name = "SOURCE_URL",
+        value_parser = url,
         help = "The broker to read from, such as mqtt://localhost"
     )]
     source: String,
     #[arg(
         value_name = "DESTINATION_URL",
+        value_parser = url,
         help = "Where the messages go, such as mqtts://cloud.example.com"
     )]
     destination: String,
@@ -28,6 +30,14 @@ pub(super) struct InitArgs {
     topics: Vec<String>,
     #[command(flatten)]
     output: NewConfigArgs,
+}
+
+/// Without a scheme, the transport is unknown, and the check would report its fields as missing.
+fn url(text: &str) -> Result<String, String> {
+    let missing = || format!("the scheme is missing: write mqtt://{text} or mqtts://{text}");
+    text.contains("://")
+        .then(|| text.to_owned())
+        .ok_or_else(missing)
 }
 
 /// Writes the file only if it is valid.

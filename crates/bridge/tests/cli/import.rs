@@ -158,7 +158,7 @@ fn import_names_what_the_check_finds_and_what_it_cannot_read() {
     exit status 1
     --- stderr
     to do: mosquitto.conf:1: `/none` cannot be read: No such file or directory (os error 2); connections in it are missing, so import again when it is readable
-    error: mosquitto.conf and its included files have no `connection` to translate; nothing was written
+    error: mosquitto.conf and its included files have no `connection` that can be translated; nothing was written
     ");
     assert!(!folder.path().join("bridge.yaml").exists());
 }
@@ -166,7 +166,7 @@ fn import_names_what_the_check_finds_and_what_it_cannot_read() {
 #[test]
 fn init_writes_nothing_for_arguments_that_would_not_run() {
     for (source, destination, expected) in [
-        ("localhost", "mqtt://b", "must begin with a scheme"),
+        ("mqtt://", "mqtt://b", "host"),
         ("mqtt://a", "mqtt://a:1883", "loop"),
         ("mqtt://a", "mqtts://user:horse@b", "nothing was written"),
     ] {
