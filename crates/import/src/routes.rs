@@ -175,7 +175,7 @@ fn exclude_earlier<'a>(
             qos: rule.qos,
             mapping: rule.mapping.clone(),
             no_local: no_local && rule.filter.share_group().is_none(),
-            // After a restart, the old value of one broker could replace the new value of the other.
+            // After a kill, the old value of one broker could replace the new value of the other.
             // With QoS 0 that is the smaller risk: else no value of an outage would ever cross.
             always_replays: rule.qos == 0 || !opposite.iter().any(|other| rule.reads_from(other)),
         });

@@ -79,6 +79,9 @@ pub struct SessionConfig {
     /// The file in which a persistent session that receives saves its subscribed filters. With it,
     /// subscriptions that a later configuration no longer contains can be ended at the broker.
     /// Without it, the filters are only known while the process runs.
+    ///
+    /// A session with two-way routes saves its known retained values beside it, with the extension
+    /// `values`.
     pub filters_file: Option<PathBuf>,
     /// The topic on which the session publishes whether it is connected, if any.
     pub status: Option<StatusTopic>,

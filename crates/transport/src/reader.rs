@@ -14,6 +14,7 @@ mod drain;
 mod fetching;
 mod inbox;
 mod known_filters;
+mod known_values;
 mod overlaps;
 mod planner;
 mod receiving;
@@ -22,6 +23,7 @@ mod stale;
 mod subscribing;
 
 use std::future::pending;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -175,6 +177,9 @@ impl MqttReader {
         let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
         let role = ConnectionRole::new(true);
         log_protocol(&config, &config.client_id, "reader");
+        // Other replicas use an exclusive session too, so a file of this one would be outdated.
+        let filters_file = config.filters_file.as_ref().filter(|_| permit.is_none());
+        let values_file = filters_file.map(|path| path.with_extension("values"));
         let writer_permit = Arc::new(WriterPermit::default());
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
@@ -229,7 +234,7 @@ impl MqttReader {
         });
         let clock = Arc::clone(&shared.clock);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
-            run(Arc::clone(&shared), session, cancel)
+            run(Arc::clone(&shared), session, values_file, cancel)
         });
         Self {
             shared,
@@ -407,9 +412,17 @@ impl ReaderShared {
 
 // === the session's side ===
 
-async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: CancellationToken) {
+async fn run(
+    shared: Arc<ReaderShared>,
+    session: MqttSession,
+    values_file: Option<PathBuf>,
+    cancel: CancellationToken,
+) {
     let _over = InboxCloseGuard(Arc::clone(&shared));
     let held = KnownFilters::open(shared.config.filters_file.clone()).await;
+    if let Some(path) = values_file.clone() {
+        known_values::load(&shared, path).await;
+    }
     let side = ReaderRole {
         shared: Arc::clone(&shared),
         known_filters: tokio::sync::Mutex::new(held),
@@ -430,6 +443,9 @@ async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: Cancellati
         biased;
         () = session.run(side, cancel) => {}
         () = drain_cut_off => {}
+    }
+    if let Some(path) = values_file {
+        known_values::save(&shared, path).await;
     }
 }
 

@@ -6,7 +6,6 @@
 //! that the session last knew at this broker (decision 33).
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher as _, RandomState};
 use std::time::Duration;
 
 use bridge_core::{Message, Subscription, TopicFilter};
@@ -22,7 +21,6 @@ const REPLAYS_END_AFTER: Duration = Duration::from_secs(2);
 #[derive(Debug, Default)]
 pub(crate) struct RetainedEchoes {
     filters: Vec<TopicFilter>,
-    digests: RandomState,
     known: HashMap<u64, KnownValue>,
     /// The values at the beginning of this session, until their replays arrive.
     expected: HashMap<u64, KnownValue>,
@@ -36,11 +34,21 @@ struct KnownValue {
     /// A payload that was published and not answered. It is published again, and then replaces
     /// whatever the broker has.
     unanswered: Option<u64>,
+    /// The latest payload that the bridge has published here, or has settled for the other broker.
+    crossed: Option<u64>,
 }
 
 /// The topic and the payload of a retained message.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct RetainedDigest(u64, u64);
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct RetainedDigest(pub(crate) u64, pub(crate) u64);
+
+/// A digest that is the same in every process.
+pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
+    let mut digest = [0; 8];
+    let mut output = blake3::Hasher::new().update(bytes).finalize_xof();
+    output.fill(&mut digest);
+    u64::from_le_bytes(digest)
+}
 
 impl RetainedEchoes {
     /// Sets the subscriptions of the session.
@@ -87,6 +95,7 @@ impl RetainedEchoes {
             known.unanswered.take_if(|latest| *latest == payload);
             if is_accepted {
                 known.payload = Some(payload);
+                known.crossed = Some(payload);
             }
         }
     }
@@ -115,11 +124,40 @@ impl RetainedEchoes {
         false
     }
 
-    fn digest(&self, message: &Message) -> Option<RetainedDigest> {
+    /// Records that all bindings have stored or delivered a message that has arrived.
+    pub(crate) fn settled(&mut self, RetainedDigest(topic, payload): RetainedDigest) {
+        if let Some(known) = self.known.get_mut(&topic) {
+            known.crossed = Some(payload);
+        }
+    }
+
+    /// The values that this broker has, and that the other one has too or gets from its queue.
+    pub(crate) fn crossed_values(&self) -> Vec<RetainedDigest> {
+        let cleared = digest_of(&[]);
+        let values = self.known.iter().filter_map(|(topic, known)| {
+            let payload = known.crossed.filter(|payload| *payload != cleared)?;
+            let is_current = known.payload == known.crossed && known.unanswered.is_none();
+            is_current.then_some(RetainedDigest(*topic, payload))
+        });
+        values.collect()
+    }
+
+    /// Takes the [crossed values](Self::crossed_values) of an earlier process.
+    pub(crate) fn restore(&mut self, values: Vec<RetainedDigest>) {
+        for RetainedDigest(topic, payload) in values {
+            if let Some(known) = self.entry(topic) {
+                known.payload = Some(payload);
+                known.crossed = Some(payload);
+            }
+        }
+    }
+
+    /// The digest of a retained message on a two-way topic; `None` for other messages.
+    pub(crate) fn digest(&self, message: &Message) -> Option<RetainedDigest> {
         let mut filters = self.filters.iter();
         (message.retain && filters.any(|filter| filter.matches(&message.topic))).then(|| {
-            let topic = self.digests.hash_one(&message.topic);
-            RetainedDigest(topic, self.digests.hash_one(&message.payload))
+            let topic = digest_of(message.topic.as_str().as_bytes());
+            RetainedDigest(topic, digest_of(&message.payload))
         })
     }
 
@@ -169,6 +207,21 @@ mod tests {
         assert!(!reconnected(Some(true), false).is_echo(&value("off"), NOW));
         assert!(!reconnected(Some(true), true).is_echo(&value("on"), NOW));
         assert!(!reconnected(Some(false), false).is_echo(&value("on"), NOW));
+    }
+
+    #[test]
+    fn only_a_value_that_is_accepted_or_settled_outlives_the_process() {
+        assert_eq!(reconnected(None, true).crossed_values(), []);
+        assert_eq!(reconnected(Some(false), true).crossed_values(), []);
+        let mut echoes = reconnected(Some(true), true);
+        let [on, off] = ["on", "off"].map(|payload| echoes.digest(&value(payload)).unwrap());
+        assert_eq!(echoes.crossed_values(), [on]);
+        echoes.is_echo(&value("off"), NOW);
+        assert_eq!(echoes.crossed_values(), []);
+        echoes.settled(off);
+        assert_eq!(echoes.crossed_values(), [off]);
+        echoes.published(&value("on"));
+        assert_eq!(echoes.crossed_values(), [], "the broker may have either");
     }
 
     #[test]

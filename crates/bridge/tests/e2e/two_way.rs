@@ -356,6 +356,87 @@ async fn case_92_retained_values_do_not_go_back_after_a_reconnect() {
     }
 }
 
+/// The sessions of these cases get all retained values when the bridge starts.
+fn replaying_cases() -> impl Iterator<Item = (String, String)> {
+    PROTOCOLS.into_iter().flat_map(|protocol| {
+        let always = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
+        let ephemeral = format!("{protocol}, session_mode: ephemeral");
+        [(ephemeral, BOTH.to_owned()), (protocol.to_owned(), always)]
+    })
+}
+
+#[tokio::test]
+async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwhile() {
+    for (session, routes) in replaying_cases() {
+        let mut site = Site::start(&session, &routes).await;
+        let values = [(PLANT, "a"), (PLANT, "b"), (CLOUD, "c"), (CLOUD, "d")];
+        for (side, name) in values {
+            site.publish(side, [site.message(side, name, "old").retained()])
+                .await;
+        }
+        site.seen().await;
+        site.stop().await;
+        // The second restart shows that the values of the file are saved again.
+        site.start_again().await;
+        site.seen().await;
+        site.stop().await;
+        for (side, name) in [(PLANT, "a"), (CLOUD, "b"), (PLANT, "c"), (CLOUD, "d")] {
+            site.publish(side, [site.message(side, name, "new").retained()])
+                .await;
+        }
+        site.start_again().await;
+        for mut seen in site.seen().await {
+            // A restore for an ephemeral session may repeat a value.
+            seen.dedup();
+            let new = ["a=new", "b=new", "c=new", "d=new"];
+            assert_eq!(seen, new, "{session}: {routes}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
+    for protocol in PROTOCOLS {
+        let routes = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
+        let value = (PLANT, RawPublish::new("xyz/lamp", "on"));
+        let mut site = Site::with_retained(protocol, &routes, [value]).await;
+        site.seen().await;
+        site.stop().await;
+        site.start_again().await;
+        site.publish(PLANT, [site.message(PLANT, "lamp", "").retained()])
+            .await;
+        assert_eq!(site.seen().await, [["lamp="], ["lamp="]], "{protocol}");
+        site.bridge.kill().await;
+        site.publish(PLANT, [site.message(PLANT, "lamp", "on").retained()])
+            .await;
+        site.start_again().await;
+        let [_, at_cloud] = site.seen().await;
+        assert!(at_cloud.contains(&"lamp=on".to_owned()), "{at_cloud:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_binding_that_is_changed_during_a_stop_gets_the_values_and_one_way_routes_save_none() {
+    let value = (PLANT, RawPublish::new("xyz/kept", "1"));
+    let session = "protocol: 5, session_mode: ephemeral";
+    let mut site = Site::with_retained(session, BOTH, [value]).await;
+    let config = site.installation.config_path();
+    let file = config.with_file_name("data/sessions/plant.values");
+    site.seen().await;
+    site.stop().await;
+    assert!(file.exists());
+    site.set_routes(PREFIXED);
+    site.prefixes[CLOUD] = "p/7/";
+    site.start_again().await;
+    let [_, at_cloud] = site.seen().await;
+    assert!(at_cloud.contains(&"kept=1".to_owned()), "{at_cloud:?}");
+    site.stop().await;
+    site.set_routes(FORWARD);
+    site.start_again().await;
+    site.stop().await;
+    assert!(!file.exists());
+}
+
 #[tokio::test]
 async fn case_92_values_that_are_restored_at_one_broker_do_not_appear_again_at_the_other() {
     for protocol in PROTOCOLS {

@@ -127,12 +127,13 @@ fn read_file(path: &Path) -> io::Result<FiltersByBroker> {
 }
 
 /// Replaces the file atomically, also in a crash.
-fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
+pub(super) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let folder = path.parent().unwrap_or_else(|| Path::new("."));
     // Filters may reveal confidential facts about a plant, so other users may not read them.
     let mut builder = fs::DirBuilder::new();
     builder.recursive(true).mode(0o750).create(folder)?;
-    let new = path.with_extension("new");
+    let mut new = path.as_os_str().to_owned();
+    new.push(".new");
     let mut options = File::options();
     options.write(true).create(true).truncate(true).mode(0o640);
     let mut file = options.open(&new)?;

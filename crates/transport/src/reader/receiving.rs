@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge as _, Delivery, Message, RetainedReplay, SourceState};
+use bridge_core::{Acknowledge, Delivery, Message, RetainedReplay, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
@@ -19,6 +19,7 @@ use tracing::{error, warn};
 
 use super::ReaderShared;
 use super::ack::AckHandle;
+use super::known_values::ValueAckHandle;
 use crate::connection::MessageHandler;
 use crate::writer::WriterHandler;
 
@@ -242,7 +243,7 @@ impl MessageHandler for DeliveryHandler {
             // order.
             return self.shared.acks.skip(ticket);
         }
-        let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
+        let mut receipt: Box<dyn Acknowledge> = Box::new(AckHandle::new(&self.shared.acks, ticket));
         let message = match publish.content {
             Ok(message) => message,
             Err(why) => {
@@ -265,6 +266,16 @@ impl MessageHandler for DeliveryHandler {
                     qos: message.qos,
                 });
             }
+        }
+        if message.retain
+            && replay.as_ref().is_none_or(|it| it.bindings.is_none())
+            && let Some(digest) = self.shared.writer.retained_echoes().digest(&message)
+        {
+            receipt = Box::new(ValueAckHandle {
+                acknowledge: receipt,
+                writer: Arc::clone(&self.shared.writer),
+                digest,
+            });
         }
         let counters = &self.shared.counters;
         counters.received.add(1);
