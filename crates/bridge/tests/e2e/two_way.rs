@@ -365,6 +365,16 @@ fn replaying_cases() -> impl Iterator<Item = (String, String)> {
     })
 }
 
+/// Starts the bridge again, and waits for the restores that ephemeral sessions get at each start.
+async fn start_and_restore(site: &mut Site, session: &str) {
+    site.start_again().await;
+    let restores = if session.contains("ephemeral") { 2 } else { 0 };
+    wait_until("both brokers have their values", TIMEOUT, || {
+        site.bridge.stderr().matches("retained_restored").count() >= restores
+    })
+    .await;
+}
+
 #[tokio::test]
 async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwhile() {
     for (session, routes) in replaying_cases() {
@@ -377,14 +387,14 @@ async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwh
         site.seen().await;
         site.stop().await;
         // The second restart shows that the values of the file are saved again.
-        site.start_again().await;
+        start_and_restore(&mut site, &session).await;
         site.seen().await;
         site.stop().await;
         for (side, name) in [(PLANT, "a"), (CLOUD, "b"), (PLANT, "c"), (CLOUD, "d")] {
             site.publish(side, [site.message(side, name, "new").retained()])
                 .await;
         }
-        site.start_again().await;
+        start_and_restore(&mut site, &session).await;
         for mut seen in site.seen().await {
             // A restore for an ephemeral session may repeat a value.
             seen.dedup();
