@@ -333,6 +333,7 @@ impl Decoder {
             receive_maximum: u16::MAX,
             maximum_packet_size: None,
             maximum_qos: QoS::ExactlyOnce,
+            topic_alias_maximum: 0,
             retain_available: true,
             wildcards_available: true,
             shared_available: true,
@@ -375,6 +376,9 @@ impl Decoder {
                 id::MAXIMUM_PACKET_SIZE if number > 0 => connack.maximum_packet_size = Some(number),
                 id::MAXIMUM_QOS if number == 0 => connack.maximum_qos = QoS::AtMostOnce,
                 id::MAXIMUM_QOS if number == 1 => connack.maximum_qos = QoS::AtLeastOnce,
+                id::TOPIC_ALIAS_MAXIMUM => {
+                    connack.topic_alias_maximum = u16::try_from(number).unwrap_or(u16::MAX);
+                }
                 id::RETAIN_AVAILABLE => connack.retain_available = number != 0,
                 id::WILDCARDS_AVAILABLE => connack.wildcards_available = number != 0,
                 id::SHARED_AVAILABLE => connack.shared_available = number != 0,

@@ -36,6 +36,8 @@ pub struct ConnAck {
     pub maximum_packet_size: Option<u32>,
     /// The highest QoS that the broker accepts.
     pub maximum_qos: QoS,
+    /// How many topic aliases the broker accepts.
+    pub topic_alias_maximum: u16,
     /// Whether the broker supports retained messages.
     pub retain_available: bool,
     /// Whether the broker supports filters with wildcards.

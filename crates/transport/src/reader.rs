@@ -19,6 +19,7 @@ mod overlaps;
 mod planner;
 mod receiving;
 mod replays;
+mod restart;
 mod stale;
 mod subscribing;
 
@@ -172,6 +173,7 @@ impl MqttReader {
         permit: Option<Arc<dyn Permit>>,
     ) -> Self {
         let config = Arc::new(config);
+        let is_exclusive = permit.is_some();
         let counters = Arc::new(Counters::default());
         let takes_part = Arc::new(AtomicBool::new(wanted.shares()));
         let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
@@ -234,7 +236,13 @@ impl MqttReader {
         });
         let clock = Arc::clone(&shared.clock);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
-            run(Arc::clone(&shared), session, values_file, cancel)
+            run(
+                Arc::clone(&shared),
+                session,
+                values_file,
+                is_exclusive,
+                cancel,
+            )
         });
         Self {
             shared,
@@ -416,10 +424,12 @@ async fn run(
     shared: Arc<ReaderShared>,
     session: MqttSession,
     values_file: Option<PathBuf>,
+    is_exclusive: bool,
     cancel: CancellationToken,
 ) {
     let _over = InboxCloseGuard(Arc::clone(&shared));
-    let held = KnownFilters::open(shared.config.filters_file.clone()).await;
+    let mut held = KnownFilters::open(shared.config.filters_file.clone()).await;
+    restart::take_subscriptions(&shared, &mut held).await;
     if let Some(path) = values_file.clone() {
         known_values::load(&shared, path).await;
     }
@@ -446,6 +456,10 @@ async fn run(
     }
     if let Some(path) = values_file {
         known_values::save(&shared, path).await;
+    }
+    // Another replica may change the subscriptions of an exclusive session.
+    if !is_exclusive {
+        restart::save_subscriptions(&shared).await;
     }
 }
 

@@ -1,5 +1,6 @@
 //! Retained messages.
 
+mod other_brokers;
 mod redrive;
 mod replays;
 mod restore;

@@ -77,6 +77,7 @@ fn yes() -> ConnAck {
         receive_maximum: u16::MAX,
         maximum_packet_size: None,
         maximum_qos: QoS::ExactlyOnce,
+        topic_alias_maximum: 0,
         retain_available: true,
         wildcards_available: true,
         shared_available: true,

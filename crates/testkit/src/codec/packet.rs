@@ -342,7 +342,8 @@ impl RawConnect {
         let name = String::get(from)?;
         let level = u8::get(from)?;
         let protocol = match (name.as_str(), level) {
-            ("MQTT", 4) => ProtocolLevel::V311,
+            // The highest bit is the bridge bit.
+            ("MQTT", 4 | 0x84) => ProtocolLevel::V311,
             ("MQTT", 5) => ProtocolLevel::V5,
             _ => return Err(MalformedPacket::Protocol { name, level }),
         };

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bridge_core::{
     QoS, ReasonCode, RetainedError, RetainedRequest, SourceState, Subscription, TopicFilter,
 };
-use bridge_mqtt::{Protocol, RetainHandling};
+use bridge_mqtt::{ConnAck, Protocol, RetainHandling};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::{sleep, timeout};
 use tracing::warn;
@@ -23,12 +23,18 @@ use crate::connection::{SharedClient, SubscribeError};
 const PAUSE: Duration = Duration::from_millis(500);
 /// The same, while other messages keep the session busy.
 const BUSY_PAUSE: Duration = Duration::from_secs(5);
+/// The queue of a resumed session counts as sent after a pause of this length.
+const QUEUE_PAUSE: Duration = Duration::from_millis(100);
+/// How many such pauses a SUBSCRIBE waits at most.
+const MAX_QUEUE_PAUSES: usize = 10;
 /// How long the PINGRESP may be late after very many values. Mosquitto drops it if they have filled
 /// its output.
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(3);
 /// After this many requests in a row with [`RetainHandling::AtQos0`] and without an answer, the
 /// broker is taken for one that does not accept a filter twice.
 const MAX_UNANSWERED: u8 = 2;
+/// The Topic Alias Maximum in the CONNACK of Mosquitto, unless `max_topic_alias` changes it.
+const MOSQUITTO_TOPIC_ALIASES: u16 = 10;
 
 /// What a SUBSCRIBE asks about retained values.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -41,7 +47,8 @@ pub(super) enum ReplayPlan {
     Never,
     /// The broker sends the values as usual.
     Plain(Receivers),
-    /// The broker sends the values with QoS 0, so that they can be told from live messages.
+    /// The broker sends the values with QoS 0, so that they can be told from live messages. The
+    /// SUBSCRIBE names the filter twice, which is only known to be safe at Mosquitto.
     AtQos0(Receivers),
 }
 
@@ -59,14 +66,18 @@ pub(super) struct FetcherState {
     requests: VecDeque<(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>)>,
     /// The subscriptions that the broker certainly has, if it resumes the session.
     pub(super) broker_subscriptions: Vec<Subscription>,
+    /// The same from the run before, until the first attempt to connect has ended.
+    pub(super) subscriptions_at_stop: Vec<Subscription>,
+    /// The broker of this connection has answered the CONNECT like Mosquitto.
+    is_like_mosquitto: bool,
     unanswered: u8,
 }
 
 /// A fetch that is due.
 #[derive(Debug)]
 pub(super) enum Fetch {
-    /// The broker may have dropped values of this subscription.
-    Rest(Subscription),
+    /// The broker may have dropped values of this filter, which were meant for these bindings.
+    Rest(TopicFilter, Receivers),
     Requested(RetainedRequest, oneshot::Sender<Result<u64, RetainedError>>),
 }
 
@@ -99,8 +110,8 @@ impl ReplayPlan {
         }
     }
 
-    /// Whether a packet with this plan may have several filters. Some brokers take only eight.
-    pub(super) const fn can_share_a_packet(&self) -> bool {
+    /// Whether the SUBSCRIBE names each filter once. Only such a packet may have several filters.
+    pub(super) const fn is_plain(&self) -> bool {
         !matches!(self, Self::AtQos0(_))
     }
 
@@ -132,6 +143,8 @@ impl RetainedFetcher {
                 tracker: ReplayTracker::new(config.protocol, config.bridge_bit),
                 requests: VecDeque::new(),
                 broker_subscriptions: Vec::new(),
+                subscriptions_at_stop: Vec::new(),
+                is_like_mosquitto: false,
                 unanswered: 0,
             }),
             due: Notify::new(),
@@ -142,9 +155,30 @@ impl RetainedFetcher {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// [`ReplayPlan::AtQos0`], unless the broker does not accept it.
-    pub(super) fn at_qos0(&self, receivers: Receivers) -> ReplayPlan {
-        if self.lock().unanswered < MAX_UNANSWERED {
+    /// The broker has accepted a connection.
+    pub(super) fn connected(&self, config: &SessionConfig, connack: &ConnAck, repeats_all: bool) {
+        let mut state = self.lock();
+        let at_stop = std::mem::take(&mut state.subscriptions_at_stop);
+        if !connack.session_present {
+            state.broker_subscriptions.clear();
+        } else if repeats_all {
+            state.broker_subscriptions = at_stop;
+        }
+        state.is_like_mosquitto = config.preset.is_none()
+            && match config.protocol {
+                Protocol::V311 => config.bridge_bit,
+                Protocol::V5 => {
+                    connack.topic_alias_maximum == MOSQUITTO_TOPIC_ALIASES
+                        && connack.subscription_ids_available
+                }
+            };
+    }
+
+    /// The plan for values that only `receivers` need. Where the plain form cannot tell them from
+    /// live messages, all bindings get them.
+    pub(super) fn plan_for(&self, receivers: Receivers) -> ReplayPlan {
+        let state = self.lock();
+        if state.is_like_mosquitto && state.unanswered < MAX_UNANSWERED {
             ReplayPlan::AtQos0(receivers)
         } else {
             ReplayPlan::Plain(receivers)
@@ -175,11 +209,11 @@ impl RetainedFetcher {
             let (now, is_idle) = (line.now(), line.is_fully_acknowledged());
             let is_cut = {
                 let mut state = self.lock();
-                if let Some((cut, last_at)) = state.tracker.maybe_cut() {
+                if let Some((cut, receivers, last_at)) = state.tracker.maybe_cut() {
                     // The broker sends the rest of its queue only when it has the acknowledgements.
                     let is_over = idle_since.is_some_and(|idle| last_at <= idle);
                     if is_over || now >= last_at + BUSY_PAUSE || !state.requests.is_empty() {
-                        return Fetch::Rest(cut.clone());
+                        return Fetch::Rest(cut.clone(), receivers.clone());
                     }
                     true
                 } else if let Some((request, done)) = state.requests.pop_front() {
@@ -268,18 +302,17 @@ impl Fetch {
         subscribe: impl Fn(Subscription, ReplayPlan) -> F,
     ) -> Result<(), SubscribeError> {
         match self {
-            Self::Rest(cut) => {
-                let plan = shared.retained.at_qos0(None);
-                let asked = granted.iter().find(|asked| asked.filter == cut.filter);
-                let Some(asked) = asked.filter(|_| matches!(plan, ReplayPlan::AtQos0(_))) else {
-                    shared.retained.lock().tracker.give_up(&cut.filter);
+            Self::Rest(cut, receivers) => {
+                let asked = granted.iter().find(|asked| asked.filter == cut);
+                let Some(asked) = asked.filter(|_| may_fetch_rest(shared)) else {
+                    shared.retained.lock().tracker.give_up(&cut);
                     return Ok(());
                 };
                 let dropped = shared.counters.dropped_qos0.get();
-                let result = subscribe(asked.clone(), plan).await;
+                let result = subscribe(asked.clone(), ReplayPlan::AtQos0(receivers)).await;
                 let is_complete = result.is_ok() && dropped == shared.counters.dropped_qos0.get();
                 if !matches!(result, Err(SubscribeError::Ended)) {
-                    log_rest(shared, &cut.filter, is_complete);
+                    log_rest(shared, &cut, is_complete);
                 }
                 result.map(drop)
             }
@@ -320,23 +353,32 @@ async fn fetch<F: Future<Output = Result<bool, SubscribeError>>>(
             is_granted = true;
             continue;
         }
+        let receivers = Some(request.bindings.clone());
+        let plan = shared.retained.plan_for(receivers.clone());
+        if shared.retained.lock().tracker.undrained() > 0 {
+            // The rest of an earlier replay would be taken for this one.
+            await_pause(shared, filter).await;
+        }
         shared.writer.retained_echoes().take_all();
-        let plan = shared.retained.at_qos0(Some(request.bindings.clone()));
         let result = subscribe(asked.clone(), plan).await;
         let new = || shared.retained.lock().tracker.progress(filter).new;
         if result == Ok(true) && !shared.retained.lock().tracker.was_marked(filter) {
-            // Some brokers send the values in the background, and answer the ping first.
-            let deadline = shared.clock.monotonic() + shared.config.answer_timeout;
-            while shared.clock.monotonic() < deadline {
-                let before = new();
-                sleep(PAUSE).await;
-                if new() == before {
-                    break;
-                }
-            }
+            await_pause(shared, filter).await;
         }
         *values += new();
         is_granted |= result?;
+        let is_this = |(cut, to, _): (&_, &_, _)| cut == filter && to == &receivers;
+        let is_cut = shared
+            .retained
+            .lock()
+            .tracker
+            .maybe_cut()
+            .is_some_and(is_this);
+        if is_cut && may_fetch_rest(shared) {
+            let result = subscribe(asked.clone(), ReplayPlan::AtQos0(receivers)).await;
+            *values += new();
+            result?;
+        }
     }
     Ok(if !is_granted {
         Err(RetainedError::Refused)
@@ -345,6 +387,45 @@ async fn fetch<F: Future<Output = Result<bool, SubscribeError>>>(
     } else {
         Ok(*values)
     })
+}
+
+/// Whether a replay that has reached the queue limit of Mosquitto is repeated with QoS 0.
+fn may_fetch_rest(shared: &ReaderShared) -> bool {
+    shared.config.preset.is_none() && shared.retained.lock().unanswered < MAX_UNANSWERED
+}
+
+/// Lets the queued messages of a resumed session arrive before a SUBSCRIBE whose replays are dropped.
+/// aedes keeps their retain flags, and would send the SUBACK amid them.
+pub(super) async fn await_queue(shared: &ReaderShared) {
+    let line = &shared.acks.line;
+    for _ in 0..MAX_QUEUE_PAUSES {
+        let (before, is_idle) = (line.received_count(), line.is_fully_acknowledged());
+        sleep(QUEUE_PAUSE).await;
+        if is_idle && line.received_count() == before {
+            return shared.retained.lock().tracker.drained();
+        }
+    }
+}
+
+/// Waits for the end of a replay whose last value has no mark.
+async fn await_pause(shared: &ReaderShared, filter: &TopicFilter) {
+    let arrived = || {
+        let tracker = &shared.retained.lock().tracker;
+        (tracker.progress(filter).arrived, tracker.undrained())
+    };
+    let start = shared.clock.monotonic();
+    let waited = || shared.clock.monotonic().saturating_sub(start);
+    while waited() < shared.config.answer_timeout {
+        // The broker sends the rest of its queue only when it has the acknowledgements.
+        let (before, is_idle) = (arrived(), shared.acks.line.is_fully_acknowledged());
+        sleep(PAUSE).await;
+        if arrived() == before && is_idle {
+            return shared.retained.lock().tracker.drained();
+        }
+        if arrived() == before && waited() >= BUSY_PAUSE {
+            return;
+        }
+    }
 }
 
 fn log_rest(shared: &ReaderShared, filter: &TopicFilter, is_complete: bool) {

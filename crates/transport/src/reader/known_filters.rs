@@ -12,6 +12,8 @@
 //!   magic \0 { client id \0 broker \0 { filter \0 audience \0 } \0 } end \0
 //! ```
 //!
+//! While the bridge is stopped, one more entry has the note of [`restart`](super::restart).
+//!
 //! No MQTT string contains NUL, so nothing has to be escaped. A file without its end is damaged,
 //! and ignored.
 

@@ -184,9 +184,8 @@ impl MessageHandler for DeliveryHandler {
             .connected(connack.session_present && !always_replays, now);
         self.writer.connected(params);
         self.received_before = Some(self.shared.acks.line.received_count());
-        if !connack.session_present || params.repeats_all {
-            self.shared.retained.lock().broker_subscriptions.clear();
-        }
+        let (retained, config) = (&self.shared.retained, &self.shared.config);
+        retained.connected(config, connack, params.repeats_all);
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
@@ -312,7 +311,9 @@ impl Drop for DeliveryHandler {
         self.shared.retained.disconnected();
         if self.received_before.is_none() {
             // The broker may have begun a new session, although its CONNACK has not arrived.
-            self.shared.retained.lock().broker_subscriptions.clear();
+            let mut retained = self.shared.retained.lock();
+            retained.broker_subscriptions.clear();
+            retained.subscriptions_at_stop.clear();
         }
     }
 }

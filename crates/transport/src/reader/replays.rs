@@ -1,8 +1,8 @@
 //! Tells the retained values that a SUBSCRIBE has caused from live messages: the pure part of
 //! decision 35. In doubt a message counts as live, because a duplicate is better than a loss.
 //!
-//! Only on MQTT 3.1.1 without the bridge bit does the retain flag mark a replay. Elsewhere the
-//! reader asks with [`RetainHandling::AtQos0`](bridge_mqtt::RetainHandling) and sends a ping:
+//! Only on MQTT 3.1.1 without the bridge bit does the retain flag mark a replay, and only behind its
+//! SUBACK. At Mosquitto the reader can also ask with [`RetainHandling::AtQos0`](bridge_mqtt::RetainHandling) and sends a ping:
 //!
 //! ```text
 //!   SUBACK ─► the values with QoS 0 ─► PINGRESP ─► on 3.1.1, the values again with QoS 1
@@ -31,7 +31,7 @@ pub(super) type Receivers = Option<Arc<[BindingKey]>>;
 #[derive(Debug)]
 pub(super) struct ReplayTracker {
     protocol: Protocol,
-    /// Whether only replays have the retain flag.
+    /// Whether the broker clears the retain flag of the live messages that it sends at once.
     flag_is_proof: bool,
     digests: RandomState,
     /// The replays that begin with the next SUBACK.
@@ -40,6 +40,12 @@ pub(super) struct ReplayTracker {
     latest: Vec<FilterReplay>,
     /// The latest message with QoS 1 or 2 was a replay with receivers, so more of it may follow.
     ends_with_replay: bool,
+    /// A message that no SUBSCRIBE of this connection explains had the retain flag, and more of them
+    /// may wait at the broker.
+    has_stray_flags: bool,
+    /// How many messages have had the retain flag, counting each SUBACK of a replay as one, since the
+    /// broker was last known to be drained. Only counted if the flag marks replays.
+    undrained: u64,
     /// How many live messages with QoS 1 or 2 have arrived on this connection since the queue of the
     /// broker was last known to be empty.
     backlog: u64,
@@ -53,8 +59,13 @@ struct FilterReplay {
     phase: ReplayPhase,
     /// This replay was requested because the broker may have dropped values of the previous one.
     completes: bool,
+    /// A message with the retain flag belongs to this replay. That ends with the connection: aedes
+    /// keeps the flag on the messages that it queues.
+    owns_flag: bool,
     /// The receivers may not get all values.
     is_partial: bool,
+    /// The SUBSCRIBE has asked for the values with QoS 0.
+    is_doubled: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
     /// No binding has got the values, and live messages may wait before their second copies.
@@ -103,13 +114,10 @@ impl ReplayTracker {
             requested: Vec::new(),
             latest: Vec::new(),
             ends_with_replay: false,
+            has_stray_flags: false,
+            undrained: 0,
             backlog: 0,
         }
-    }
-
-    /// Whether only replays have the retain flag.
-    pub(super) const fn flag_is_proof(&self) -> bool {
-        self.flag_is_proof
     }
 
     /// Forgets the filters that the session does not have any more.
@@ -130,7 +138,9 @@ impl ReplayTracker {
             } else {
                 ReplayPhase::Unmarked
             },
+            owns_flag: self.flag_is_proof,
             is_marked: false,
+            is_doubled: at_qos0,
             is_behind_backlog: false,
             completes: false,
             is_partial: false,
@@ -157,7 +167,12 @@ impl ReplayTracker {
                 // The broker still sends an interrupted replay. Its values cannot be told from those
                 // of the new replay, so all bindings get both.
                 replay.receivers = None;
+            } else if replay.receivers.is_some() && !replay.is_unneeded() && self.ends_with_replay {
+                // The same for a request, whose receivers may be bindings that skip replays.
+                replay.owns_flag &= replay.phase == ReplayPhase::AtQos0;
             }
+            replay.owns_flag &= replay.is_doubled || !self.has_stray_flags;
+            self.undrained += u64::from(self.flag_is_proof);
             self.follow(&mut replay);
             if replay.receivers.is_none() && !replay.completes && !replay.is_partial {
                 replay.sent_to_all = Some(now);
@@ -178,8 +193,9 @@ impl ReplayTracker {
             if before.subscription.filter != filter {
                 return true;
             }
-            if before.phase == ReplayPhase::MaybeCut && new.receivers.is_none() {
-                new.completes = new.phase == ReplayPhase::AtQos0;
+            let is_same = new.receivers == before.receivers;
+            if before.phase == ReplayPhase::MaybeCut && (is_same || new.receivers.is_none()) {
+                new.completes = is_same && new.is_doubled;
                 if new.completes {
                     new.forwarded = std::mem::take(&mut before.forwarded);
                 }
@@ -191,9 +207,19 @@ impl ReplayTracker {
         self.latest.reverse();
     }
 
-    /// A PINGRESP has arrived.
+    /// Grows while the broker sends values that only their flag marks; 0 if none are due.
+    pub(super) const fn undrained(&self) -> u64 {
+        self.undrained
+    }
+
+    /// The broker has all acknowledgements and sends no further values.
+    pub(super) const fn drained(&mut self) {
+        (self.ends_with_replay, self.has_stray_flags, self.undrained) = (false, false, 0);
+    }
+
+    /// A PINGRESP has arrived. If it comes before the SUBACK, as with aedes, nothing marks the values.
     pub(super) fn ping_answered(&mut self) {
-        for replay in &mut self.latest {
+        for replay in self.latest.iter_mut().chain(&mut self.requested) {
             if replay.phase == ReplayPhase::AtQos0 {
                 replay.phase = ReplayPhase::Repeating(0);
                 replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
@@ -206,6 +232,7 @@ impl ReplayTracker {
     pub(super) fn disconnected(&mut self) {
         self.requested.clear();
         for replay in &mut self.latest {
+            replay.owns_flag = false;
             if replay.phase == ReplayPhase::AtQos0 {
                 replay.phase = if replay.completes {
                     ReplayPhase::MaybeCut
@@ -215,17 +242,19 @@ impl ReplayTracker {
                 replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
             }
         }
-        self.backlog = 0;
+        (self.backlog, self.has_stray_flags) = (0, false);
     }
 
     /// Records a message that has arrived. Returns who gets it, if it is known to be a replay.
     pub(super) fn classify(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
         let replay = message.retain.then(|| self.retained(message, now));
         let replay = replay.flatten();
+        self.undrained += u64::from(self.flag_is_proof && message.retain);
         if message.qos != QoS::AtMostOnce {
             let is_needed =
                 |it: &RetainedReplay| !it.bindings.as_deref().is_some_and(<[_]>::is_empty);
             self.ends_with_replay = replay.as_ref().is_some_and(is_needed);
+            self.has_stray_flags |= self.flag_is_proof && message.retain && replay.is_none();
             if replay.is_none() {
                 self.backlog += 1;
             } else if self.awaits_ping() {
@@ -241,7 +270,7 @@ impl ReplayTracker {
         let value = (topic, self.digests.hash_one(&message.payload));
         let to = |bindings, qos| Some(RetainedReplay { bindings, qos });
         let nobody = to(Some(Arc::default()), message.qos);
-        let (repeats, flag_is_proof) = (self.protocol == Protocol::V311, self.flag_is_proof);
+        let repeats = self.protocol == Protocol::V311;
         let matches =
             |replay: &&mut FilterReplay| replay.subscription.filter.matches(&message.topic);
         let mut matching: Vec<_> = self.latest.iter_mut().filter(matches).collect();
@@ -249,9 +278,8 @@ impl ReplayTracker {
             replay.expire(now);
             replay.check_backlog(self.backlog);
         }
-        let Some((latest, others)) = matching.split_last_mut() else {
-            return to(None, message.qos).filter(|_| flag_is_proof);
-        };
+        let (latest, others) = matching.split_last_mut()?;
+        let flag_is_proof = latest.owns_flag;
         let is_marked = latest.phase == ReplayPhase::AtQos0 && message.qos == QoS::AtMostOnce;
         if is_marked && !latest.once.contains_key(&topic) {
             let is_new = latest.arrived_at_qos0(value, repeats, now);
@@ -324,11 +352,12 @@ impl ReplayTracker {
         sent.is_some_and(|at| at >= since)
     }
 
-    /// A filter of which the broker may have dropped values, and when its latest value arrived.
-    pub(super) fn maybe_cut(&self) -> Option<(&Subscription, Duration)> {
+    /// A filter of which the broker may have dropped values, who gets them, and when its latest value
+    /// arrived.
+    pub(super) fn maybe_cut(&self) -> Option<(&TopicFilter, &Receivers, Duration)> {
         let mut latest = self.latest.iter();
         let cut = latest.find(|replay| replay.phase == ReplayPhase::MaybeCut)?;
-        Some((&cut.subscription, cut.last_at))
+        Some((&cut.subscription.filter, &cut.receivers, cut.last_at))
     }
 
     /// Expects no more values for `filter`, and does not ask for further ones.
@@ -453,7 +482,7 @@ impl FilterReplay {
             self.progress.arrived += 1;
         }
         if self.phase == ReplayPhase::Unmarked
-            && self.receivers.is_none()
+            && !self.is_unneeded()
             && self.progress.arrived >= USUAL_QUEUE_LIMIT
         {
             self.phase = ReplayPhase::MaybeCut;
@@ -509,10 +538,7 @@ mod tests {
     fn fetching(protocol: Protocol, bridge_bit: bool) -> ReplayTracker {
         let mut tracker = ReplayTracker::new(protocol, bridge_bit);
         tracker.request(&all(), Some(one_binding()), true);
-        assert_eq!(
-            receivers(&mut tracker, "z=0/0") == "live",
-            !tracker.flag_is_proof
-        );
+        assert_eq!(receivers(&mut tracker, "z=0/0"), "live");
         tracker.subscribed(true, NOW);
         tracker
     }
@@ -563,13 +589,42 @@ mod tests {
 
     #[test]
     fn case_98_the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
-        for (had_messages, expected) in [(true, "all"), (false, "none")] {
+        for (had_messages, expected) in [(true, "live"), (false, "none")] {
             let mut tracker = ReplayTracker::new(Protocol::V311, false);
-            assert_eq!(receivers(&mut tracker, "a=1/1"), "all");
+            assert_eq!(receivers(&mut tracker, "a=1/1"), "live");
+            if !had_messages {
+                tracker.disconnected();
+            }
             tracker.request(&all(), Some(Arc::default()), false);
             tracker.subscribed(had_messages, NOW);
             assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
         }
+    }
+
+    #[test]
+    fn a_request_amid_an_earlier_replay_takes_no_value_from_other_bindings() {
+        for (is_drained, expected) in [(false, "live"), (true, "one")] {
+            let mut tracker = ReplayTracker::new(Protocol::V311, false);
+            tracker.request(&all(), None, false);
+            tracker.subscribed(false, NOW);
+            assert_eq!(receivers(&mut tracker, "a=1/1"), "all");
+            if is_drained {
+                tracker.drained();
+            }
+            tracker.request(&all(), Some(one_binding()), false);
+            tracker.subscribed(true, NOW);
+            assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
+        }
+    }
+
+    #[test]
+    fn i28_a_ping_that_is_answered_before_the_suback_is_not_awaited() {
+        let mut tracker = ReplayTracker::new(Protocol::V311, true);
+        tracker.request(&all(), Some(one_binding()), true);
+        tracker.ping_answered();
+        tracker.subscribed(false, NOW);
+        assert!(!tracker.awaits_ping());
+        assert_eq!(receivers(&mut tracker, "a=1/0 b=1/1"), "live live");
     }
 
     #[test]

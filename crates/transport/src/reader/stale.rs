@@ -210,7 +210,6 @@ impl<'a> StaleSubscriptions<'a> {
         let is_served = !is_outdated && !self.new.contains(filter.as_str());
         let skipped_by = self.wanted.skipped_by(filter);
         let receivers = (is_served || skipped_by == SkippedBy::All).then(Arc::default);
-        let flag_is_proof = shared.retained.lock().tracker.flag_is_proof();
         match (shared.config.protocol, skipped_by) {
             _ if filter.share_group().is_some() => ReplayPlan::Existing,
             (Protocol::V5, SkippedBy::All) => ReplayPlan::Never,
@@ -219,9 +218,17 @@ impl<'a> StaleSubscriptions<'a> {
             (Protocol::V5, _) if is_served => ReplayPlan::Existing,
             (Protocol::V5, SkippedBy::None) if !is_outdated => ReplayPlan::New,
             (_, SkippedBy::None) if !is_served => ReplayPlan::Plain(receivers),
-            _ if flag_is_proof => ReplayPlan::Plain(receivers),
-            _ => shared.retained.at_qos0(receivers),
+            _ => shared.retained.plan_for(receivers),
         }
+    }
+
+    /// Whether the session is resumed, and the retain flag will decide that messages for `filter` are
+    /// dropped as replays.
+    pub(super) fn drops_by_flag(&self, shared: &ReaderShared, filter: &TopicFilter) -> bool {
+        self.resumed
+            && shared.config.protocol == Protocol::V311
+            && !shared.config.bridge_bit
+            && matches!(self.replay_plan(shared, filter), ReplayPlan::Plain(Some(_)))
     }
 
     /// Whether [`Self::end_changed`] ends the subscription, which may change its replay plan.

@@ -271,6 +271,10 @@ async fn subscribe_all(
         parts.map(<[_]>::to_vec).collect::<Vec<_>>()
     };
     let requests: Vec<_> = requests.into_iter().flat_map(planned).collect();
+    let mut asked = requests.iter().flatten();
+    if asked.any(|asked| stale.drops_by_flag(shared, &asked.filter)) {
+        fetching::await_queue(shared).await;
+    }
     for request in requests {
         if request
             .iter()
@@ -278,7 +282,13 @@ async fn subscribe_all(
         {
             shared.writer.retained_echoes().take_all();
         }
-        shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
+        // If the broker closes because a filter is named twice, it does not deny this filter.
+        let is_plain = |asked: &Subscription| stale.replay_plan(shared, &asked.filter).is_plain();
+        let is_plain = request.iter().all(is_plain);
+        let sent = || shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
+        if is_plain {
+            sent();
+        }
         stale.end_changed(shared, &request).await?;
         let Some(first) = request.first() else {
             continue;
@@ -286,6 +296,9 @@ async fn subscribe_all(
         let plan = stale.replay_plan(shared, &first.filter);
         let codes = subscribe_each(shared, &request, &plan).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
+        if !is_plain {
+            sent();
+        }
         shared.planner(SubscribePlanner::answered);
         let answers = request.iter().zip(&codes);
         let granted = answers.filter(|(_, code)| !code.is_refusal());
@@ -342,7 +355,7 @@ async fn subscribe_each(
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let is_plain = |asked: &Subscription| shared.overlaps().rank(asked).is_none();
     let packets: Vec<_> = request
-        .chunk_by(|a, b| plan.can_share_a_packet() && is_plain(a) && is_plain(b))
+        .chunk_by(|a, b| plan.is_plain() && is_plain(a) && is_plain(b))
         .collect();
     let mut all = Vec::new();
     for packet in packets {
@@ -401,7 +414,7 @@ async fn subscribe(
         );
     }
     let mut codes = answer.codes;
-    if !plan.can_share_a_packet() {
+    if !plan.is_plain() {
         // The packet has one filter twice, and the second one counts.
         codes.drain(..codes.len().saturating_sub(1));
     }

@@ -1,0 +1,159 @@
+//! Retained values at brokers that handle a SUBSCRIBE differently from Mosquitto.
+
+use bridge_testkit::{
+    Aedes, ClientOptions, CutMode, Mosquitto, ProtocolLevel, Proxy, Rabbitmq, RawPacket,
+    RawPublish, ScriptedBroker,
+};
+
+use super::rig::{PROTOCOLS, Rig, mqtt, retain, values};
+
+const ALL: &str =
+    "all: { from: { session: plant, topics: ['v/#'] }, bindings: { out: { session: cloud } } }";
+
+fn both() -> String {
+    ALL.replace("from:", "direction: both, from:")
+}
+
+/// Publishes with MQTT 3.1.1, one message after the other.
+async fn publish(port: u16, messages: impl IntoIterator<Item = RawPublish>) {
+    let client = ClientOptions::new("device").protocol(ProtocolLevel::V311);
+    let mut client = client.connect(port).await.unwrap();
+    client.publish_all(messages, 1).await.expect_all_accepted();
+    client.disconnect().await.unwrap();
+}
+
+fn retained(count: usize, payload: &'static str) -> impl Iterator<Item = RawPublish> {
+    (0..count).map(move |n| RawPublish::new(format!("v/{n}"), payload).retained())
+}
+
+async fn start(port: u16, protocol: &str, cloud: &Mosquitto, route: &str) -> Rig {
+    let sessions = [
+        mqtt("plant", &format!("mqtt://127.0.0.1:{port}"), protocol),
+        mqtt("cloud", &cloud.url(), PROTOCOLS[0]),
+    ];
+    Rig::start(&sessions, &[route]).await
+}
+
+async fn resync(rig: &Rig) {
+    let said = rig.ask("resync all").await;
+    assert_eq!(said.code, 0, "{}", said.all());
+}
+
+/// RabbitMQ keeps a subscription for each QoS with which a filter was named.
+#[tokio::test]
+async fn after_a_resync_rabbitmq_sends_each_live_message_once() {
+    let (plant, cloud) = tokio::join!(Rabbitmq::start(), Mosquitto::start());
+    let rig = start(plant.port(), PROTOCOLS[1], &cloud, ALL).await;
+    resync(&rig).await;
+    let live = (0..50).map(|n| RawPublish::new("v/live", n.to_string()));
+    let last = RawPublish::new("v/last", "x");
+    let mut at_cloud = crate::setup::subscriber(cloud.port()).await;
+    publish(plant.port(), live.chain([last])).await;
+    let arrived = at_cloud.collect(51, crate::setup::TIMEOUT).await.unwrap();
+    assert_eq!(arrived[50].topic, "v/last");
+    rig.delivers("all", 51).await;
+}
+
+/// A broker that resumes every session but the first, and closes if a SUBSCRIBE has a filter twice.
+async fn strict_broker() -> ScriptedBroker {
+    ScriptedBroker::start(|mut connection| async move {
+        connection.expect_connect().await;
+        let connack = bridge_testkit::RawConnAck::with_session(connection.number() > 0);
+        connection.send_packet(&RawPacket::ConnAck(connack)).await;
+        while let Some(packet) = connection.read_packet().await {
+            match packet {
+                RawPacket::Subscribe(subscribe) if subscribe.filters.len() > 1 => break,
+                RawPacket::Subscribe(subscribe) => connection.suback(subscribe.id, &[1]).await,
+                RawPacket::PingReq => connection.send_packet(&RawPacket::PingResp).await,
+                RawPacket::Disconnect(_) => break,
+                _ => {}
+            }
+        }
+        connection.close();
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_broker_that_closes_on_a_repeated_filter_keeps_its_connection() {
+    for (protocol, route) in [(PROTOCOLS[0], both()), (PROTOCOLS[1], ALL.to_owned())] {
+        let (plant, cloud) = (strict_broker().await, Mosquitto::start().await);
+        let mut rig = start(plant.port(), protocol, &cloud, &route).await;
+        resync(&rig).await;
+        rig.stop().await;
+        rig.start_again().await;
+        resync(&rig).await;
+        assert_eq!(plant.connections(), 2, "{protocol}");
+    }
+}
+
+#[tokio::test]
+async fn a_strict_broker_with_the_bridge_bit_is_not_said_to_deny_the_filter() {
+    let (plant, cloud) = (strict_broker().await, Mosquitto::start().await);
+    let mut rig = start(plant.port(), PROTOCOLS[2], &cloud, &both()).await;
+    rig.stop().await;
+    rig.start_again().await;
+    assert_eq!(plant.connections(), 2, "an orderly restart costs nothing");
+
+    rig.bridge.kill().await;
+    rig.start_again().await;
+    resync(&rig).await;
+    let log = rig.bridge.stderr();
+    assert!(!log.contains("subscription_refused"), "{log}");
+    assert_eq!(plant.connections(), 5, "two are closed after a crash");
+}
+
+#[tokio::test]
+async fn i28_a_resync_at_aedes_ends_and_keeps_the_connection() {
+    for protocol in [PROTOCOLS[1], PROTOCOLS[2]] {
+        let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
+        let line = Proxy::start(plant.port()).await;
+        publish(plant.port(), retained(20, "1")).await;
+        let rig = start(line.port(), protocol, &cloud, ALL).await;
+        rig.delivers("all", 20).await;
+        resync(&rig).await;
+        rig.delivers("all", 40).await;
+        assert_eq!(line.connections(), 1, "{protocol}");
+    }
+}
+
+#[tokio::test]
+async fn after_a_restart_old_values_of_aedes_do_not_replace_newer_ones_at_the_other_broker() {
+    let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
+    publish(plant.port(), retained(20, "old")).await;
+    let mut rig = start(plant.port(), PROTOCOLS[2], &cloud, &both()).await;
+    rig.delivers("all", 20).await;
+    rig.stop().await;
+    retain(cloud.port(), "v", 1, "new").await;
+    rig.start_again().await;
+    publish(plant.port(), [RawPublish::new("v/last", "x").retained()]).await;
+    bridge_testkit::wait_for("the last one arrives", crate::setup::TIMEOUT, async || {
+        values(cloud.port()).await.remove("v/last")
+    })
+    .await;
+    assert_eq!(values(cloud.port()).await["v/0"], "new");
+}
+
+/// aedes keeps the retain flag on the messages that it queues.
+#[tokio::test]
+async fn a_route_that_skips_replays_gets_the_retained_messages_that_aedes_has_queued() {
+    let (plant, cloud) = tokio::join!(Aedes::denying("denied"), Mosquitto::start());
+    let mut line = Proxy::start(plant.port()).await;
+    let route = ALL.replace("] }", "], retained_replays: skip }");
+    let mut rig = start(line.port(), PROTOCOLS[1], &cloud, &route).await;
+    rig.stop().await;
+    publish(plant.port(), retained(5, "stopped")).await;
+    rig.start_again().await;
+    rig.delivers("all", 5).await;
+
+    line.refuse().await;
+    line.cut(CutMode::Reset);
+    rig.logs("session_connect_failed", 1).await;
+    publish(plant.port(), retained(5, "away")).await;
+    line.accept().await;
+    bridge_testkit::wait_for("all have arrived", crate::setup::TIMEOUT, async || {
+        let values = values(cloud.port()).await;
+        values.values().all(|it| it == "away").then_some(())
+    })
+    .await;
+}
