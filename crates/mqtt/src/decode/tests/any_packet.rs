@@ -172,6 +172,7 @@ prop_compose! {
             receive_maximum: receive_maximum.unwrap_or(u16::MAX),
             maximum_packet_size,
             maximum_qos: maximum_qos.and_then(QoS::from_u8).unwrap_or(QoS::ExactlyOnce),
+            topic_alias_maximum: others.2,
             retain_available: flags[0] != Some(false),
             wildcards_available: flags[1] != Some(false),
             shared_available: flags[2] != Some(false),
