@@ -12,7 +12,7 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use crate::topology::{SharedTopology, Topology};
-use crate::{RetainPolicy, RetainedReplays, RouteSpec};
+use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// How often a restore checks whether it can begin.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -83,12 +83,16 @@ impl Restorer {
                     );
                     return lost;
                 }
-                Err(error @ RetainedError::Incomplete { .. }) => {
+                Err(RetainedError::Incomplete { values }) => {
                     warn!(
                         event = "retained_not_restored",
                         source = %self.source,
                         destination = %self.destination,
-                        "the destination may lack retained values: {error} with `mqtt-bridge resync`"
+                        values,
+                        "the destination may lack retained values, because the bridge or the source \
+                         broker had no room for all of them; if bridge_session_qos0_dropped_total has \
+                         risen, wait until the bindings have caught up; otherwise, with Mosquitto, \
+                         raise max_queued_messages; then run `mqtt-bridge resync ROUTE`"
                     );
                     return lost;
                 }
@@ -107,7 +111,7 @@ impl Restorer {
         let (mut filters, mut bindings) = (Vec::new(), Vec::new());
         for (route, spec, binding) in topology.in_order() {
             if (&route.source, &spec.sink) == (&self.source, &self.destination)
-                && route.retained_replays != RetainedReplays::Skip
+                && route.retained_replays != ReplayPolicy::Skip
                 && spec.retain != RetainPolicy::Never
             {
                 filters.extend(filters_of(route));

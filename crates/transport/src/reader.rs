@@ -14,14 +14,17 @@ mod drain;
 mod fetching;
 mod inbox;
 mod known_filters;
+mod known_values;
 mod overlaps;
 mod planner;
 mod receiving;
 mod replays;
+mod restart;
 mod stale;
 mod subscribing;
 
 use std::future::pending;
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -170,11 +173,15 @@ impl MqttReader {
         permit: Option<Arc<dyn Permit>>,
     ) -> Self {
         let config = Arc::new(config);
+        let is_exclusive = permit.is_some();
         let counters = Arc::new(Counters::default());
         let takes_part = Arc::new(AtomicBool::new(wanted.shares()));
         let line = Arc::new(SharedClient::new(&config, Arc::clone(&clock)));
         let role = ConnectionRole::new(true);
         log_protocol(&config, &config.client_id, "reader");
+        // Other replicas use an exclusive session too, so a file of this one would be outdated.
+        let filters_file = config.filters_file.as_ref().filter(|_| permit.is_none());
+        let values_file = filters_file.map(|path| path.with_extension("values"));
         let writer_permit = Arc::new(WriterPermit::default());
         let lifecycle = SessionLifecycle::new(
             Arc::clone(&config),
@@ -229,7 +236,13 @@ impl MqttReader {
         });
         let clock = Arc::clone(&shared.clock);
         let task = SessionTask::spawn(shared.config.name.clone(), role, clock, |cancel| {
-            run(Arc::clone(&shared), session, cancel)
+            run(
+                Arc::clone(&shared),
+                session,
+                values_file,
+                is_exclusive,
+                cancel,
+            )
         });
         Self {
             shared,
@@ -407,9 +420,19 @@ impl ReaderShared {
 
 // === the session's side ===
 
-async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: CancellationToken) {
+async fn run(
+    shared: Arc<ReaderShared>,
+    session: MqttSession,
+    values_file: Option<PathBuf>,
+    is_exclusive: bool,
+    cancel: CancellationToken,
+) {
     let _over = InboxCloseGuard(Arc::clone(&shared));
-    let held = KnownFilters::open(shared.config.filters_file.clone()).await;
+    let mut held = KnownFilters::open(shared.config.filters_file.clone()).await;
+    restart::take_subscriptions(&shared, &mut held).await;
+    if let Some(path) = values_file.clone() {
+        known_values::load(&shared, path).await;
+    }
     let side = ReaderRole {
         shared: Arc::clone(&shared),
         known_filters: tokio::sync::Mutex::new(held),
@@ -430,6 +453,13 @@ async fn run(shared: Arc<ReaderShared>, session: MqttSession, cancel: Cancellati
         biased;
         () = session.run(side, cancel) => {}
         () = drain_cut_off => {}
+    }
+    if let Some(path) = values_file {
+        known_values::save(&shared, path).await;
+    }
+    // Another replica may change the subscriptions of an exclusive session.
+    if !is_exclusive {
+        restart::save_subscriptions(&shared).await;
     }
 }
 

@@ -9,7 +9,7 @@ use bridge_testkit::{
     ScriptedBroker, TestConfig, wait_for, wait_until,
 };
 
-use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber, until_drained};
+use crate::setup::{BRIDGE, TIMEOUT, of_session, publish, said, subscriber, until_drained};
 
 const PLANT: usize = 0;
 const CLOUD: usize = 1;
@@ -231,6 +231,77 @@ async fn case_92_a_route_that_becomes_two_way_has_no_echo_and_loses_nothing() {
     }
 }
 
+/// The bridge does not know the options of the subscriptions, so it makes them again.
+#[tokio::test]
+async fn case_92_after_a_lost_data_folder_no_old_value_returns_and_a_new_filter_gets_its_values() {
+    let values = ["xyz/up", "more/kept"].map(|topic| (PLANT, RawPublish::new(topic, "1")));
+    let mut site = Site::with_retained("protocol: 5", BOTH, values).await;
+    site.seen().await;
+    site.stop().await;
+    fs::remove_dir_all(site.installation.config_path().with_file_name("data")).unwrap();
+    site.publish(PLANT, [site.message(PLANT, "up", 2).retained()])
+        .await;
+    site.set_routes(&BOTH.replace("xyz/#", "xyz/#, more/#"));
+    site.start_again().await;
+    let [at_plant, mut at_cloud] = site.seen().await;
+    // The new filter may bring the value back once, if it has reached the cloud before the SUBSCRIBE.
+    at_cloud.dedup_by(|a, b| a == b && a.starts_with("more"));
+    assert_eq!(at_cloud, ["more/kept=1", "up=2"]);
+    assert!(!at_plant.contains(&"up=1".to_owned()), "{at_plant:?}");
+}
+
+#[tokio::test]
+async fn case_92_a_reload_that_removes_the_way_back_repeats_no_value_and_stops_that_direction() {
+    let value = (PLANT, RawPublish::new("xyz/kept", "1"));
+    let mut site = Site::with_retained("protocol: 5", BOTH, [value]).await;
+    site.seen().await;
+    site.set_routes(FORWARD);
+    site.bridge.sighup();
+    wait_until("the plant has replaced the subscription", TIMEOUT, || {
+        site.brokers[PLANT]
+            .log()
+            .matches("Received UNSUBSCRIBE")
+            .count()
+            == 2
+    })
+    .await;
+    site.publish(CLOUD, [site.message(CLOUD, "down", 1)]).await;
+    site.publish(PLANT, [site.message(PLANT, "up", 1)]).await;
+    let [at_plant, at_cloud] = site.seen_after_markers(&[PLANT, PLANT]).await;
+    assert_eq!(at_plant, ["up=1"]);
+    assert_eq!(at_cloud, ["down=1", "up=1"]);
+}
+
+#[tokio::test]
+async fn case_92_messages_of_qos_2_cross_once_in_each_direction_and_keep_their_qos() {
+    for protocol in PROTOCOLS {
+        let mut site = Site::start(protocol, &BOTH.replace("#]", "#], qos: 2")).await;
+        let messages = |side, name| -> Vec<_> {
+            (0..50)
+                .map(|n| site.message(side, name, n).qos(2))
+                .collect()
+        };
+        tokio::join!(
+            site.publish(PLANT, messages(PLANT, "up")),
+            site.publish(CLOUD, messages(CLOUD, "down"))
+        );
+        for subscriber in &mut site.subscribers {
+            let arrived = subscriber.collect(100, TIMEOUT).await.unwrap();
+            let arrived = arrived
+                .iter()
+                .map(|it| format!("{}={}", it.topic, it.text()));
+            let all = numbers("xyz/up", 50).chain(numbers("xyz/down", 50));
+            assert_eq!(sorted(arrived), sorted(all), "{protocol}");
+        }
+        assert_eq!(site.seen().await, [[""; 0]; 2], "{protocol}");
+        for broker in &site.brokers {
+            let log = broker.log();
+            let received = log.matches("Received PUBLISH from bridge (d0, q2");
+            assert_eq!(received.count(), 50, "{protocol}");
+        }
+    }
+}
+
 #[tokio::test]
 async fn i33_a_reload_to_both_directions_loses_no_message_of_a_busy_topic() {
     let mut site = Site::start("protocol: 5", FORWARD).await;
@@ -283,6 +354,97 @@ async fn case_92_retained_values_do_not_go_back_after_a_reconnect() {
             assert_eq!(site.seen().await, [[""; 0]; 2], "{case}");
         }
     }
+}
+
+/// The sessions of these cases get all retained values when the bridge starts.
+fn replaying_cases() -> impl Iterator<Item = (String, String)> {
+    PROTOCOLS.into_iter().flat_map(|protocol| {
+        let always = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
+        let ephemeral = format!("{protocol}, session_mode: ephemeral");
+        [(ephemeral, BOTH.to_owned()), (protocol.to_owned(), always)]
+    })
+}
+
+/// Starts the bridge again, and waits for the restores that ephemeral sessions get at each start.
+async fn start_and_restore(site: &mut Site, session: &str) {
+    site.start_again().await;
+    let restores = if session.contains("ephemeral") { 2 } else { 0 };
+    wait_until("both brokers have their values", TIMEOUT, || {
+        site.bridge.stderr().matches("retained_restored").count() >= restores
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwhile() {
+    for (session, routes) in replaying_cases() {
+        let mut site = Site::start(&session, &routes).await;
+        let values = [(PLANT, "a"), (PLANT, "b"), (CLOUD, "c"), (CLOUD, "d")];
+        for (side, name) in values {
+            site.publish(side, [site.message(side, name, "old").retained()])
+                .await;
+        }
+        site.seen().await;
+        site.stop().await;
+        // The second restart shows that the values of the file are saved again.
+        start_and_restore(&mut site, &session).await;
+        site.seen().await;
+        site.stop().await;
+        for (side, name) in [(PLANT, "a"), (CLOUD, "b"), (PLANT, "c"), (CLOUD, "d")] {
+            site.publish(side, [site.message(side, name, "new").retained()])
+                .await;
+        }
+        start_and_restore(&mut site, &session).await;
+        for mut seen in site.seen().await {
+            // A restore for an ephemeral session may repeat a value.
+            seen.dedup();
+            let new = ["a=new", "b=new", "c=new", "d=new"];
+            assert_eq!(seen, new, "{session}: {routes}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
+    for protocol in PROTOCOLS {
+        let routes = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
+        let value = (PLANT, RawPublish::new("xyz/lamp", "on"));
+        let mut site = Site::with_retained(protocol, &routes, [value]).await;
+        site.seen().await;
+        site.stop().await;
+        site.start_again().await;
+        site.publish(PLANT, [site.message(PLANT, "lamp", "").retained()])
+            .await;
+        assert_eq!(site.seen().await, [["lamp="], ["lamp="]], "{protocol}");
+        site.bridge.kill().await;
+        site.publish(PLANT, [site.message(PLANT, "lamp", "on").retained()])
+            .await;
+        site.start_again().await;
+        let [_, at_cloud] = site.seen().await;
+        assert!(at_cloud.contains(&"lamp=on".to_owned()), "{at_cloud:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_binding_that_is_changed_during_a_stop_gets_the_values_and_one_way_routes_save_none() {
+    let value = (PLANT, RawPublish::new("xyz/kept", "1"));
+    let session = "protocol: 5, session_mode: ephemeral";
+    let mut site = Site::with_retained(session, BOTH, [value]).await;
+    let config = site.installation.config_path();
+    let file = config.with_file_name("data/sessions/plant.values");
+    site.seen().await;
+    site.stop().await;
+    assert!(file.exists());
+    site.set_routes(PREFIXED);
+    site.prefixes[CLOUD] = "p/7/";
+    site.start_again().await;
+    let [_, at_cloud] = site.seen().await;
+    assert!(at_cloud.contains(&"kept=1".to_owned()), "{at_cloud:?}");
+    site.stop().await;
+    site.set_routes(FORWARD);
+    site.start_again().await;
+    site.stop().await;
+    assert!(!file.exists());
 }
 
 #[tokio::test]
@@ -441,6 +603,8 @@ async fn case_94_overlapping_filters_deliver_once_for_each_binding() {
         let live = (1..100).map(|n| site.message(PLANT, "line1/alarm", n));
         site.publish(PLANT, live).await;
         let [_, mut arrived] = site.seen_after_markers(&[PLANT]).await;
+        let copies = of_session(&site.bridge, "bridge_session_overlap_copies_total", "plant");
+        assert_eq!(copies.await, 100, "{routes}");
         site.stop().await;
         // These wait at the broker, and arrive before the bridge has subscribed again.
         let waiting = (100..200).map(|n| site.message(PLANT, "line1/alarm", n));
@@ -528,4 +692,20 @@ async fn case_94_without_subscription_identifiers_the_log_warns_and_nothing_is_l
             assert_eq!(subscribe.properties, []);
         }
     }
+}
+
+#[tokio::test]
+async fn case_94_a_new_filter_that_another_route_covers_gets_its_retained_value() {
+    let routes = |filters| {
+        [
+            route("wide", "xyz/#", 1, ""),
+            route("few", filters, 1, "few/"),
+        ]
+    };
+    let value = (PLANT, RawPublish::new("xyz/y/1", "kept"));
+    let mut site = Site::with_retained("protocol: 5", &routes("+/alarm").join(", "), [value]).await;
+    site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap();
+    site.set_routes(&routes("+/alarm, xyz/y/#").join(", "));
+    site.bridge.sighup();
+    while site.subscribers[CLOUD].recv(TIMEOUT).await.unwrap().topic != "few/xyz/y/1" {}
 }

@@ -11,7 +11,7 @@ use std::sync::atomic::Ordering;
 use std::task::Context;
 use std::time::Duration;
 
-use bridge_core::{Acknowledge as _, Delivery, Message, SourceState};
+use bridge_core::{Acknowledge, Delivery, Message, RetainedReplay, SourceState};
 use bridge_mqtt::{AckTicket, ConnectionParams, Publish, UnusableMessage};
 use futures_util::future::FutureExt;
 use tokio::time::{Sleep, sleep};
@@ -19,6 +19,7 @@ use tracing::{error, warn};
 
 use super::ReaderShared;
 use super::ack::AckHandle;
+use super::known_values::ValueAckHandle;
 use crate::connection::MessageHandler;
 use crate::writer::WriterHandler;
 
@@ -183,9 +184,8 @@ impl MessageHandler for DeliveryHandler {
             .connected(connack.session_present && !always_replays, now);
         self.writer.connected(params);
         self.received_before = Some(self.shared.acks.line.received_count());
-        if !connack.session_present || params.repeats_all {
-            self.shared.retained.lock().held.clear();
-        }
+        let (retained, config) = (&self.shared.retained, &self.shared.config);
+        retained.connected(config, connack, params.repeats_all);
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
@@ -242,7 +242,7 @@ impl MessageHandler for DeliveryHandler {
             // order.
             return self.shared.acks.skip(ticket);
         }
-        let receipt = Box::new(AckHandle::new(&self.shared.acks, ticket));
+        let mut receipt: Box<dyn Acknowledge> = Box::new(AckHandle::new(&self.shared.acks, ticket));
         let message = match publish.content {
             Ok(message) => message,
             Err(why) => {
@@ -251,16 +251,30 @@ impl MessageHandler for DeliveryHandler {
             }
         };
         if self.is_redundant(&message, &publish.subscription_ids) {
+            self.shared.counters.overlap_copies.add(1);
             return receipt.settled();
         }
         let (retained, now) = (&self.shared.retained, self.shared.clock.monotonic());
-        let replay = retained.lock().tracker.classify(&message, now);
+        let mut replay = retained.lock().tracker.classify(&message, now);
         if message.retain {
             retained.notify_if_cut();
-            // The value of a two-way route does not go back.
+            // The value of a two-way route does not go back. It counts as a skipped replay.
             if self.shared.writer.retained_echoes().is_echo(&message, now) {
-                return receipt.settled();
+                replay = Some(RetainedReplay {
+                    bindings: Some(Arc::default()),
+                    qos: message.qos,
+                });
             }
+        }
+        if message.retain
+            && replay.as_ref().is_none_or(|it| it.bindings.is_none())
+            && let Some(digest) = self.shared.writer.retained_echoes().digest(&message)
+        {
+            receipt = Box::new(ValueAckHandle {
+                acknowledge: receipt,
+                writer: Arc::clone(&self.shared.writer),
+                digest,
+            });
         }
         let counters = &self.shared.counters;
         counters.received.add(1);
@@ -278,7 +292,11 @@ impl MessageHandler for DeliveryHandler {
     fn request_answered(&mut self) {
         let shared = &self.shared;
         let had_messages = self.received_before != Some(shared.acks.line.received_count());
+        let expects_echoes = shared.writer.retained_echoes().expects_echoes();
         let tracker = &mut shared.retained.lock().tracker;
+        if expects_echoes {
+            tracker.mark_as_partial();
+        }
         tracker.subscribed(had_messages, shared.clock.monotonic());
     }
 
@@ -293,7 +311,9 @@ impl Drop for DeliveryHandler {
         self.shared.retained.disconnected();
         if self.received_before.is_none() {
             // The broker may have begun a new session, although its CONNACK has not arrived.
-            self.shared.retained.lock().held.clear();
+            let mut retained = self.shared.retained.lock();
+            retained.broker_subscriptions.clear();
+            retained.subscriptions_at_stop.clear();
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Tells the retained values that a SUBSCRIBE has caused from live messages: the pure part of
 //! decision 35. In doubt a message counts as live, because a duplicate is better than a loss.
 //!
-//! Only on MQTT 3.1.1 without the bridge bit does the retain flag mark a replay. Elsewhere the
-//! reader asks with [`RetainHandling::AtQos0`](bridge_mqtt::RetainHandling) and sends a ping:
+//! Only on MQTT 3.1.1 without the bridge bit does the retain flag mark a replay, and only behind its
+//! SUBACK. At Mosquitto the reader can also ask with [`RetainHandling::AtQos0`](bridge_mqtt::RetainHandling) and sends a ping:
 //!
 //! ```text
 //!   SUBACK ─► the values with QoS 0 ─► PINGRESP ─► on 3.1.1, the values again with QoS 1
@@ -31,15 +31,24 @@ pub(super) type Receivers = Option<Arc<[BindingKey]>>;
 #[derive(Debug)]
 pub(super) struct ReplayTracker {
     protocol: Protocol,
-    /// Whether only replays have the retain flag.
+    /// Whether the broker clears the retain flag of the live messages that it sends at once.
     flag_is_proof: bool,
     digests: RandomState,
     /// The replays that begin with the next SUBACK.
     requested: Vec<FilterReplay>,
     /// The latest replays of each filter, the oldest first.
     latest: Vec<FilterReplay>,
-    /// The latest message with QoS 1 or 2 was a replay that some binding needed.
+    /// The latest message with QoS 1 or 2 was a replay with receivers, so more of it may follow.
     ends_with_replay: bool,
+    /// A message that no SUBSCRIBE of this connection explains had the retain flag, and more of them
+    /// may wait at the broker.
+    has_stray_flags: bool,
+    /// How many messages have had the retain flag, counting each SUBACK of a replay as one, since the
+    /// broker was last known to be drained. Only counted if the flag marks replays.
+    undrained: u64,
+    /// How many live messages with QoS 1 or 2 have arrived on this connection since the queue of the
+    /// broker was last known to be empty.
+    backlog: u64,
 }
 
 /// The values that one SUBSCRIBE has caused for one filter.
@@ -48,21 +57,29 @@ struct FilterReplay {
     subscription: Subscription,
     receivers: Receivers,
     phase: ReplayPhase,
-    /// It only completes the replay before it, of which the broker may have dropped values.
+    /// This replay was requested because the broker may have dropped values of the previous one.
     completes: bool,
+    /// A message with the retain flag belongs to this replay. That ends with the connection: aedes
+    /// keeps the flag on the messages that it queues.
+    owns_flag: bool,
+    /// The receivers may not get all values.
+    is_partial: bool,
+    /// The SUBSCRIBE has asked for the values with QoS 0.
+    is_doubled: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
+    /// No binding has got the values, and live messages may wait before their second copies.
+    is_behind_backlog: bool,
     progress: ReplayProgress,
     /// When the latest value arrived, or the SUBACK.
     last_at: Duration,
     /// When the latest replay of this filter for all bindings began.
     sent_to_all: Option<Duration>,
-    /// Whether a retained message of this filter has ever arrived.
-    has_values: bool,
     /// The digests of topics and payloads that the receivers have got.
     forwarded: HashMap<u64, u64>,
-    /// The values that have arrived with QoS 0, until they have arrived again, and their order.
+    /// The topics that have arrived with QoS 0, each with its payload while a second copy is due.
     once: HashMap<u64, Option<u64>>,
+    /// The topics whose second copies are due, in the order of their first copies.
     order: VecDeque<u64>,
 }
 
@@ -74,7 +91,7 @@ enum ReplayPhase {
     MaybeCut,
     /// The values arrive with QoS 0, until the PINGRESP.
     AtQos0,
-    /// The PINGRESP has arrived. So many values have arrived again, in a row.
+    /// The PINGRESP has arrived. The number counts the second copies that have arrived in a row.
     Repeating(u32),
     Over,
 }
@@ -97,12 +114,10 @@ impl ReplayTracker {
             requested: Vec::new(),
             latest: Vec::new(),
             ends_with_replay: false,
+            has_stray_flags: false,
+            undrained: 0,
+            backlog: 0,
         }
-    }
-
-    /// Whether only replays have the retain flag.
-    pub(super) const fn flag_is_proof(&self) -> bool {
-        self.flag_is_proof
     }
 
     /// Forgets the filters that the session does not have any more.
@@ -123,28 +138,43 @@ impl ReplayTracker {
             } else {
                 ReplayPhase::Unmarked
             },
+            owns_flag: self.flag_is_proof,
             is_marked: false,
+            is_doubled: at_qos0,
+            is_behind_backlog: false,
             completes: false,
+            is_partial: false,
             progress: ReplayProgress::default(),
             last_at: Duration::ZERO,
             sent_to_all: None,
-            has_values: false,
             forwarded: HashMap::new(),
             once: HashMap::new(),
             order: VecDeque::new(),
         });
     }
 
+    /// The reader may drop values of the requested replays as echoes, so they replace no restore.
+    pub(super) fn mark_as_partial(&mut self) {
+        for replay in &mut self.requested {
+            replay.is_partial = true;
+        }
+    }
+
     /// A SUBACK has arrived. `had_messages` says whether messages came before it on this connection.
     pub(super) fn subscribed(&mut self, had_messages: bool, now: Duration) {
         for mut replay in std::mem::take(&mut self.requested) {
-            let is_unneeded = replay.receivers.as_deref().is_some_and(<[_]>::is_empty);
-            if is_unneeded && had_messages && self.ends_with_replay {
-                // The rest of an interrupted replay is arriving, and looks like this one.
+            if replay.is_unneeded() && had_messages && self.ends_with_replay {
+                // The broker still sends an interrupted replay. Its values cannot be told from those
+                // of the new replay, so all bindings get both.
                 replay.receivers = None;
+            } else if replay.receivers.is_some() && !replay.is_unneeded() && self.ends_with_replay {
+                // The same for a request, whose receivers may be bindings that skip replays.
+                replay.owns_flag &= replay.phase == ReplayPhase::AtQos0;
             }
+            replay.owns_flag &= replay.is_doubled || !self.has_stray_flags;
+            self.undrained += u64::from(self.flag_is_proof);
             self.follow(&mut replay);
-            if replay.receivers.is_none() && !replay.completes {
+            if replay.receivers.is_none() && !replay.completes && !replay.is_partial {
                 replay.sent_to_all = Some(now);
             }
             replay.last_at = now;
@@ -152,21 +182,20 @@ impl ReplayTracker {
         }
     }
 
-    /// Lets a new replay take over from the earlier ones of its filter. The rest of these may still
-    /// wait at the broker, so the latest marked one and the latest unmarked one are kept.
+    /// Copies the state of the earlier replays of a filter to a `new` replay, and removes old replays.
+    /// The latest marked and the latest unmarked replay stay: the broker may still send their values.
     fn follow(&mut self, new: &mut FilterReplay) {
         let filter = new.subscription.filter.clone();
-        if let Some(before) = self.of(&filter) {
-            (new.sent_to_all, new.has_values) = (before.sent_to_all, before.has_values);
-        }
+        new.sent_to_all = self.of(&filter).and_then(|before| before.sent_to_all);
         let mut kept = Vec::new();
         self.latest.reverse();
         self.latest.retain_mut(|before| {
             if before.subscription.filter != filter {
                 return true;
             }
-            if before.phase == ReplayPhase::MaybeCut && new.receivers.is_none() {
-                new.completes = new.phase == ReplayPhase::AtQos0;
+            let is_same = new.receivers == before.receivers;
+            if before.phase == ReplayPhase::MaybeCut && (is_same || new.receivers.is_none()) {
+                new.completes = is_same && new.is_doubled;
                 if new.completes {
                     new.forwarded = std::mem::take(&mut before.forwarded);
                 }
@@ -178,38 +207,60 @@ impl ReplayTracker {
         self.latest.reverse();
     }
 
-    /// A PINGRESP has arrived.
+    /// Grows while the broker sends values that only their flag marks; 0 if none are due.
+    pub(super) const fn undrained(&self) -> u64 {
+        self.undrained
+    }
+
+    /// The broker has all acknowledgements and sends no further values.
+    pub(super) const fn drained(&mut self) {
+        (self.ends_with_replay, self.has_stray_flags, self.undrained) = (false, false, 0);
+    }
+
+    /// A PINGRESP has arrived. If it comes before the SUBACK, as with aedes, nothing marks the values.
     pub(super) fn ping_answered(&mut self) {
-        for replay in &mut self.latest {
+        for replay in self.latest.iter_mut().chain(&mut self.requested) {
             if replay.phase == ReplayPhase::AtQos0 {
                 replay.phase = ReplayPhase::Repeating(0);
+                replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
             }
         }
     }
 
-    /// The connection has ended. Values with QoS 0 are lost with it, so a replay that only completes
-    /// another one is due again.
+    /// The connection has ended. Values with QoS 0 are lost with it, so an unfinished request for
+    /// dropped values has to be repeated.
     pub(super) fn disconnected(&mut self) {
         self.requested.clear();
         for replay in &mut self.latest {
+            replay.owns_flag = false;
             if replay.phase == ReplayPhase::AtQos0 {
                 replay.phase = if replay.completes {
                     ReplayPhase::MaybeCut
                 } else {
                     ReplayPhase::Repeating(0)
                 };
+                replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
             }
         }
+        (self.backlog, self.has_stray_flags) = (0, false);
     }
 
     /// Records a message that has arrived. Returns who gets it, if it is known to be a replay.
     pub(super) fn classify(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
         let replay = message.retain.then(|| self.retained(message, now));
         let replay = replay.flatten();
+        self.undrained += u64::from(self.flag_is_proof && message.retain);
         if message.qos != QoS::AtMostOnce {
             let is_needed =
                 |it: &RetainedReplay| !it.bindings.as_deref().is_some_and(<[_]>::is_empty);
             self.ends_with_replay = replay.as_ref().is_some_and(is_needed);
+            self.has_stray_flags |= self.flag_is_proof && message.retain && replay.is_none();
+            if replay.is_none() {
+                self.backlog += 1;
+            } else if self.awaits_ping() {
+                // The broker has sent a second copy at once, so no message waited before it.
+                self.backlog = 0;
+            }
         }
         replay
     }
@@ -219,17 +270,16 @@ impl ReplayTracker {
         let value = (topic, self.digests.hash_one(&message.payload));
         let to = |bindings, qos| Some(RetainedReplay { bindings, qos });
         let nobody = to(Some(Arc::default()), message.qos);
-        let (repeats, flag_is_proof) = (self.protocol == Protocol::V311, self.flag_is_proof);
+        let repeats = self.protocol == Protocol::V311;
         let matches =
             |replay: &&mut FilterReplay| replay.subscription.filter.matches(&message.topic);
         let mut matching: Vec<_> = self.latest.iter_mut().filter(matches).collect();
         for replay in &mut matching {
-            replay.has_values = true;
             replay.expire(now);
+            replay.check_backlog(self.backlog);
         }
-        let Some((latest, others)) = matching.split_last_mut() else {
-            return to(None, message.qos).filter(|_| flag_is_proof);
-        };
+        let (latest, others) = matching.split_last_mut()?;
+        let flag_is_proof = latest.owns_flag;
         let is_marked = latest.phase == ReplayPhase::AtQos0 && message.qos == QoS::AtMostOnce;
         if is_marked && !latest.once.contains_key(&topic) {
             let is_new = latest.arrived_at_qos0(value, repeats, now);
@@ -248,7 +298,7 @@ impl ReplayTracker {
         if (flag_is_proof || message.qos == QoS::AtMostOnce) && latest.is_late_copy(value, now) {
             return nobody;
         }
-        // A marked replay has brought all its values, so a further one belongs to an earlier replay.
+        // A marked replay is complete at its PINGRESP, so later values belong to an unmarked replay.
         let unmarked = others.iter().rev().find(|other| !other.is_marked);
         let owner = unmarked.filter(|_| latest.is_marked).unwrap_or(latest);
         let receivers = owner.receivers.clone();
@@ -274,7 +324,7 @@ impl ReplayTracker {
         self.of(filter).map(|it| it.progress).unwrap_or_default()
     }
 
-    /// Whether the latest replay of `filter` lacks values that the one before it has brought.
+    /// Whether the latest replay of `filter` lacks topics that the previous replay had.
     pub(super) fn has_gaps(&self, filter: &TopicFilter) -> bool {
         self.of(filter)
             .is_some_and(|it| it.is_marked && it.forwarded.len() > it.once.len())
@@ -296,19 +346,18 @@ impl ReplayTracker {
         latest.any(|replay| replay.phase == ReplayPhase::AtQos0)
     }
 
-    /// Whether all bindings have got the values of `filter` after `since`, or there are none.
+    /// Whether all bindings have got the values of `filter` after `since`.
     pub(super) fn is_sent_since(&self, filter: &TopicFilter, since: Duration) -> bool {
-        self.of(filter).is_some_and(|replay| {
-            let sent = replay.sent_to_all;
-            sent.is_some_and(|at| at >= since || !replay.has_values)
-        })
+        let sent = self.of(filter).and_then(|replay| replay.sent_to_all);
+        sent.is_some_and(|at| at >= since)
     }
 
-    /// A filter of which the broker may have dropped values, and when its latest value arrived.
-    pub(super) fn maybe_cut(&self) -> Option<(&Subscription, Duration)> {
+    /// A filter of which the broker may have dropped values, who gets them, and when its latest value
+    /// arrived.
+    pub(super) fn maybe_cut(&self) -> Option<(&TopicFilter, &Receivers, Duration)> {
         let mut latest = self.latest.iter();
         let cut = latest.find(|replay| replay.phase == ReplayPhase::MaybeCut)?;
-        Some((&cut.subscription, cut.last_at))
+        Some((&cut.subscription.filter, &cut.receivers, cut.last_at))
     }
 
     /// Expects no more values for `filter`, and does not ask for further ones.
@@ -322,6 +371,22 @@ impl ReplayTracker {
 }
 
 impl FilterReplay {
+    fn is_unneeded(&self) -> bool {
+        self.receivers.as_deref().is_some_and(<[_]>::is_empty)
+    }
+
+    /// Stops expecting second copies behind a backlog. Live messages may look like them, and the real
+    /// copies cannot take their place if the full queue of the broker has dropped them.
+    ///
+    /// On a two-way route a repeated value can replace a newer one. There the copies are expected as
+    /// long as the queue has room for the `backlog`, a live message for each value, and the copies.
+    fn check_backlog(&mut self, backlog: u64) {
+        let fits = backlog + 2 * self.once.len() as u64 <= USUAL_QUEUE_LIMIT;
+        if self.is_behind_backlog && !(self.subscription.no_local && fits) {
+            self.order.clear();
+        }
+    }
+
     fn expire(&mut self, now: Duration) {
         let can_end = matches!(
             self.phase,
@@ -360,7 +425,7 @@ impl FilterReplay {
         is_new
     }
 
-    /// Whether a replay that completes another one brings a known value behind its PINGRESP. Some
+    /// Whether a request for dropped values brings an already forwarded value after the PINGRESP. Some
     /// brokers send the values in the background.
     fn is_late_copy(&mut self, value @ (topic, _): (u64, u64), now: Duration) -> bool {
         let is_first = self.completes
@@ -394,7 +459,7 @@ impl FilterReplay {
                 (self.phase, self.last_at) = (ReplayPhase::Repeating(run.saturating_add(1)), now);
             }
             _ if is_replay => {}
-            // That one was a live message with the same value, and its copy takes its place.
+            // The single match was a live message. Its second copy is forwarded in its place.
             ReplayPhase::Repeating(1) => self.phase = ReplayPhase::Repeating(0),
             ReplayPhase::Repeating(2..) => self.order.clear(),
             _ => {}
@@ -402,7 +467,7 @@ impl FilterReplay {
         is_copy
     }
 
-    /// Records a value that is forwarded as a live message, or that only its flag marks.
+    /// Records a retained message that is forwarded and is not part of a replay with QoS 0.
     fn arrived_unmarked(&mut self, (topic, payload): (u64, u64), now: Duration) {
         if self.phase == ReplayPhase::Over {
             return;
@@ -417,7 +482,7 @@ impl FilterReplay {
             self.progress.arrived += 1;
         }
         if self.phase == ReplayPhase::Unmarked
-            && self.receivers.is_none()
+            && !self.is_unneeded()
             && self.progress.arrived >= USUAL_QUEUE_LIMIT
         {
             self.phase = ReplayPhase::MaybeCut;
@@ -441,8 +506,8 @@ mod tests {
         }
     }
 
-    fn one_binding() -> Receivers {
-        Some(Arc::new(["route/binding".parse().unwrap()]))
+    fn one_binding() -> Arc<[BindingKey]> {
+        Arc::new(["route/binding".parse().unwrap()])
     }
 
     /// Who gets each message of `text`, which is a list of topic, payload and QoS as in `a=x/0`. A
@@ -472,11 +537,8 @@ mod tests {
 
     fn fetching(protocol: Protocol, bridge_bit: bool) -> ReplayTracker {
         let mut tracker = ReplayTracker::new(protocol, bridge_bit);
-        tracker.request(&all(), one_binding(), true);
-        assert_eq!(
-            receivers(&mut tracker, "z=0/0") == "live",
-            !tracker.flag_is_proof
-        );
+        tracker.request(&all(), Some(one_binding()), true);
+        assert_eq!(receivers(&mut tracker, "z=0/0"), "live");
         tracker.subscribed(true, NOW);
         tracker
     }
@@ -502,10 +564,37 @@ mod tests {
     }
 
     #[test]
+    fn behind_a_backlog_a_live_message_is_not_taken_for_a_second_copy() {
+        for (no_local, backlog, sent, expected) in [
+            (false, 1, "| a=1/1 b=1/1", "| live live"),
+            (false, 1, "a=1/1 | b=1/1", "none | none"),
+            (true, 1, "| a=1/1 b=1/1", "| none none"),
+            (true, USUAL_QUEUE_LIMIT - 3, "| a=1/1 b=1/1", "| live live"),
+        ] {
+            let mut tracker = ReplayTracker::new(Protocol::V311, true);
+            for _ in 0..backlog {
+                receivers(&mut tracker, "z=1/1");
+            }
+            let asked = Subscription { no_local, ..all() };
+            tracker.request(&asked, Some(Arc::default()), true);
+            tracker.subscribed(true, NOW);
+            assert_eq!(receivers(&mut tracker, "a=1/0 b=1/0"), "none none");
+            assert_eq!(
+                receivers(&mut tracker, sent),
+                expected,
+                "{no_local} {backlog}"
+            );
+        }
+    }
+
+    #[test]
     fn case_98_the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
-        for (had_messages, expected) in [(true, "all"), (false, "none")] {
+        for (had_messages, expected) in [(true, "live"), (false, "none")] {
             let mut tracker = ReplayTracker::new(Protocol::V311, false);
-            assert_eq!(receivers(&mut tracker, "a=1/1"), "all");
+            assert_eq!(receivers(&mut tracker, "a=1/1"), "live");
+            if !had_messages {
+                tracker.disconnected();
+            }
             tracker.request(&all(), Some(Arc::default()), false);
             tracker.subscribed(had_messages, NOW);
             assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
@@ -513,18 +602,44 @@ mod tests {
     }
 
     #[test]
+    fn a_request_amid_an_earlier_replay_takes_no_value_from_other_bindings() {
+        for (is_drained, expected) in [(false, "live"), (true, "one")] {
+            let mut tracker = ReplayTracker::new(Protocol::V311, false);
+            tracker.request(&all(), None, false);
+            tracker.subscribed(false, NOW);
+            assert_eq!(receivers(&mut tracker, "a=1/1"), "all");
+            if is_drained {
+                tracker.drained();
+            }
+            tracker.request(&all(), Some(one_binding()), false);
+            tracker.subscribed(true, NOW);
+            assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
+        }
+    }
+
+    #[test]
+    fn i28_a_ping_that_is_answered_before_the_suback_is_not_awaited() {
+        let mut tracker = ReplayTracker::new(Protocol::V311, true);
+        tracker.request(&all(), Some(one_binding()), true);
+        tracker.ping_answered();
+        tracker.subscribed(false, NOW);
+        assert!(!tracker.awaits_ping());
+        assert_eq!(receivers(&mut tracker, "a=1/0 b=1/1"), "live live");
+    }
+
+    #[test]
     fn the_rest_of_an_earlier_replay_keeps_its_receivers() {
         let mut tracker = ReplayTracker::new(Protocol::V311, false);
         tracker.request(&all(), None, false);
         tracker.subscribed(false, NOW);
-        tracker.request(&all(), one_binding(), true);
+        tracker.request(&all(), Some(one_binding()), true);
         tracker.subscribed(true, NOW);
         let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1");
         assert_eq!(got, "one one | none none all");
 
         let mut tracker = fetching(Protocol::V311, true);
         receivers(&mut tracker, "a=1/0 b=1/0 | a=1/1");
-        tracker.request(&all(), one_binding(), true);
+        tracker.request(&all(), Some(one_binding()), true);
         tracker.subscribed(true, NOW);
         let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1 b=1/1");
         assert_eq!(got, "one one | none none none live");

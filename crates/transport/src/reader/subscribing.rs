@@ -62,8 +62,8 @@ pub(super) async fn keep_subscribed(
     let mut changes = shared.wanted.subscribe();
     // The subscriptions that the broker has. On MQTT 3.1.1 they are not requested again, because the
     // broker would send all its retained values.
-    let mut granted = shared.retained.lock().held.clone();
-    granted.retain(|held| !changes.borrow().always_replayed.contains(&held.filter));
+    let mut granted = shared.retained.lock().broker_subscriptions.clone();
+    granted.retain(|known| !changes.borrow().always_replayed.contains(&known.filter));
     loop {
         let wanted = changes.borrow_and_update().clone();
         stale.find(shared, Arc::clone(&wanted)).await;
@@ -80,7 +80,9 @@ fn set_wanted(shared: &ReaderShared, wanted: &[Subscription], stale: &[TopicFilt
     shared.writer.retained_echoes().set_wanted(wanted);
     let mut retained = shared.retained.lock();
     retained.tracker.set_wanted(wanted);
-    retained.held.retain(|held| wanted.contains(held));
+    retained
+        .broker_subscriptions
+        .retain(|known| wanted.contains(known));
     drop(retained);
     let mut overlaps = shared.overlaps();
     overlaps.set_wanted(wanted, stale);
@@ -145,7 +147,11 @@ async fn serve(
             .cloned()
             .collect();
         if shared.config.protocol == Protocol::V311 {
-            shared.retained.lock().held.clone_from(granted);
+            shared
+                .retained
+                .lock()
+                .broker_subscriptions
+                .clone_from(granted);
         }
         if status.covers(&open) {
             shared.answered.send_replace(Arc::clone(wanted));
@@ -260,22 +266,39 @@ async fn subscribe_all(
     update_status(shared, status);
     let planned = |request: Vec<Subscription>| {
         let plan = |asked: &Subscription| stale.replay_plan(shared, &asked.filter);
-        let parts = request.chunk_by(|a, b| plan(a) == plan(b));
-        let parts = parts.filter_map(|part| Some((part.to_vec(), plan(part.first()?))));
-        parts.collect::<Vec<_>>()
+        let is_kept = |asked: &Subscription| !stale.is_changed(&asked.filter);
+        let parts = request.chunk_by(|a, b| plan(a) == plan(b) && is_kept(a) && is_kept(b));
+        parts.map(<[_]>::to_vec).collect::<Vec<_>>()
     };
     let requests: Vec<_> = requests.into_iter().flat_map(planned).collect();
-    for (request, plan) in requests {
+    let mut asked = requests.iter().flatten();
+    if asked.any(|asked| stale.drops_by_flag(shared, &asked.filter)) {
+        fetching::await_queue(shared).await;
+    }
+    for request in requests {
         if request
             .iter()
             .any(|asked| stale.wants_retained(&asked.filter))
         {
             shared.writer.retained_echoes().take_all();
         }
-        shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
+        // If the broker closes because a filter is named twice, it does not deny this filter.
+        let is_plain = |asked: &Subscription| stale.replay_plan(shared, &asked.filter).is_plain();
+        let is_plain = request.iter().all(is_plain);
+        let sent = || shared.planner(|planner| planner.sent(&request, shared.clock.monotonic()));
+        if is_plain {
+            sent();
+        }
         stale.end_changed(shared, &request).await?;
+        let Some(first) = request.first() else {
+            continue;
+        };
+        let plan = stale.replay_plan(shared, &first.filter);
         let codes = subscribe_each(shared, &request, &plan).await;
         let codes = codes.map_err(|why| ("SUBSCRIBE", why))?;
+        if !is_plain {
+            sent();
+        }
         shared.planner(SubscribePlanner::answered);
         let answers = request.iter().zip(&codes);
         let granted = answers.filter(|(_, code)| !code.is_refusal());
@@ -332,7 +355,7 @@ async fn subscribe_each(
 ) -> Result<Vec<ReasonCode>, SubscribeError> {
     let is_plain = |asked: &Subscription| shared.overlaps().rank(asked).is_none();
     let packets: Vec<_> = request
-        .chunk_by(|a, b| plan.can_share_a_packet() && is_plain(a) && is_plain(b))
+        .chunk_by(|a, b| plan.is_plain() && is_plain(a) && is_plain(b))
         .collect();
     let mut all = Vec::new();
     for packet in packets {
@@ -391,7 +414,7 @@ async fn subscribe(
         );
     }
     let mut codes = answer.codes;
-    if !plan.can_share_a_packet() {
+    if !plan.is_plain() {
         // The packet has one filter twice, and the second one counts.
         codes.drain(..codes.len().saturating_sub(1));
     }
