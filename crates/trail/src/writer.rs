@@ -466,10 +466,8 @@ impl TrailWriter {
                         self.write_event(ChainEvent::Action(part).to_bytes(), now)?;
                     }
                     if content.is_damaged {
-                        let why = "it is damaged or too large, so only a part is in the trail; its name now ends in .damaged";
-                        // With another name, the next start does not take it again.
-                        fs::rename(&path, path.with_extension("damaged"))
-                            .and(Err(io::Error::other(why)))
+                        let why = "it is damaged or too large, so only a part is in the trail";
+                        Err(io::Error::other(why))
                     } else {
                         fs::remove_file(&path)
                     }
