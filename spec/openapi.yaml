@@ -1047,6 +1047,36 @@ paths:
             application/problem+json:
               schema:
                 $ref: "#/components/schemas/Problem"
+  "/api/v1/routes/{route}/resync":
+    post:
+      tags:
+      - delivery
+      summary: >-
+        Fetch the retained values of a route from its source again, and send them to
+        its bindings.
+      description: |-
+        The call waits up to 20 s until the values have arrived at the bridge; it does not wait for their
+        delivery. The status is 409 if the route cannot fetch them, or if some of them were dropped.
+      operationId: resync
+      parameters:
+      - name: route
+        in: path
+        required: true
+        schema:
+          type: string
+      responses:
+        "200":
+          description: The source sends the values
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ResyncResponse"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
   /api/v1/session:
     get:
       tags:
@@ -3352,6 +3382,29 @@ components:
           type: string
           format: date-time
           description: When it has shown its bindings last.
+    ResyncResponse:
+      type: object
+      description: The result of a request to fetch the retained values of a route again.
+      required:
+      - route
+      - summary
+      properties:
+        route:
+          type: string
+          description: The name of the route.
+        summary:
+          type: string
+          description: The result in one sentence.
+          example: the source has sent 200 retained values for route telemetry
+        values:
+          type:
+          - integer
+          - "null"
+          format: int64
+          description: |-
+            How many values the source has sent for the subscriptions of the route. Left out if they
+            are still arriving.
+          minimum: 0
     RouteView:
       type: object
       description: One route.

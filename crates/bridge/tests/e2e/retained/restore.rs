@@ -24,30 +24,30 @@ async fn case_97_values_return_when_the_destination_has_lost_them_and_only_then(
             &[ALL, &ALL.replace("all", "more").replace("cloud", "other")],
         )
         .await;
-        let live = async || publish(source.port(), [RawPublish::new("v/live", "x")]).await;
+        let publish_live = async || publish(source.port(), [RawPublish::new("v/live", "x")]).await;
         rig.delivers("all", 200).await;
 
         for cut in 1..=3 {
             line.cut(CutMode::Reset);
-            live().await;
+            publish_live().await;
             rig.delivers("all", 200 + cut).await;
         }
         cloud.restart().await;
         until_same_values(cloud.port(), source.port()).await;
-        live().await;
+        publish_live().await;
         rig.delivers("all", 404).await;
         rig.delivers("more", 204).await;
 
         rig.stop().await;
         rig.start_again().await;
-        live().await;
+        publish_live().await;
         rig.delivers("all", 1).await;
 
         rig.stop().await;
         cloud.restart().await;
         rig.start_again().await;
         until_same_values(cloud.port(), source.port()).await;
-        live().await;
+        publish_live().await;
         rig.delivers("all", 201).await;
         rig.delivers("more", 1).await;
     }
