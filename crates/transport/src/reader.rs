@@ -449,14 +449,21 @@ async fn run(
         shared.close();
         pending::<()>().await;
     };
-    tokio::select! {
-        biased;
-        () = session.run(side, cancel) => {}
-        () = drain_cut_off => {}
-    }
-    if let Some(path) = values_file {
-        known_values::save(&shared, path).await;
-    }
+    let ended = CancellationToken::new();
+    let running = async {
+        tokio::select! {
+            biased;
+            () = session.run(side, cancel) => {}
+            () = drain_cut_off => {}
+        }
+        ended.cancel();
+    };
+    let saving = async {
+        if let Some(path) = values_file {
+            known_values::keep_saved(&shared, path, &ended).await;
+        }
+    };
+    tokio::join!(running, saving);
     // Another replica may change the subscriptions of an exclusive session.
     if !is_exclusive {
         restart::save_subscriptions(&shared).await;

@@ -405,6 +405,27 @@ async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwh
 }
 
 #[tokio::test]
+async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile() {
+    for (session, routes) in replaying_cases() {
+        let value = (PLANT, RawPublish::new("xyz/a", "old"));
+        let mut site = Site::with_retained(&session, &routes, [value]).await;
+        site.seen().await;
+        let folder = site.installation.data_dir().join("sessions");
+        let is_saved =
+            || ["plant.values", "cloud.values"].map(|name| folder.join(name).exists()) == [true; 2];
+        wait_until("the value is saved", TIMEOUT, is_saved).await;
+        site.bridge.kill().await;
+        site.publish(PLANT, [site.message(PLANT, "a", "new").retained()])
+            .await;
+        start_and_restore(&mut site, &session).await;
+        for mut seen in site.seen().await {
+            seen.dedup();
+            assert_eq!(seen, ["a=new"], "{session}: {routes}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
     for protocol in PROTOCOLS {
         let routes = BOTH.replace("#]", "#], qos: 0, retained_replays: always");
@@ -413,9 +434,13 @@ async fn after_a_kill_a_value_that_equals_an_earlier_one_still_crosses() {
         site.seen().await;
         site.stop().await;
         site.start_again().await;
+        let file = site.installation.data_dir().join("sessions/plant.values");
+        let before = std::fs::read(&file).ok();
         site.publish(PLANT, [site.message(PLANT, "lamp", "").retained()])
             .await;
         assert_eq!(site.seen().await, [["lamp="], ["lamp="]], "{protocol}");
+        let is_saved = || std::fs::read(&file).ok() != before;
+        wait_until("the change is saved", TIMEOUT, is_saved).await;
         site.bridge.kill().await;
         site.publish(PLANT, [site.message(PLANT, "lamp", "on").retained()])
             .await;

@@ -1,20 +1,22 @@
 //! Remembers across a restart which retained values of two-way routes have crossed the bridge, so
 //! that their replays do not replace newer values at the other broker (decision 33).
 //!
-//! The file exists only while the session is stopped: it is written at the end, and removed before
-//! the first connection. An outdated file would be worse than none. If it says `ON`, and the value
-//! has become `OFF` and then `ON` again, the last change would be taken for a replay.
+//! The file is written soon after a change, and at the end of the session. After a kill it lacks the
+//! latest changes.
 //!
 //! ```text
 //!   magic, digest of the configuration, { digest of a topic, digest of its payload }, CRC-32C
 //! ```
 
-use std::fs::{self, File};
+use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::Duration;
 
 use bridge_core::Acknowledge;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
 use super::{ReaderShared, known_filters};
@@ -23,10 +25,15 @@ use crate::writer::WriterShared;
 
 const MAGIC: &[u8] = b"bridge-values-1\0";
 
-/// Gives the session the values that it has saved, and removes the file.
+/// How often the values are compared with the file.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+/// The pause after a write, for each 10,000 topics or part of them. It spares flash memory.
+const WRITE_PAUSE: Duration = Duration::from_secs(10);
+
+/// Gives the session the values that it has saved.
 pub(super) async fn load(shared: &ReaderShared, path: PathBuf) {
     let read = path.clone();
-    let reading = tokio::task::spawn_blocking(move || take_file(&read));
+    let reading = tokio::task::spawn_blocking(move || read_file(&read));
     match reading.await.map_err(io::Error::other).flatten() {
         Ok(Some((saved_for, values))) if Some(saved_for) == configuration(shared) => {
             let wanted = shared.wanted.borrow().clone();
@@ -40,18 +47,31 @@ pub(super) async fn load(shared: &ReaderShared, path: PathBuf) {
     }
 }
 
-/// Saves the values of a session that has ended.
-pub(super) async fn save(shared: &ReaderShared, path: PathBuf) {
-    let values = shared.writer.retained_echoes().crossed_values();
-    let Some(configuration) = configuration(shared).filter(|_| !values.is_empty()) else {
-        return;
-    };
-    let written = path.clone();
-    let writing = tokio::task::spawn_blocking(move || {
-        known_filters::write(&written, &encode(configuration, &values))
-    });
-    if let Err(error) = writing.await.map_err(io::Error::other).flatten() {
-        log_failure(&path, &error);
+/// Keeps the file up to date, and a last time when the session has `ended`.
+pub(super) async fn keep_saved(shared: &ReaderShared, path: PathBuf, ended: &CancellationToken) {
+    let (mut saved, mut pause, mut fails) = (None, CHECK_INTERVAL, false);
+    loop {
+        let is_last = ended.run_until_cancelled(sleep(pause)).await.is_none();
+        let values = shared.writer.retained_echoes().crossed_values();
+        let configuration = configuration(shared).filter(|_| !values.is_empty());
+        let content = configuration.map(|configuration| encode(configuration, &values));
+        let digest = Some(content.as_deref().map(digest_of));
+        pause = CHECK_INTERVAL;
+        if digest != saved {
+            let parts = u32::try_from(values.len().div_ceil(10_000)).unwrap_or(1);
+            pause += WRITE_PAUSE * parts.max(fails.into());
+            let written = path.clone();
+            let writing = tokio::task::spawn_blocking(move || write_file(&written, content));
+            let result = writing.await.map_err(io::Error::other).flatten();
+            if let (Err(error), false) = (&result, fails) {
+                log_failure(&path, error);
+            }
+            fails = result.is_err();
+            saved = digest.filter(|_| !fails);
+        }
+        if is_last {
+            return;
+        }
     }
 }
 
@@ -79,16 +99,25 @@ fn log_failure(path: &Path, error: &io::Error) {
     );
 }
 
-/// Reads the file, and removes it for good. A file that cannot be removed is not used.
-fn take_file(path: &Path) -> io::Result<Option<(u64, Vec<RetainedDigest>)>> {
+fn read_file(path: &Path) -> io::Result<Option<(u64, Vec<RetainedDigest>)>> {
     let bytes = match fs::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        bytes => bytes,
+        bytes => bytes?,
     };
-    fs::remove_file(path)?;
-    File::open(path.parent().unwrap_or_else(|| Path::new(".")))?.sync_all()?;
     let damaged = || io::Error::new(io::ErrorKind::InvalidData, "the file is damaged");
-    decode(&bytes?).map(Some).ok_or_else(damaged)
+    decode(&bytes).map(Some).ok_or_else(damaged)
+}
+
+/// Without content, or if it cannot be written, no outdated file stays.
+fn write_file(path: &Path, content: Option<Vec<u8>>) -> io::Result<()> {
+    let remove = || match fs::remove_file(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    };
+    match content {
+        Some(bytes) => known_filters::write(path, &bytes).or_else(|error| remove().and(Err(error))),
+        None => remove(),
+    }
 }
 
 fn encode(configuration: u64, values: &[RetainedDigest]) -> Vec<u8> {
@@ -142,12 +171,13 @@ mod tests {
     const VALUES: [RetainedDigest; 2] = [RetainedDigest(1, 2), RetainedDigest(3, u64::MAX)];
 
     #[test]
-    fn the_file_can_be_read_only_once() {
+    fn a_session_without_values_has_no_file() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("plant.values");
-        known_filters::write(&path, &encode(7, &VALUES)).unwrap();
-        assert_eq!(take_file(&path).unwrap(), Some((7, VALUES.to_vec())));
-        assert_eq!(take_file(&path).unwrap(), None);
+        write_file(&path, Some(encode(7, &VALUES))).unwrap();
+        assert_eq!(read_file(&path).unwrap(), Some((7, VALUES.to_vec())));
+        write_file(&path, None).unwrap();
+        assert_eq!(read_file(&path).unwrap(), None);
     }
 
     #[test]
