@@ -374,11 +374,15 @@ impl SimClient {
         }
         if let Some(number) = session.answered(ack) {
             self.note(format_args!("hears that {} has {number}", self.id));
-            state
-                .record
-                .acknowledged
-                .entry(number)
-                .or_insert_with(Instant::now);
+            // On MQTT 3.1.1, a resumed session acknowledges and skips the replay that its SUBSCRIBE
+            // causes. That does not make it responsible for a message that the broker has lost.
+            let record = &mut state.record;
+            if self.protocol == ProtocolLevel::V5 || !record.lost.contains_key(&number) {
+                record
+                    .acknowledged
+                    .entry(number)
+                    .or_insert_with(Instant::now);
+            }
         }
     }
 
