@@ -82,6 +82,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         417_821_868,
         // I32: a replica with nothing to write did not report a silent database.
         439_329_114,
+        // I11: after a restart, a close was always blamed on the release of old packet ids.
+        1_255_228_840,
     ];
     keep_the_promises(seeds.into_iter());
 }

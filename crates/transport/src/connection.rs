@@ -461,7 +461,8 @@ impl<R: MessageHandler> MqttConnection<R> {
         let busy = open > 1 || client.has_pending_acks();
         let publishing = client.unanswered() > 0 || client.unconfirmed_qos0() > 0;
         self.history.only_request = client.requests() > 0 && !publishing;
-        let releasing = client.is_releasing_unknown();
+        // A broker of MQTT 5 has announced QoS 2, so it does not close on a PUBREL.
+        let releasing = client.is_releasing_unknown() && self.config.protocol == Protocol::V311;
         if (client.requests() > 0 || releasing) && self.cause == Unanswered::MayHaveBeenSent {
             // The broker may have closed the connection on a packet that is no message.
             self.cause = Unanswered::Interrupted;
