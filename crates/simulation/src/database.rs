@@ -89,6 +89,13 @@ impl SimDatabase {
         self.access().loses_answers = lost;
     }
 
+    /// Whether an operator has deleted the dead letter of the message with this number.
+    pub fn was_deleted(&self, binding: &BindingKey, number: u64) -> bool {
+        self.tables().deleted.iter().any(|(key, stored)| {
+            key == binding && crate::broker::number_of(&stored.message.payload) == Some(number)
+        })
+    }
+
     /// How many transactions have been begun to change queues.
     pub fn transactions(&self) -> u64 {
         self.transactions.load(Ordering::Relaxed)

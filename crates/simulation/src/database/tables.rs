@@ -23,6 +23,9 @@ pub(super) struct Tables {
     kept: BTreeMap<(BindingKey, u64), KeptMessage>,
     /// When the newest retained message of each topic was received.
     retained: BTreeMap<(BindingKey, Topic), Timestamp>,
+    /// For the judge: the dead letters that an operator has deleted. A process that is killed before
+    /// it gets the answer does not count them.
+    pub(super) deleted: Vec<(BindingKey, Arc<StoredMessage>)>,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -189,10 +192,11 @@ impl Tables {
             .into_iter()
             .map(|one| self.redrive(name, one));
         let redriven = redriven.collect();
-        let deleted = batch
-            .deleted
-            .into_iter()
-            .map(|key| self.take_dead_letter(&key).map(|kept| kept.gone(name)));
+        let deleted = batch.deleted.into_iter().map(|key| {
+            let kept = self.take_dead_letter(&key)?;
+            self.deleted.push((key.0, kept.message.clone()));
+            Some(kept.gone(name))
+        });
         let deleted = deleted.collect();
         for key in batch.done_kept {
             let kept = self.kept.get(&key);

@@ -169,9 +169,13 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         }
         Type::NoActiveReplica => plan.pair && within(SOON, &restarts),
         Type::BindingPaused => within(SOON / 6, &|trouble| matches!(trouble, Trouble::Paused(_))),
-        Type::FilterDenied => within(10 * SOON, &|trouble| {
-            matches!(trouble, Trouble::Ungranted(_))
-        }),
+        // The bridge cannot ask again while the source is away.
+        Type::FilterDenied => {
+            plan.has(|trouble| matches!(trouble, Trouble::Ungranted(_)))
+                && within(10 * SOON, &|trouble| {
+                    matches!(trouble, Trouble::Ungranted(_)) || trouble.host() == Some(SOURCE)
+                })
+        }
         Type::ClientIdTaken => {
             plan.has(|trouble| trouble.host().is_some() || restarts(trouble)) || any_fault
         }

@@ -46,6 +46,7 @@ pub async fn judge_pair(
     let given: Vec<_> = source.with_record(|record| record.acknowledged.keys().copied().collect());
     for binding in &plan.bindings {
         let mut nowhere = given.clone();
+        nowhere.retain(|number| !around.database.was_deleted(&super::key(binding), *number));
         let (mut dropped, mut arrived) = (0, BTreeSet::new());
         let mut both = Places::default();
         for bridge in pair {

@@ -22,7 +22,13 @@ impl Judge<'_> {
             .witnesses()
             .filter(|_| self.binding.route == ROUTES[0]);
         let numbers = self.histories.keys().copied().chain(witnesses);
-        let nowhere = numbers.filter(|number| !self.places.has(*number));
+        let nowhere = numbers.filter(|number| {
+            !self.places.has(*number)
+                && !self
+                    .around
+                    .database
+                    .was_deleted(&key(self.binding), *number)
+        });
         let (given, kept): (Vec<_>, Vec<_>) = nowhere.partition(|n| acknowledged.contains_key(n));
         let dropped = bridge.dropped(self.binding.name);
         if given.len() as u64 > dropped {
