@@ -56,7 +56,10 @@ impl Judge<'_> {
             self.plan.has(|one| *one == Trouble::Redrive),
         );
         let explains = |condition: &Condition| {
-            let affects = condition.bindings.is_empty() || condition.bindings.contains(&binding);
+            // A replica that cannot read the database does not know which bindings have messages there.
+            let affects = condition.bindings.is_empty()
+                || condition.bindings.contains(&binding)
+                || (self.plan.shared && condition.kind == ConditionType::StoreFailing);
             affects
                 && match condition.kind {
                     ConditionType::DeadLetters => redrives,

@@ -47,7 +47,11 @@ pub async fn judge_way_back(
     }
     let mut arrived = BTreeMap::new();
     let mut newest = BTreeMap::new();
-    for arrival in around.brokers[SOURCE].with_record(|record| record.arrivals.clone()) {
+    let arrivals = around.brokers[SOURCE].with_record(|record| record.arrivals.clone());
+    // If the power is cut during the write of a batch, only its later part may remain on disk. Then the
+    // broker sends the whole batch again.
+    let is_torn = plan.has(|trouble| matches!(trouble, Trouble::PowerCut(_)));
+    for (index, arrival) in arrivals.iter().enumerate() {
         let Some(number) = arrival
             .number
             .filter(|number| !arrived.contains_key(number))
@@ -55,7 +59,10 @@ pub async fn judge_way_back(
             continue;
         };
         arrived.insert(number, arrival.at);
-        let before = newest.insert(arrival.topic, number);
+        let before = newest.insert(&arrival.topic, number);
+        let comes_again =
+            |newer: &u64| arrivals[index..].iter().any(|it| it.number == Some(*newer));
+        let before = before.filter(|newer| !(is_torn && comes_again(newer)));
         // New messages do not wait for those of a process that has ended without a successor.
         let keeps_order = has_one_queue && (plan.pair || !plan.shared) && damaged == 0;
         if let Some(before) = before.filter(|before| keeps_order && *before > number) {
