@@ -172,11 +172,12 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         }
         Type::NoActiveReplica => plan.pair && within(SOON, &restarts),
         Type::BindingPaused => within(SOON / 6, &|trouble| matches!(trouble, Trouble::Paused(_))),
-        // The bridge cannot ask again while the source is away.
+        // The bridge cannot ask again while the source is away, or while it is halted itself.
         Type::FilterDenied => {
             plan.has(|trouble| matches!(trouble, Trouble::Ungranted(_)))
                 && within(10 * SOON, &|trouble| {
-                    matches!(trouble, Trouble::Ungranted(_)) || trouble.host() == Some(SOURCE)
+                    matches!(trouble, Trouble::Ungranted(_) | Trouble::Halt)
+                        || trouble.host() == Some(SOURCE)
                 })
         }
         Type::ClientIdTaken => {
