@@ -77,7 +77,7 @@ pub struct ImportedSecret {
 }
 
 /// Writes the sessions of one connection.
-pub(crate) struct SessionWriter<'a> {
+pub(crate) struct SessionTranslator<'a> {
     pub(crate) block: &'a ConnectionBlock,
     pub(crate) broker: &'a Directives,
     pub(crate) files: &'a dyn ConfFiles,
@@ -94,7 +94,7 @@ impl fmt::Debug for ImportedSecret {
     }
 }
 
-impl SessionWriter<'_> {
+impl SessionTranslator<'_> {
     pub(crate) fn local(&mut self, yaml: &mut YamlWriter, name: &str, listener: &LocalListener) {
         let options = &self.block.options;
         yaml.comment(&listener.line.as_ref().map_or_else(

@@ -9,7 +9,7 @@ use crate::directive::ConfFiles;
 use crate::listener::LocalListener;
 use crate::notes::{ImportNote, ImportNotes};
 use crate::routes::{self, ImportedRoute, OutgoingOptions};
-use crate::sessions::{ImportedSecret, SecretPlace, SessionWriter};
+use crate::sessions::{ImportedSecret, SecretPlace, SessionTranslator};
 use crate::topic::TopicDirection;
 use crate::yaml::{self, YamlWriter};
 
@@ -75,7 +75,7 @@ pub fn translate(
         let name = unique_name(written, &mut taken);
         let (local, remote) = (format!("{name}-local"), format!("{name}-remote"));
         let default_id = format!("{}.{written}", settings.hostname);
-        let mut writer = SessionWriter {
+        let mut writer = SessionTranslator {
             block,
             broker: &conf.broker,
             files,

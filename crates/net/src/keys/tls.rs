@@ -18,7 +18,7 @@ use tokio_rustls::rustls::{
 
 use super::expiry;
 use super::files::FileContents;
-use super::verifier::{Accepted, Verifier, legacy_public_key, may_issue};
+use super::verifier::{Accepted, CertificateVerifier, legacy_public_key, may_issue};
 use super::{ClientCertificate, TlsVersion, Trust};
 use super::{KeyError, Reloading, Tls};
 
@@ -67,7 +67,7 @@ pub fn client_config(
         None => builder.with_root_certificates(system_roots()?),
         Some(accepted) => builder
             .dangerous()
-            .with_custom_certificate_verifier(Arc::new(Verifier {
+            .with_custom_certificate_verifier(Arc::new(CertificateVerifier {
                 accepted,
                 algorithms: provider.signature_verification_algorithms,
             })),

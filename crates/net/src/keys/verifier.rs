@@ -45,12 +45,12 @@ pub(super) enum Accepted {
 /// Checks the certificate of a server. The signatures of the handshake are always checked, so the
 /// server must have the private key of its certificate.
 #[derive(Debug)]
-pub(super) struct Verifier {
+pub(super) struct CertificateVerifier {
     pub(super) accepted: Accepted,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
 
-impl Verifier {
+impl CertificateVerifier {
     /// The second check of a certificate that the rules of the web reject with `rejection`. It
     /// passes only if the certificate is one of `trusted`, or if one of these has signed it directly.
     fn verify_legacy(
@@ -108,7 +108,7 @@ impl Verifier {
     }
 }
 
-impl ServerCertVerifier for Verifier {
+impl ServerCertVerifier for CertificateVerifier {
     fn verify_server_cert(
         &self,
         presented: &CertificateDer<'_>,
