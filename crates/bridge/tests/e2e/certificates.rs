@@ -79,6 +79,7 @@ impl Folder {
         let said = said.split_whitespace().collect::<Vec<_>>().join(" ");
         assert_eq!(output.status.success(), refusal.is_empty(), "{tls}: {said}");
         assert!(said.contains(refusal), "{tls}: {said}");
+        assert!(!said.contains("check the ACL"), "{tls}: {said}");
     }
 
     /// Starts a broker with the certificate `server`, and tries each section `tls` with it.

@@ -290,11 +290,16 @@ impl ConnectReport {
             .count();
         if bad > 0 {
             let label = paint.red("not ready:");
+            let mut probes = self.sessions.iter().map(|report| &report.probe);
+            let advice = if probes.any(|probe| probe.failure.is_none() && !probe.is_ok()) {
+                "; if a topic is not authorized, check the ACL of the broker"
+            } else {
+                ""
+            };
             // Writing into a String cannot fail.
             let _ = writeln!(
                 out,
-                "\n{label} {bad} of {} connections have a problem; if a topic is not authorized, check the ACL of \
-                 the broker",
+                "\n{label} {bad} of {} connections have a problem{advice}",
                 self.sessions.len()
             );
         }
