@@ -141,7 +141,10 @@ impl StatusReader {
             }
         }
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
-        symptoms.splice(0..0, service.symptoms);
+        let of_service = service.symptoms.into_iter();
+        let of_service =
+            of_service.map(|one| diagnosis::with_bindings(one, topology.bindings.keys()));
+        symptoms.splice(0..0, of_service);
         status.conditions = memory.conditions.update(symptoms, now);
         status
     }

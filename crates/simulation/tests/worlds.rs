@@ -84,6 +84,8 @@ fn worlds_that_have_failed_keep_the_promises() {
         439_329_114,
         // I11: after a restart, a close was always blamed on the release of old packet ids.
         1_255_228_840,
+        // I32: a silent database was a condition only of the bindings that had tried to use it.
+        1_723_325_520,
     ];
     keep_the_promises(seeds.into_iter());
 }

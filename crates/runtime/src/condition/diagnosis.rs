@@ -431,6 +431,18 @@ pub(crate) fn trail(problem: Option<String>, lost: u64) -> Symptom {
     }
 }
 
+/// A store that fails affects every binding, also one that has not tried to use it: messages of
+/// that binding may wait in a database that the bridge cannot read.
+pub(crate) fn with_bindings<'a>(
+    symptom: Symptom,
+    all: impl Iterator<Item = &'a BindingKey>,
+) -> Symptom {
+    match symptom.kind {
+        Type::StoreFailing => symptom.at(all.cloned()),
+        _ => symptom,
+    }
+}
+
 fn dead_letters() -> Symptom {
     Symptom::new(Type::DeadLetters, format!("{BINDINGS} has dead letters"))
 }

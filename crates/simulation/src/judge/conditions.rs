@@ -44,11 +44,10 @@ impl Judge<'_> {
         // A retained one that was lost may still arrive with a later subscription.
         let histories = self.histories.values().filter(|one| !one.publish.retain);
         let waits = histories.filter_map(|history| {
-            Some((
-                history.published,
-                history.acknowledged,
-                history.accepted()?.at,
-            ))
+            history.accepted()?;
+            // For the bridge, a message that the broker acknowledges and drops has arrived.
+            let first = history.offers.iter().find(|one| one.code() == Some(0))?;
+            Some((history.published, history.acknowledged, first.at))
         });
         let waits: Vec<_> = waits.filter(|(from, _, to)| *to > *from + SECOND).collect();
         let (binding, redrives) = (
@@ -56,10 +55,7 @@ impl Judge<'_> {
             self.plan.has(|one| *one == Trouble::Redrive),
         );
         let explains = |condition: &Condition| {
-            // A replica that cannot read the database does not know which bindings have messages there.
-            let affects = condition.bindings.is_empty()
-                || condition.bindings.contains(&binding)
-                || (self.plan.shared && condition.kind == ConditionType::StoreFailing);
+            let affects = condition.bindings.is_empty() || condition.bindings.contains(&binding);
             affects
                 && match condition.kind {
                     ConditionType::DeadLetters => redrives,
