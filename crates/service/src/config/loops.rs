@@ -5,7 +5,7 @@
 //! the shape on the way, so two brokers can be bridged in both directions as long as no message can
 //! go back. Without a loop, a path enters a route at most once for each filter of the route, and
 //! once more if a prefix is removed in the second round. A path that enters a route more often is a
-//! loop.
+//! loop, and so is a path that enters a route twice with the same topics.
 
 use std::collections::{BTreeMap, HashSet};
 use std::fmt;
@@ -72,6 +72,7 @@ pub(crate) fn find(
         no_local,
         readers: BTreeMap::new(),
         path: Vec::new(),
+        entered: HashSet::new(),
         seen: HashSet::new(),
         steps: 0,
         found: Vec::new(),
@@ -105,6 +106,8 @@ struct Search<'a> {
     readers: BTreeMap<&'a String, Vec<(usize, TopicShape)>>,
     /// The bindings on the current path, each with the index of its route and what it published.
     path: Vec<(usize, BindingKey, String)>,
+    /// The routes on the current path, each with the topics that it took.
+    entered: HashSet<(usize, TopicShape)>,
     /// What has been followed to its end, or to a loop that was noted.
     seen: HashSet<(usize, TopicShape)>,
     steps: usize,
@@ -117,16 +120,18 @@ impl Search<'_> {
         let Some(route) = self.routes.get(index).copied() else {
             return;
         };
-        if self.seen.contains(&(index, input.clone())) || self.steps >= MAX_STEPS {
+        let visit = (index, input.clone());
+        if self.seen.contains(&visit) || self.steps >= MAX_STEPS {
             return;
         }
         self.steps += 1;
         let visits = self.path.iter().filter(|(visited, ..)| *visited == index);
-        let round = visits.count() > route.subscriptions.len();
+        let round = self.entered.contains(&visit) || visits.count() > route.subscriptions.len();
         if round || self.path.len() >= MAX_HOPS {
             self.note(index, !round);
             return;
         }
+        self.entered.insert(visit.clone());
         for binding in &route.bindings {
             let Some(brokers) = self.brokers.get(&binding.sink) else {
                 continue;
@@ -152,7 +157,8 @@ impl Search<'_> {
             }
             self.path.pop();
         }
-        self.seen.insert((index, input.clone()));
+        self.entered.remove(&visit);
+        self.seen.insert(visit);
     }
 
     /// Whether the route takes none of these topics from `publisher`, though one of its filters

@@ -117,6 +117,18 @@ fn hops(routes: &[RouteSpec], broker: &str, topic: &Topic, limit: usize) -> usiz
 }
 
 #[test]
+fn a_loop_of_routes_with_many_filters_is_found_in_its_first_round() {
+    let filters: Vec<_> = (0..200).map(|number| format!("site/t{number}/#")).collect();
+    let filters: Vec<_> = filters.iter().map(String::as_str).collect();
+    let found = looped(&[
+        route(0, "x", &filters, &[("y", "{topic}")]),
+        route(1, "y", &filters, &[("x", "{topic}")]),
+    ]);
+    assert_eq!(found.len(), 1);
+    assert!(!found[0].endless, "{}", found[0]);
+}
+
+#[test]
 fn brokers_that_stand_in_for_one_another_close_a_loop() {
     let routes = [
         route(1, "x", &["a/#"], &[("y", "{topic}")]),
