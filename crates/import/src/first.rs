@@ -52,8 +52,17 @@ pub fn first_configuration(settings: &FirstSettings<'_>) -> String {
             yaml.section("bindings", |yaml| {
                 yaml.section("destination", |yaml| {
                     yaml.field("session", "destination");
-                    yaml.comment("To publish below another topic:");
-                    yaml.comment(r#"add_prefix: "plants/7/""#);
+                    if settings
+                        .destination
+                        .to_ascii_lowercase()
+                        .starts_with("kafka")
+                    {
+                        yaml.comment("The Kafka topic.");
+                        yaml.text("topic", Some("messages"));
+                    } else {
+                        yaml.comment("To publish below another topic:");
+                        yaml.comment(r#"add_prefix: "plants/7/""#);
+                    }
                 });
             });
         });
