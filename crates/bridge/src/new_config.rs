@@ -40,7 +40,7 @@ impl NewConfigArgs {
         absolute.is_some_and(|file| file.starts_with("/etc"))
     }
 
-    /// The value of `data_dir`. Two files in one folder do not get the same one.
+    /// The value of `data_dir`. Outside of `/etc`, two files in one folder do not get the same one.
     pub(crate) fn data_dir(&self) -> String {
         if self.is_of_service() {
             "/var/lib/bridge".to_owned()

@@ -24,8 +24,8 @@ pub(crate) const CONNECTION_OPTIONS: &str = "address bridge_alpn bridge_attempt_
 
 /// The options of a listener that matter to a client. Those of `per_listener_settings` also count
 /// for the broker.
-const LISTENER_OPTIONS: &str = "acl_file allow_anonymous bind_interface certfile max_qos \
-    mount_point plugin protocol psk_hint use_username_as_clientid";
+const LISTENER_OPTIONS: &str = "acl_file allow_anonymous bind_interface certfile \
+    listener_allow_anonymous max_qos mount_point plugin protocol psk_hint use_username_as_clientid";
 
 /// Options of the broker. Few of them matter to a bridge.
 const BROKER_OPTIONS: &str = "accept_protocol_versions allow_duplicate_messages \
@@ -33,7 +33,7 @@ const BROKER_OPTIONS: &str = "accept_protocol_versions allow_duplicate_messages 
     autosave_on_changes cafile capath check_retain_source ciphers ciphers_tls1.3 clientid_prefixes \
     connection_messages crlfile db_host db_name db_password db_port db_username dhparamfile \
     disable_client_cert_date_checks enable_control_api enable_proxy_protocol global_max_clients \
-    global_max_connections http_dir keyfile listener_allow_anonymous listener_auto_id_prefix \
+    global_max_connections http_dir keyfile listener_auto_id_prefix \
     log_dest log_facility log_timestamp log_timestamp_format log_type max_connections \
     max_inflight_bytes max_inflight_messages max_keepalive max_packet_size max_queued_bytes \
     max_queued_messages max_topic_alias max_topic_alias_broker memory_limit message_size_limit \

@@ -15,6 +15,8 @@ pub(crate) struct LocalListener {
     pub(crate) needs_login: bool,
     /// Whether a login would cross a network unencrypted.
     pub(crate) is_exposed: bool,
+    /// Whether its `max_qos` is below 2.
+    pub(crate) limits_qos: bool,
 }
 
 /// One listener of the file.
@@ -50,8 +52,12 @@ impl LocalListener {
         let security = chosen
             .as_ref()
             .map_or(&conf.broker, |chosen| chosen.security);
-        for name in ["acl_file", "plugin", "clientid_prefixes"] {
-            if let Some(option) = security.get(name) {
+        for (name, options) in [
+            ("acl_file", security),
+            ("plugin", security),
+            ("clientid_prefixes", &conf.broker),
+        ] {
+            if let Some(option) = options.get(name) {
                 let text = format!(
                     "`{name}` did not restrict Mosquitto's bridge, but it may restrict this one, which is a \
                      client; let its local session read and write the bridged topics"
@@ -59,19 +65,17 @@ impl LocalListener {
                 notes.differs(&option.line, text);
             }
         }
-        chosen.map_or_else(
+        match chosen {
+            Some(chosen) => chosen.accept(notes),
             // Without a listener, Mosquitto 2 listens on this machine, and needs no login by default.
-            || Self {
+            None => Self {
                 url: "mqtt://localhost:1883".to_owned(),
                 line: None,
-                needs_login: conf
-                    .broker
-                    .flag("allow_anonymous", &mut ImportNotes::default())
-                    == Some(false),
+                needs_login: conf.broker.flag("allow_anonymous", notes) == Some(false),
                 is_exposed: false,
+                limits_qos: limits_qos(&conf.default_listener, notes),
             },
-            |chosen| chosen.accept(notes),
-        )
+        }
     }
 }
 
@@ -103,7 +107,11 @@ impl<'a> ListenerCandidate<'a> {
     }
 
     fn needs_login(&self) -> bool {
-        !matches!(self.security.word("allow_anonymous"), Some("true" | "1"))
+        let own = self.options.word("listener_allow_anonymous");
+        !matches!(
+            own.or(self.security.word("allow_anonymous")),
+            Some("true" | "1")
+        )
     }
 
     fn is_encrypted(&self) -> bool {
@@ -154,8 +162,13 @@ impl<'a> ListenerCandidate<'a> {
             line: Some(self.head.line.clone()),
             needs_login: self.needs_login(),
             is_exposed: *port != 0 && !self.is_encrypted() && !is_loopback(host),
+            limits_qos: limits_qos(self.options, notes),
         }
     }
+}
+
+fn limits_qos(listener: &Directives, notes: &mut ImportNotes) -> bool {
+    listener.number("max_qos", notes).is_some_and(|qos| qos < 2)
 }
 
 /// A host name or an IP address as it is written in a URL.

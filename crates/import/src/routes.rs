@@ -95,7 +95,7 @@ pub(crate) fn plan<'a>(
     });
     let mut paired: Vec<ImportedRoute<'_>> = Vec::new();
     for route in single {
-        note_of_sys_topics(&route, notes);
+        note_sys_topics(&route, notes);
         match paired.last_mut() {
             Some(out) if outgoing.is_symmetric() && out.is_reversed_by(&route) => {
                 out.direction = TopicDirection::Both;
@@ -184,7 +184,7 @@ fn exclude_earlier<'a>(
     routes
 }
 
-fn note_of_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
+fn note_sys_topics(route: &ImportedRoute<'_>, notes: &mut ImportNotes) {
     for (filter, line) in route.filters.iter().zip(&route.lines) {
         let published = match &route.mapping {
             TopicMapping::Fixed(topic) => topic.clone(),

@@ -127,11 +127,7 @@ impl SessionTranslator<'_> {
             yaml.comment("username: bridge");
             yaml.comment(&format!("password_file: {name}.password"));
         }
-        if self
-            .broker
-            .number("max_qos", self.notes)
-            .is_some_and(|qos| qos < 2)
-        {
+        if listener.limits_qos {
             yaml.field("on_qos_unavailable", "downgrade");
         }
         if self.broker.flag("retain_available", self.notes) == Some(false) {
@@ -393,6 +389,12 @@ impl SessionTranslator<'_> {
                 self.notes.needs_action(&option.line, text);
                 ca_file = Some(file);
             }
+        }
+        if let Some(option) = options.enabled("bridge_tls_use_os_certs", self.notes)
+            && ca_file.is_some()
+        {
+            let text = "only the authorities of `tls.ca_file` are trusted; if the broker needs one of the operating system, remove that field";
+            self.notes.differs(&option.line, text);
         }
         yaml.text("ca_file", ca_file.as_deref());
         yaml.text("certificate_file", path("bridge_certfile").as_deref());

@@ -288,6 +288,36 @@ fn the_local_session_uses_the_listener_that_needs_the_fewest_changes() {
 }
 
 #[test]
+fn only_the_options_of_the_chosen_listener_apply_to_the_local_session() {
+    let of = |lines| of_connection(&format!("topic t\nallow_anonymous true\n{lines}"));
+    let downgrades = |lines| fields(&of(lines)).contains("downgrade");
+    assert!(downgrades("listener 1\nmax_qos 1\nlistener 2\nmax_qos 2"));
+    assert!(!downgrades("listener 1\nlistener 2\nmax_qos 1"));
+
+    let closed = "listener 1\nlistener_allow_anonymous false";
+    assert!(notes(&of(closed)).contains("needs a login"));
+    let second_is_open = of("listener 1\nlistener_allow_anonymous false\nlistener 2");
+    assert!(fields(&second_is_open).contains("mqtt://localhost:2"));
+}
+
+#[test]
+fn clientid_prefixes_is_named_also_with_per_listener_settings() {
+    let lines = "topic t\nper_listener_settings true\nclientid_prefixes x-\nlistener 1883";
+    assert!(notes(&of_connection(lines)).contains("`clientid_prefixes`"));
+}
+
+#[test]
+fn a_ca_file_that_replaces_the_authorities_of_the_system_is_named() {
+    let of = |lines| {
+        notes(&of_connection(&format!(
+            "topic t\nbridge_tls_use_os_certs true\n{lines}"
+        )))
+    };
+    assert!(of("bridge_cafile ca").contains("only the authorities of `tls.ca_file`"));
+    assert_eq!(of(""), "");
+}
+
+#[test]
 fn included_files_are_read_once_and_in_the_order_of_mosquitto() {
     let block = "connection c\naddress far\ntopic t\nnotifications false\n";
     let translation = of_files(&[
@@ -342,6 +372,22 @@ fn no_option_of_a_connection_is_left_out_in_silence() {
 fn options_of_the_broker_cause_no_note() {
     let lines = "topic t\npersistence true\nlog_dest stdout\nplugin_opt_password x\nuser mosquitto\n  # remark\r\n";
     assert_eq!(notes(&of_connection(lines)), "");
+}
+
+#[test]
+fn a_first_configuration_has_the_topic_that_kafka_requires() {
+    let has_topic = |destination| {
+        let text = crate::first_configuration(&crate::FirstSettings {
+            id: "b",
+            data_dir: "data",
+            source: "mqtt://a",
+            destination,
+            topics: &["#".to_owned()],
+        });
+        text.contains(r#"topic: "messages""#)
+    };
+    assert!(has_topic("kafka://k:9092"));
+    assert!(!has_topic("mqtt://b"));
 }
 
 proptest! {

@@ -71,7 +71,7 @@ pub fn translate(
             notes.needs_action(line, "this connection has no valid `topic` line, and was left out; add one, and import again");
             continue;
         }
-        note_of_clean_session(block, &routes, &mut notes);
+        note_clean_session(block, &routes, &mut notes);
         let name = unique_name(written, &mut taken);
         let (local, remote) = (format!("{name}-local"), format!("{name}-remote"));
         let default_id = format!("{}.{written}", settings.hostname);
@@ -137,7 +137,7 @@ pub fn translate(
 }
 
 /// With a clean local session, Mosquitto queues nothing while the remote broker is away.
-fn note_of_clean_session(
+fn note_clean_session(
     block: &ConnectionBlock,
     routes: &[ImportedRoute<'_>],
     notes: &mut ImportNotes,
