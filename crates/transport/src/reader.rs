@@ -20,6 +20,7 @@ mod planner;
 mod receiving;
 mod replays;
 mod restart;
+mod second_copies;
 mod stale;
 mod subscribing;
 

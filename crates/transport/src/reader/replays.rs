@@ -8,13 +8,16 @@
 //!   SUBACK ─► the values with QoS 0 ─► PINGRESP ─► on 3.1.1, the values again with QoS 1
 //! ```
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Message, QoS, RetainedReplay, Subscription, TopicFilter};
 use bridge_mqtt::Protocol;
+
+use super::second_copies::SecondCopies;
+use crate::retained_echoes::RetainedDigest;
 
 /// Mosquitto queues so many messages for a client by default, and drops further ones.
 pub(super) const USUAL_QUEUE_LIMIT: u64 = 1_000;
@@ -68,7 +71,7 @@ struct FilterReplay {
     is_doubled: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
-    /// No binding has got the values, and live messages may wait before their second copies.
+    /// Live messages may wait before the second copies.
     is_behind_backlog: bool,
     progress: ReplayProgress,
     /// When the latest value arrived, or the SUBACK.
@@ -77,10 +80,9 @@ struct FilterReplay {
     sent_to_all: Option<Duration>,
     /// The digests of topics and payloads that the receivers have got.
     forwarded: HashMap<u64, u64>,
-    /// The topics that have arrived with QoS 0, each with its payload while a second copy is due.
-    once: HashMap<u64, Option<u64>>,
-    /// The topics whose second copies are due, in the order of their first copies.
-    order: VecDeque<u64>,
+    /// The topics that have arrived with QoS 0.
+    once: HashSet<u64>,
+    second_copies: SecondCopies,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,8 +93,8 @@ enum ReplayPhase {
     MaybeCut,
     /// The values arrive with QoS 0, until the PINGRESP.
     AtQos0,
-    /// The PINGRESP has arrived. The number counts the second copies that have arrived in a row.
-    Repeating(u32),
+    /// The PINGRESP has arrived. Second copies may follow.
+    Repeating,
     Over,
 }
 
@@ -148,8 +150,8 @@ impl ReplayTracker {
             last_at: Duration::ZERO,
             sent_to_all: None,
             forwarded: HashMap::new(),
-            once: HashMap::new(),
-            order: VecDeque::new(),
+            once: HashSet::new(),
+            second_copies: SecondCopies::default(),
         });
     }
 
@@ -220,10 +222,7 @@ impl ReplayTracker {
     /// A PINGRESP has arrived. If it comes before the SUBACK, as with aedes, nothing marks the values.
     pub(super) fn ping_answered(&mut self) {
         for replay in self.latest.iter_mut().chain(&mut self.requested) {
-            if replay.phase == ReplayPhase::AtQos0 {
-                replay.phase = ReplayPhase::Repeating(0);
-                replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
-            }
+            replay.end_qos0(ReplayPhase::Repeating, self.backlog);
         }
     }
 
@@ -233,14 +232,12 @@ impl ReplayTracker {
         self.requested.clear();
         for replay in &mut self.latest {
             replay.owns_flag = false;
-            if replay.phase == ReplayPhase::AtQos0 {
-                replay.phase = if replay.completes {
-                    ReplayPhase::MaybeCut
-                } else {
-                    ReplayPhase::Repeating(0)
-                };
-                replay.is_behind_backlog = self.backlog > 0 && replay.is_unneeded();
-            }
+            let next = if replay.completes {
+                ReplayPhase::MaybeCut
+            } else {
+                ReplayPhase::Repeating
+            };
+            replay.end_qos0(next, self.backlog);
         }
         (self.backlog, self.has_stray_flags) = (0, false);
     }
@@ -267,7 +264,7 @@ impl ReplayTracker {
 
     fn retained(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
         let topic = self.digests.hash_one(&message.topic);
-        let value = (topic, self.digests.hash_one(&message.payload));
+        let value = RetainedDigest(topic, self.digests.hash_one(&message.payload));
         let to = |bindings, qos| Some(RetainedReplay { bindings, qos });
         let nobody = to(Some(Arc::default()), message.qos);
         let repeats = self.protocol == Protocol::V311;
@@ -281,7 +278,7 @@ impl ReplayTracker {
         let (latest, others) = matching.split_last_mut()?;
         let flag_is_proof = latest.owns_flag;
         let is_marked = latest.phase == ReplayPhase::AtQos0 && message.qos == QoS::AtMostOnce;
-        if is_marked && !latest.once.contains_key(&topic) {
+        if is_marked && !latest.once.contains(&topic) {
             let is_new = latest.arrived_at_qos0(value, repeats, now);
             // One request may fetch several filters that overlap.
             let has_got = |other: &&mut FilterReplay| {
@@ -375,6 +372,14 @@ impl FilterReplay {
         self.receivers.as_deref().is_some_and(<[_]>::is_empty)
     }
 
+    /// No more values arrive with QoS 0.
+    fn end_qos0(&mut self, next: ReplayPhase, backlog: u64) {
+        if self.phase == ReplayPhase::AtQos0 {
+            (self.phase, self.is_behind_backlog) = (next, backlog > 0);
+            self.second_copies.first_copies_ended();
+        }
+    }
+
     /// Stops expecting second copies behind a backlog. Live messages may look like them, and the real
     /// copies cannot take their place if the full queue of the broker has dropped them.
     ///
@@ -383,15 +388,12 @@ impl FilterReplay {
     fn check_backlog(&mut self, backlog: u64) {
         let fits = backlog + 2 * self.once.len() as u64 <= USUAL_QUEUE_LIMIT;
         if self.is_behind_backlog && !(self.subscription.no_local && fits) {
-            self.order.clear();
+            self.second_copies.give_up();
         }
     }
 
     fn expire(&mut self, now: Duration) {
-        let can_end = matches!(
-            self.phase,
-            ReplayPhase::Unmarked | ReplayPhase::Repeating(_)
-        );
+        let can_end = matches!(self.phase, ReplayPhase::Unmarked | ReplayPhase::Repeating);
         if can_end && now.saturating_sub(self.last_at) > END_AFTER {
             self.end();
         }
@@ -399,76 +401,53 @@ impl FilterReplay {
 
     fn end(&mut self) {
         self.phase = ReplayPhase::Over;
-        (self.forwarded, self.once, self.order) = Default::default();
+        (self.forwarded, self.once, self.second_copies) = Default::default();
     }
 
-    fn has_forwarded(&self, (topic, payload): (u64, u64)) -> bool {
+    fn has_forwarded(&self, RetainedDigest(topic, payload): RetainedDigest) -> bool {
         self.forwarded.get(&topic) == Some(&payload)
     }
 
     /// Returns whether the receivers have not got this value yet.
-    fn arrived_at_qos0(
-        &mut self,
-        value @ (topic, payload): (u64, u64),
-        repeats: bool,
-        now: Duration,
-    ) -> bool {
+    fn arrived_at_qos0(&mut self, value: RetainedDigest, repeats: bool, now: Duration) -> bool {
         let is_new = !self.has_forwarded(value);
         self.is_marked = true;
         (self.progress.arrived, self.last_at) = (self.progress.arrived + 1, now);
         if self.once.len() < MAX_TOPICS {
-            let is_repeated = repeats && self.subscription.qos != QoS::AtMostOnce;
-            self.once.insert(topic, is_repeated.then_some(payload));
-            self.order.extend(is_repeated.then_some(topic));
+            let RetainedDigest(topic, payload) = value;
+            self.once.insert(topic);
             self.forwarded.insert(topic, payload);
+            if repeats && self.subscription.qos != QoS::AtMostOnce {
+                self.second_copies.expect(value);
+            }
         }
         is_new
     }
 
     /// Whether a request for dropped values brings an already forwarded value after the PINGRESP. Some
     /// brokers send the values in the background.
-    fn is_late_copy(&mut self, value @ (topic, _): (u64, u64), now: Duration) -> bool {
+    fn is_late_copy(&mut self, value: RetainedDigest, now: Duration) -> bool {
         let is_first = self.completes
-            && matches!(self.phase, ReplayPhase::Repeating(_))
+            && self.phase == ReplayPhase::Repeating
             && self.once.len() < MAX_TOPICS
-            && !self.once.contains_key(&topic);
+            && self.once.insert(value.0);
         if is_first {
-            self.once.insert(topic, None);
             self.last_at = now;
         }
         is_first && self.has_forwarded(value)
     }
 
-    /// Whether this is the second copy of a value that has arrived with QoS 0. Unless the message
-    /// `is_replay` for certain, the copies have to come in their first order and without a gap: a
-    /// live message may have the same payload.
-    fn is_repetition(
-        &mut self,
-        (topic, payload): (u64, u64),
-        is_replay: bool,
-        now: Duration,
-    ) -> bool {
-        let is_expected = |topic| self.once.get(topic).is_some_and(Option::is_some);
-        let next = self.order.iter().position(is_expected);
-        self.order.drain(..next.unwrap_or(self.order.len()));
-        let is_next = is_replay || self.order.front() == Some(&topic);
-        let expected = self.once.get_mut(&topic).filter(|_| is_next);
-        let is_copy = expected.is_some_and(|it| it.take_if(|it| *it == payload).is_some());
-        match self.phase {
-            ReplayPhase::Repeating(run) if is_copy => {
-                (self.phase, self.last_at) = (ReplayPhase::Repeating(run.saturating_add(1)), now);
-            }
-            _ if is_replay => {}
-            // The single match was a live message. Its second copy is forwarded in its place.
-            ReplayPhase::Repeating(1) => self.phase = ReplayPhase::Repeating(0),
-            ReplayPhase::Repeating(2..) => self.order.clear(),
-            _ => {}
+    /// Whether this is the second copy of a value that has arrived with QoS 0.
+    fn is_repetition(&mut self, value: RetainedDigest, is_replay: bool, now: Duration) -> bool {
+        let is_copy = self.second_copies.take(value, is_replay);
+        if is_copy {
+            self.last_at = now;
         }
         is_copy
     }
 
     /// Records a retained message that is forwarded and is not part of a replay with QoS 0.
-    fn arrived_unmarked(&mut self, (topic, payload): (u64, u64), now: Duration) {
+    fn arrived_unmarked(&mut self, RetainedDigest(topic, payload): RetainedDigest, now: Duration) {
         if self.phase == ReplayPhase::Over {
             return;
         }
@@ -491,175 +470,4 @@ impl FilterReplay {
 }
 
 #[cfg(test)]
-mod tests {
-    use bridge_core::Topic;
-
-    use super::*;
-
-    const NOW: Duration = Duration::from_secs(100);
-
-    fn all() -> Subscription {
-        Subscription {
-            filter: TopicFilter::parse("#").unwrap(),
-            qos: QoS::AtLeastOnce,
-            no_local: false,
-        }
-    }
-
-    fn one_binding() -> Arc<[BindingKey]> {
-        Arc::new(["route/binding".parse().unwrap()])
-    }
-
-    /// Who gets each message of `text`, which is a list of topic, payload and QoS as in `a=x/0`. A
-    /// `|` stands for the PINGRESP.
-    fn receivers(tracker: &mut ReplayTracker, text: &str) -> String {
-        let mut all = Vec::new();
-        for word in text.split(' ') {
-            let Some((topic, rest)) = word.split_once('=') else {
-                tracker.ping_answered();
-                all.push("|");
-                continue;
-            };
-            let (payload, qos) = rest.split_once('/').unwrap();
-            let mut message = Message::new(Topic::parse(topic).unwrap(), payload.to_owned());
-            (message.retain, message.qos) = (true, QoS::from_u8(qos.parse().unwrap()).unwrap());
-            all.push(
-                match tracker.classify(&message, NOW).map(|it| it.bindings) {
-                    None => "live",
-                    Some(None) => "all",
-                    Some(Some(bindings)) if bindings.is_empty() => "none",
-                    Some(Some(_)) => "one",
-                },
-            );
-        }
-        all.join(" ")
-    }
-
-    fn fetching(protocol: Protocol, bridge_bit: bool) -> ReplayTracker {
-        let mut tracker = ReplayTracker::new(protocol, bridge_bit);
-        tracker.request(&all(), Some(one_binding()), true);
-        assert_eq!(receivers(&mut tracker, "z=0/0"), "live");
-        tracker.subscribed(true, NOW);
-        tracker
-    }
-
-    #[test]
-    fn a_live_retained_message_amid_a_replay_stays_live() {
-        let got = receivers(
-            &mut fetching(Protocol::V5, false),
-            "a=1/0 b=1/1 a=1/0 | c=1/0",
-        );
-        assert_eq!(got, "one live live | live");
-    }
-
-    #[test]
-    fn with_the_bridge_bit_only_the_second_copies_in_their_order_are_left_out() {
-        let sent = "a=1/0 q=1/0 b=1/0 c=1/0 q=1/0 | b=1/1 a=1/1 b=1/1 a=1/1 c=1/1";
-        let got = receivers(&mut fetching(Protocol::V311, true), sent);
-        assert_eq!(got, "one one one one none | live none none live live");
-        // A live message that waits before the copies has the value of the first one.
-        let sent = "a=1/0 b=1/0 c=1/0 | a=1/1 x=1/1 a=1/1 b=1/1 c=1/1";
-        let got = receivers(&mut fetching(Protocol::V311, true), sent);
-        assert_eq!(got, "one one one | none live live none none");
-    }
-
-    #[test]
-    fn behind_a_backlog_a_live_message_is_not_taken_for_a_second_copy() {
-        for (no_local, backlog, sent, expected) in [
-            (false, 1, "| a=1/1 b=1/1", "| live live"),
-            (false, 1, "a=1/1 | b=1/1", "none | none"),
-            (true, 1, "| a=1/1 b=1/1", "| none none"),
-            (true, USUAL_QUEUE_LIMIT - 3, "| a=1/1 b=1/1", "| live live"),
-        ] {
-            let mut tracker = ReplayTracker::new(Protocol::V311, true);
-            for _ in 0..backlog {
-                receivers(&mut tracker, "z=1/1");
-            }
-            let asked = Subscription { no_local, ..all() };
-            tracker.request(&asked, Some(Arc::default()), true);
-            tracker.subscribed(true, NOW);
-            assert_eq!(receivers(&mut tracker, "a=1/0 b=1/0"), "none none");
-            assert_eq!(
-                receivers(&mut tracker, sent),
-                expected,
-                "{no_local} {backlog}"
-            );
-        }
-    }
-
-    #[test]
-    fn case_98_the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
-        for (had_messages, expected) in [(true, "live"), (false, "none")] {
-            let mut tracker = ReplayTracker::new(Protocol::V311, false);
-            assert_eq!(receivers(&mut tracker, "a=1/1"), "live");
-            if !had_messages {
-                tracker.disconnected();
-            }
-            tracker.request(&all(), Some(Arc::default()), false);
-            tracker.subscribed(had_messages, NOW);
-            assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
-        }
-    }
-
-    #[test]
-    fn a_request_amid_an_earlier_replay_takes_no_value_from_other_bindings() {
-        for (is_drained, expected) in [(false, "live"), (true, "one")] {
-            let mut tracker = ReplayTracker::new(Protocol::V311, false);
-            tracker.request(&all(), None, false);
-            tracker.subscribed(false, NOW);
-            assert_eq!(receivers(&mut tracker, "a=1/1"), "all");
-            if is_drained {
-                tracker.drained();
-            }
-            tracker.request(&all(), Some(one_binding()), false);
-            tracker.subscribed(true, NOW);
-            assert_eq!(receivers(&mut tracker, "b=1/1"), expected);
-        }
-    }
-
-    #[test]
-    fn i28_a_ping_that_is_answered_before_the_suback_is_not_awaited() {
-        let mut tracker = ReplayTracker::new(Protocol::V311, true);
-        tracker.request(&all(), Some(one_binding()), true);
-        tracker.ping_answered();
-        tracker.subscribed(false, NOW);
-        assert!(!tracker.awaits_ping());
-        assert_eq!(receivers(&mut tracker, "a=1/0 b=1/1"), "live live");
-    }
-
-    #[test]
-    fn the_rest_of_an_earlier_replay_keeps_its_receivers() {
-        let mut tracker = ReplayTracker::new(Protocol::V311, false);
-        tracker.request(&all(), None, false);
-        tracker.subscribed(false, NOW);
-        tracker.request(&all(), Some(one_binding()), true);
-        tracker.subscribed(true, NOW);
-        let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1");
-        assert_eq!(got, "one one | none none all");
-
-        let mut tracker = fetching(Protocol::V311, true);
-        receivers(&mut tracker, "a=1/0 b=1/0 | a=1/1");
-        tracker.request(&all(), Some(one_binding()), true);
-        tracker.subscribed(true, NOW);
-        let got = receivers(&mut tracker, "a=1/0 b=1/0 | b=1/1 a=1/1 b=1/1 b=1/1");
-        assert_eq!(got, "one one | none none none live");
-    }
-
-    #[test]
-    fn case_97_a_replay_that_may_be_cut_is_completed_without_duplicates() {
-        let mut tracker = ReplayTracker::new(Protocol::V5, false);
-        tracker.request(&all(), None, false);
-        tracker.subscribed(false, NOW);
-        for number in 0..USUAL_QUEUE_LIMIT {
-            assert!(tracker.maybe_cut().is_none());
-            receivers(&mut tracker, &format!("{number}=1/1"));
-        }
-        for sent in ["0=1/0 1=2/0 a=1/0", "a=1/0 2=2/0 b=1/0"] {
-            assert!(tracker.maybe_cut().is_some());
-            tracker.request(&all(), None, true);
-            tracker.subscribed(true, NOW);
-            assert_eq!(receivers(&mut tracker, sent), "none all all");
-            tracker.disconnected();
-        }
-    }
-}
+mod tests;
