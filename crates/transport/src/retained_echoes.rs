@@ -24,7 +24,10 @@ pub(crate) struct RetainedEchoes {
     known: HashMap<u64, KnownValue>,
     /// The values at the beginning of this session, until their replays arrive.
     expected: HashMap<u64, KnownValue>,
-    replays_end: Duration,
+    /// The replays that have arrived. The broker repeats one if its acknowledgement was lost.
+    arrived: HashMap<u64, u64>,
+    /// `None` until the broker has answered a SUBSCRIBE in this session.
+    replays_end: Option<Duration>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -57,18 +60,31 @@ impl RetainedEchoes {
         self.filters = no_local.map(|asked| asked.filter.clone()).collect();
     }
 
-    /// A connection begins. In a resumed session the broker replays nothing.
+    /// A connection begins. A resumed session only brings the replays that the last connection has
+    /// left.
     pub(crate) fn connected(&mut self, session_present: bool, now: Duration) {
-        self.expected.clear();
         if !session_present {
             self.expected.clone_from(&self.known);
+            self.arrived.clear();
         }
-        self.replays_end = now + REPLAYS_END_AFTER;
+        let is_interrupted = session_present && self.replays_end.is_some();
+        self.replays_end = is_interrupted.then_some(now + REPLAYS_END_AFTER);
+    }
+
+    /// A connection has ended.
+    pub(crate) fn disconnected(&mut self, now: Duration) {
+        if self.have_replays_ended(now) {
+            self.take_all();
+        }
+    }
+
+    fn have_replays_ended(&self, now: Duration) -> bool {
+        self.replays_end.is_some_and(|end| now >= end)
     }
 
     /// The broker has answered a SUBSCRIBE.
     pub(crate) fn subscribed(&mut self, now: Duration) {
-        self.replays_end = now + REPLAYS_END_AFTER;
+        self.replays_end = Some(now + REPLAYS_END_AFTER);
     }
 
     /// Whether a replay may still be taken for an echo.
@@ -79,6 +95,7 @@ impl RetainedEchoes {
     /// The session asks for the retained messages on purpose, so all of them are taken.
     pub(crate) fn take_all(&mut self) {
         self.expected.clear();
+        self.arrived.clear();
     }
 
     /// Records a message that is being published.
@@ -101,13 +118,19 @@ impl RetainedEchoes {
     }
 
     /// Records a message that has arrived. Returns whether it is the replay of a known value.
-    pub(crate) fn is_echo(&mut self, message: &Message, now: Duration) -> bool {
+    pub(crate) fn is_echo(&mut self, message: &Message, dup: bool, now: Duration) -> bool {
         let Some(RetainedDigest(topic, payload)) = self.digest(message) else {
             return false;
         };
-        let expected = self.expected.remove(&topic);
-        if let Some(expected) = expected.filter(|_| now < self.replays_end) {
-            self.replays_end = now + REPLAYS_END_AFTER;
+        if self.have_replays_ended(now) {
+            self.take_all();
+        }
+        if dup && self.arrived.get(&topic) == Some(&payload) {
+            return true;
+        }
+        self.arrived.remove(&topic);
+        if let Some(expected) = self.expected.remove(&topic) {
+            self.replays_end = Some(now + REPLAYS_END_AFTER);
             if let Some(known) = self.known.get_mut(&topic) {
                 // The message may have expired. If it is published again, it is recorded again.
                 known
@@ -115,6 +138,7 @@ impl RetainedEchoes {
                     .take_if(|latest| Some(*latest) == expected.unanswered);
             }
             if expected.payload == Some(payload) || expected.unanswered.is_some() {
+                self.arrived.insert(topic, payload);
                 return true;
             }
         }
@@ -194,19 +218,33 @@ mod tests {
             echoes.answered(digest, is_accepted);
         }
         echoes.connected(session_present, NOW);
+        echoes.subscribed(NOW);
         echoes
     }
 
     #[test]
     fn only_the_first_replay_of_a_known_value_is_an_echo() {
         let mut echoes = reconnected(Some(true), false);
-        assert!(echoes.is_echo(&value("on"), NOW));
-        assert!(!echoes.is_echo(&value("on"), NOW), "a live message");
+        assert!(echoes.is_echo(&value("on"), false, NOW));
+        assert!(!echoes.is_echo(&value("on"), false, NOW), "a live message");
         let late = NOW + REPLAYS_END_AFTER;
-        assert!(!reconnected(Some(true), false).is_echo(&value("on"), late));
-        assert!(!reconnected(Some(true), false).is_echo(&value("off"), NOW));
-        assert!(!reconnected(Some(true), true).is_echo(&value("on"), NOW));
-        assert!(!reconnected(Some(false), false).is_echo(&value("on"), NOW));
+        assert!(!reconnected(Some(true), false).is_echo(&value("on"), false, late));
+        assert!(!reconnected(Some(true), false).is_echo(&value("off"), false, NOW));
+        assert!(!reconnected(Some(true), true).is_echo(&value("on"), false, NOW));
+        assert!(!reconnected(Some(false), false).is_echo(&value("on"), false, NOW));
+    }
+
+    #[test]
+    fn i08_the_replays_of_a_new_session_are_still_expected_after_a_cut() {
+        let later = NOW * 2;
+        for (cut_at, is_expected) in [(NOW, true), (NOW + REPLAYS_END_AFTER, false)] {
+            let mut echoes = reconnected(Some(true), false);
+            echoes.disconnected(cut_at);
+            echoes.connected(true, later);
+            assert_eq!(echoes.is_echo(&value("on"), false, later), is_expected);
+            assert_eq!(echoes.is_echo(&value("on"), true, later), is_expected);
+            assert!(!echoes.is_echo(&value("on"), false, later));
+        }
     }
 
     #[test]
@@ -216,7 +254,7 @@ mod tests {
         let mut echoes = reconnected(Some(true), true);
         let [on, off] = ["on", "off"].map(|payload| echoes.digest(&value(payload)).unwrap());
         assert_eq!(echoes.crossed_values(), [on]);
-        echoes.is_echo(&value("off"), NOW);
+        echoes.is_echo(&value("off"), false, NOW);
         assert_eq!(echoes.crossed_values(), []);
         echoes.settled(off);
         assert_eq!(echoes.crossed_values(), [off]);
@@ -227,10 +265,10 @@ mod tests {
     #[test]
     fn a_replay_does_not_go_back_while_a_newer_value_is_unanswered() {
         let mut echoes = reconnected(None, false);
-        assert!(echoes.is_echo(&value("older"), NOW));
+        assert!(echoes.is_echo(&value("older"), false, NOW));
         echoes.connected(false, NOW);
         assert!(
-            !echoes.is_echo(&value("older"), NOW),
+            !echoes.is_echo(&value("older"), false, NOW),
             "it was not published again"
         );
     }

@@ -193,9 +193,9 @@ impl RetainedFetcher {
     }
 
     /// The connection has ended, or the attempt to connect.
-    pub(super) fn disconnected(&self) {
+    pub(super) fn disconnected(&self, now: Duration) {
         let mut state = self.lock();
-        state.tracker.disconnected();
+        state.tracker.disconnected(now);
         for (_, done) in state.requests.drain(..) {
             // The caller may have stopped waiting.
             let _ = done.send(Err(RetainedError::Disconnected));

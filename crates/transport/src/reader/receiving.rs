@@ -186,6 +186,7 @@ impl MessageHandler for DeliveryHandler {
         self.received_before = Some(self.shared.acks.line.received_count());
         let (retained, config) = (&self.shared.retained, &self.shared.config);
         retained.connected(config, connack, params.repeats_all);
+        retained.lock().tracker.connected(now);
         if params.repeats_all {
             // The broker sends them again, in order with the messages that were left, and with
             // acknowledgements that it accepts.
@@ -255,11 +256,16 @@ impl MessageHandler for DeliveryHandler {
             return receipt.settled();
         }
         let (retained, now) = (&self.shared.retained, self.shared.clock.monotonic());
-        let mut replay = retained.lock().tracker.classify(&message, now);
+        let mut replay = retained.lock().tracker.classify(&message, publish.dup, now);
         if message.retain {
             retained.notify_if_cut();
             // The value of a two-way route does not go back. It counts as a skipped replay.
-            if self.shared.writer.retained_echoes().is_echo(&message, now) {
+            if self
+                .shared
+                .writer
+                .retained_echoes()
+                .is_echo(&message, publish.dup, now)
+            {
                 replay = Some(RetainedReplay {
                     bindings: Some(Arc::default()),
                     qos: message.qos,
@@ -308,12 +314,15 @@ impl MessageHandler for DeliveryHandler {
 impl Drop for DeliveryHandler {
     fn drop(&mut self) {
         self.shared.state.set(SourceState::Down);
-        self.shared.retained.disconnected();
+        let now = self.shared.clock.monotonic();
+        self.shared.retained.disconnected(now);
         if self.received_before.is_none() {
             // The broker may have begun a new session, although its CONNACK has not arrived.
             let mut retained = self.shared.retained.lock();
             retained.broker_subscriptions.clear();
             retained.subscriptions_at_stop.clear();
+        } else {
+            self.shared.writer.retained_echoes().disconnected(now);
         }
     }
 }

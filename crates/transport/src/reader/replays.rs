@@ -226,11 +226,21 @@ impl ReplayTracker {
         }
     }
 
+    /// A connection begins. The broker may still have second copies, however long it was away.
+    pub(super) fn connected(&mut self, now: Duration) {
+        for replay in &mut self.latest {
+            if replay.second_copies.resume() {
+                replay.last_at = now;
+            }
+        }
+    }
+
     /// The connection has ended. Values with QoS 0 are lost with it, so an unfinished request for
     /// dropped values has to be repeated.
-    pub(super) fn disconnected(&mut self) {
+    pub(super) fn disconnected(&mut self, now: Duration) {
         self.requested.clear();
         for replay in &mut self.latest {
+            replay.expire(now);
             replay.owns_flag = false;
             let next = if replay.completes {
                 ReplayPhase::MaybeCut
@@ -243,8 +253,13 @@ impl ReplayTracker {
     }
 
     /// Records a message that has arrived. Returns who gets it, if it is known to be a replay.
-    pub(super) fn classify(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
-        let replay = message.retain.then(|| self.retained(message, now));
+    pub(super) fn classify(
+        &mut self,
+        message: &Message,
+        dup: bool,
+        now: Duration,
+    ) -> Option<RetainedReplay> {
+        let replay = message.retain.then(|| self.retained(message, dup, now));
         let replay = replay.flatten();
         self.undrained += u64::from(self.flag_is_proof && message.retain);
         if message.qos != QoS::AtMostOnce {
@@ -262,7 +277,7 @@ impl ReplayTracker {
         replay
     }
 
-    fn retained(&mut self, message: &Message, now: Duration) -> Option<RetainedReplay> {
+    fn retained(&mut self, message: &Message, dup: bool, now: Duration) -> Option<RetainedReplay> {
         let topic = self.digests.hash_one(&message.topic);
         let value = RetainedDigest(topic, self.digests.hash_one(&message.payload));
         let to = |bindings, qos| Some(RetainedReplay { bindings, qos });
@@ -301,7 +316,7 @@ impl ReplayTracker {
         let receivers = owner.receivers.clone();
         let is_replay = is_marked || flag_is_proof;
         let mut all = matching.iter_mut();
-        if repeats && all.any(|replay| replay.is_repetition(value, is_replay, now)) {
+        if repeats && all.any(|replay| replay.is_repetition(value, is_replay, dup, now)) {
             return nobody;
         }
         // A message without a payload clears a value, and is never part of a replay.
@@ -438,8 +453,15 @@ impl FilterReplay {
     }
 
     /// Whether this is the second copy of a value that has arrived with QoS 0.
-    fn is_repetition(&mut self, value: RetainedDigest, is_replay: bool, now: Duration) -> bool {
-        let is_copy = self.second_copies.take(value, is_replay);
+    fn is_repetition(
+        &mut self,
+        value: RetainedDigest,
+        is_replay: bool,
+        dup: bool,
+        now: Duration,
+    ) -> bool {
+        let copies = &mut self.second_copies;
+        let is_copy = (dup && copies.was_taken(value)) || copies.take(value, is_replay);
         if is_copy {
             self.last_at = now;
         }

@@ -20,6 +20,8 @@ use crate::retained_echoes::RetainedDigest;
 pub(super) struct SecondCopies {
     /// The payload of each topic.
     due: HashMap<u64, u64>,
+    /// The same for the copies that have arrived.
+    taken: HashMap<u64, u64>,
     /// The topics, in the order of their first copies.
     order: VecDeque<u64>,
     /// How many copies have arrived in a row; `None` while first copies arrive.
@@ -38,6 +40,18 @@ impl SecondCopies {
         self.in_a_row = Some(0);
     }
 
+    /// A new connection begins with the messages whose acknowledgements were lost, which are not in
+    /// the order. Returns whether copies are due.
+    pub(super) fn resume(&mut self) -> bool {
+        self.in_a_row = Some(0);
+        !self.order.is_empty()
+    }
+
+    /// Whether this copy has already arrived.
+    pub(super) fn was_taken(&self, RetainedDigest(topic, payload): RetainedDigest) -> bool {
+        self.taken.get(&topic) == Some(&payload)
+    }
+
     /// From now on, only a message that is certainly a replay can be a copy.
     pub(super) fn give_up(&mut self) {
         self.order.clear();
@@ -53,7 +67,7 @@ impl SecondCopies {
         let is_next = is_replay || self.order.front() == Some(&topic);
         let is_copy = is_next && self.due.get(&topic) == Some(&payload);
         if is_copy {
-            self.due.remove(&topic);
+            self.taken.extend(self.due.remove_entry(&topic));
         }
         match &mut self.in_a_row {
             Some(count) if is_copy => *count = count.saturating_add(1),

@@ -1,4 +1,3 @@
-
 use bridge_core::Topic;
 
 use super::*;
@@ -18,7 +17,7 @@ fn one_binding() -> Arc<[BindingKey]> {
 }
 
 /// Who gets each message of `text`, which is a list of topic, payload and QoS as in `a=x/0`. A
-/// `|` stands for the PINGRESP.
+/// `d` behind it is the DUP flag, and a `|` stands for the PINGRESP.
 fn receivers(tracker: &mut ReplayTracker, text: &str) -> String {
     let mut all = Vec::new();
     for word in text.split(' ') {
@@ -27,11 +26,12 @@ fn receivers(tracker: &mut ReplayTracker, text: &str) -> String {
             all.push("|");
             continue;
         };
+        let (rest, dup) = (rest.trim_end_matches('d'), rest.ends_with('d'));
         let (payload, qos) = rest.split_once('/').unwrap();
         let mut message = Message::new(Topic::parse(topic).unwrap(), payload.to_owned());
         (message.retain, message.qos) = (true, QoS::from_u8(qos.parse().unwrap()).unwrap());
         all.push(
-            match tracker.classify(&message, NOW).map(|it| it.bindings) {
+            match tracker.classify(&message, dup, NOW).map(|it| it.bindings) {
                 None => "live",
                 Some(None) => "all",
                 Some(Some(bindings)) if bindings.is_empty() => "none",
@@ -105,12 +105,22 @@ fn a_restore_behind_a_backlog_takes_no_live_message_for_a_second_copy() {
 }
 
 #[test]
+fn second_copies_are_recognised_after_a_cut_amid_them() {
+    let mut tracker = fetching(Protocol::V311, true);
+    receivers(&mut tracker, "a=1/0 b=1/0 c=1/0 | a=1/1 b=1/1");
+    tracker.disconnected(NOW);
+    tracker.connected(NOW);
+    let got = receivers(&mut tracker, "z=1/1d b=1/1d c=1/1d b=1/1");
+    assert_eq!(got, "live none none live");
+}
+
+#[test]
 fn case_98_the_rest_of_an_interrupted_replay_is_not_taken_for_a_needless_one() {
     for (had_messages, expected) in [(true, "live"), (false, "none")] {
         let mut tracker = ReplayTracker::new(Protocol::V311, false);
         assert_eq!(receivers(&mut tracker, "a=1/1"), "live");
         if !had_messages {
-            tracker.disconnected();
+            tracker.disconnected(NOW);
         }
         tracker.request(&all(), Some(Arc::default()), false);
         tracker.subscribed(had_messages, NOW);
@@ -176,6 +186,6 @@ fn case_97_a_replay_that_may_be_cut_is_completed_without_duplicates() {
         tracker.request(&all(), None, true);
         tracker.subscribed(true, NOW);
         assert_eq!(receivers(&mut tracker, sent), "none all all");
-        tracker.disconnected();
+        tracker.disconnected(NOW);
     }
 }
