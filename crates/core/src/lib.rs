@@ -31,6 +31,7 @@ mod retained;
 mod seq_map;
 mod sink;
 mod source;
+mod state;
 mod store;
 mod template;
 mod topic;
@@ -55,6 +56,7 @@ pub use source::{
     Acknowledge, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, Source, SourceState,
     Subscription, UnsettledMessages,
 };
+pub use state::{MemoryState, StateStore};
 pub use store::{
     BoxFuture, DeadLetterInfo, DeferInfo, Durability, Move, MoveResult, Placement, PutTarget,
     Quantity, ReadFrom, ReadLimit, RedriveOrigin, Store, StoreError, StoreFuture, StoreUsage,

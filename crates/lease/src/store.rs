@@ -1,9 +1,10 @@
 //! The contract of a store for leases.
 
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Name};
+use bridge_core::{BoxFuture, Name, StateStore};
 
 use crate::LeaseOwner;
 
@@ -154,6 +155,13 @@ pub trait LeaseStore: Send + Sync + fmt::Debug + fmt::Display {
         token: FencingToken,
     ) -> BoxFuture<'a, Result<(), RenewError>> {
         self.release(claim, token)
+    }
+
+    /// The documents that belong to the lease `name`, and that its next holder finds; `None` if the
+    /// store cannot keep any.
+    fn state(&self, name: &Name) -> Option<Arc<dyn StateStore>> {
+        let _ = name;
+        None
     }
 
     /// Deletes a lease that nobody holds or needs any more, if the store can.

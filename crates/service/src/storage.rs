@@ -10,7 +10,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BindingKey, BoxFuture, Clock, PeerQueues, Permit, Replicas, Store};
+use bridge_core::{BindingKey, BoxFuture, Clock, PeerQueues, Permit, Replicas, StateStore, Store};
 use bridge_runtime::ServiceFacts;
 use bridge_trail::TrailStorage;
 
@@ -69,6 +69,11 @@ pub struct StoreContext<'a> {
 pub trait OpenStore: Send + Sync + fmt::Debug {
     /// The queues.
     fn store(&self) -> Arc<dyn Store>;
+
+    /// Where the bridge records what it has applied, if not in the data folder.
+    fn state(&self) -> Option<Arc<dyn StateStore>> {
+        None
+    }
 
     /// Called once, when the routes run.
     fn begin(&self) {}

@@ -1,0 +1,75 @@
+//! The contract of a store for what the bridge knows about itself (decision 37).
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::future::ready;
+use std::sync::{Mutex, PoisonError};
+
+use crate::{BoxFuture, StoreError};
+
+/// Keeps small named documents of one bridge: the applied bindings, and the subscriptions at each
+/// broker. Replicas may share them.
+///
+/// A name has at most 63 characters: ASCII letters, digits, `-`, `_` and `.`. A document is a text
+/// without NUL and without secrets. The caller sets the deadline of each call; a call that has failed
+/// or was dropped may still take effect.
+pub trait StateStore: Send + Sync + fmt::Debug {
+    /// The document `name`; `None` if there is none.
+    fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>>;
+
+    /// Replaces the document atomically and durably, if it still is `old`. `None` stands for no
+    /// document. Returns `false` if somebody else has changed it.
+    fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        old: Option<&'a str>,
+        new: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<bool, StoreError>>;
+}
+
+impl dyn StateStore {
+    /// Replaces the document with what `change` makes of it, and returns the second result of
+    /// `change`. If somebody else changes the document meanwhile, `change` is called again.
+    ///
+    /// # Errors
+    /// The store has failed.
+    pub async fn update<T>(
+        &self,
+        name: &str,
+        mut change: impl FnMut(Option<&str>) -> (Option<String>, T),
+    ) -> Result<T, StoreError> {
+        loop {
+            let old = self.load(name).await?;
+            let (new, result) = change(old.as_deref());
+            if new == old || self.replace(name, old.as_deref(), new.as_deref()).await? {
+                return Ok(result);
+            }
+        }
+    }
+}
+
+/// A [`StateStore`] that forgets everything when it is dropped.
+#[derive(Debug, Default)]
+pub struct MemoryState(Mutex<BTreeMap<String, String>>);
+
+impl StateStore for MemoryState {
+    fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        let documents = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        Box::pin(ready(Ok(documents.get(name).cloned())))
+    }
+
+    fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        old: Option<&'a str>,
+        new: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        let mut documents = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let is_current = documents.get(name).map(String::as_str) == old;
+        if is_current {
+            documents.remove(name);
+            documents.extend(new.map(|new| (name.to_owned(), new.to_owned())));
+        }
+        Box::pin(ready(Ok(is_current)))
+    }
+}

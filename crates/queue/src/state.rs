@@ -1,0 +1,126 @@
+//! The documents of a [`StateStore`] as files in a folder.
+
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
+
+use bridge_core::{BoxFuture, StateStore, StoreError};
+
+/// A folder with one file for each document. Several processes may use it at once.
+#[derive(Debug, Clone)]
+pub struct StateFolder(PathBuf);
+
+impl StateFolder {
+    /// The folder `state` in a data folder.
+    pub fn of_data_dir(data_dir: &Path) -> Self {
+        Self::new(data_dir.join("state"))
+    }
+
+    /// The folder is created with the first document.
+    pub const fn new(folder: PathBuf) -> Self {
+        Self(folder)
+    }
+
+    /// Like [`StateStore::load`], but blocks.
+    ///
+    /// # Errors
+    /// The file cannot be read.
+    pub fn read(&self, name: &str) -> Result<Option<String>, StoreError> {
+        read(&self.0.join(name)).map_err(|error| self.error("read", name, &error))
+    }
+
+    fn write(&self, name: &str, old: Option<&str>, new: Option<&str>) -> io::Result<bool> {
+        // Topic filters may reveal confidential facts about a plant, so other users may not read them.
+        let mut builder = fs::DirBuilder::new();
+        builder.recursive(true).mode(0o750).create(&self.0)?;
+        let mut options = File::options();
+        options.write(true).create(true).truncate(true).mode(0o640);
+        let lock = options.open(self.0.join(".lock"))?;
+        lock.lock()?;
+        let (path, temporary) = (self.0.join(name), self.0.join(".new"));
+        if read(&path)?.as_deref() != old {
+            return Ok(false);
+        }
+        if let Some(new) = new {
+            let mut file = options.open(&temporary)?;
+            file.write_all(new.as_bytes())?;
+            file.sync_all()?;
+            fs::rename(temporary, path)?;
+        } else if old.is_some() {
+            fs::remove_file(path)?;
+        }
+        for folder in self.0.ancestors().take(2).filter(|it| it.is_dir()) {
+            File::open(folder)?.sync_all()?;
+        }
+        Ok(true)
+    }
+
+    fn error(&self, action: &'static str, name: &str, error: &io::Error) -> StoreError {
+        StoreError::Io {
+            action,
+            place: self.0.join(name).display().to_string(),
+            error: error.to_string(),
+        }
+    }
+}
+
+impl StateStore for StateFolder {
+    fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        let (folder, name) = (self.clone(), name.to_owned());
+        Box::pin(unblock(move || folder.read(&name)))
+    }
+
+    fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        old: Option<&'a str>,
+        new: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        let (folder, name) = (self.clone(), name.to_owned());
+        let (old, new) = (old.map(str::to_owned), new.map(str::to_owned));
+        Box::pin(unblock(move || {
+            let written = folder.write(&name, old.as_deref(), new.as_deref());
+            written.map_err(|error| folder.error("write", &name, &error))
+        }))
+    }
+}
+
+/// Damaged bytes become replacement characters, so that the document can still be replaced.
+fn read(path: &Path) -> io::Result<Option<String>> {
+    match fs::read(path) {
+        Ok(bytes) => Ok(Some(String::from_utf8_lossy(&bytes).into_owned())),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Runs `work` in a thread of its own. Documents change rarely, and this crate has no runtime.
+async fn unblock<T: Send + 'static>(
+    work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+) -> Result<T, StoreError> {
+    let (done, result) = futures_channel::oneshot::channel();
+    // If the thread does not start, the sender is dropped.
+    drop(std::thread::Builder::new().spawn(move || drop(done.send(work()))));
+    result.await.unwrap_or(Err(StoreError::Closed))
+}
+
+#[cfg(test)]
+mod tests {
+    use futures_executor::block_on;
+
+    use super::*;
+
+    #[test]
+    fn a_document_is_only_replaced_if_nobody_else_has_changed_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let state = StateFolder::of_data_dir(folder.path());
+        let replace = |old, new| block_on(state.replace("a", old, new)).unwrap();
+        assert!(replace(None, Some("1")));
+        assert!(!replace(None, Some("2")));
+        assert!(replace(Some("1"), Some("3")));
+        assert_eq!(block_on(state.load("a")).unwrap().as_deref(), Some("3"));
+        assert!(replace(Some("3"), None));
+        assert_eq!(state.read("a").unwrap(), None);
+    }
+}
