@@ -7,7 +7,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate, process_task,
+    BindingKey, MemoryState, Name, QoS, Store, Subscription, TopicFilter, TopicTemplate,
+    process_task,
 };
 use bridge_lease::{LeaseConfig, LeaseLocation, LeaseSettings};
 use bridge_postgres::PostgresSettings;
@@ -30,10 +31,11 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::clock::{ProcessClock, SimClock};
 use crate::database::{DatabaseLine, SimDatabase};
-use crate::disk;
+use crate::disk::{self, FreeSpace};
 use crate::lease::{LeaseLine, PAIR, SimLeases};
 use crate::network::{SimNetwork, Uplink};
 use crate::plan::{BACK, Binding, Plan, ROUTES, SOURCE};
+use crate::state::StateLine;
 use crate::storage::{SimJournal, SimStore};
 use crate::trace::Trace;
 use crate::world::Surroundings;
@@ -77,7 +79,9 @@ pub struct Bridge {
     /// The database with the queue. Without it, the queue is in a journal on the disk.
     database: Option<Arc<SimDatabase>>,
     disk: SimDisk,
-    disk_is_full: bool,
+    space: Arc<FreeSpace>,
+    /// The documents on the disk.
+    documents: Arc<MemoryState>,
     journal: JournalOptions,
     chance: SeededRng,
     routes: Vec<RouteSpec>,
@@ -262,7 +266,8 @@ impl Bridge {
             leases: Arc::clone(&around.leases),
             database: plan.shared.then(|| Arc::clone(&around.database)),
             disk: SimDisk::new(plan.seed + u64::from(instance)),
-            disk_is_full: false,
+            space: Arc::default(),
+            documents: Arc::default(),
             journal: JournalOptions {
                 segment_bytes: plan.segment_bytes,
                 // A world writes so little data that otherwise no record would ever be copied.
@@ -313,7 +318,7 @@ impl Bridge {
             let database = Arc::new(DatabaseLine { database, uplink });
             (SimStore::Shared(database, leases.clone()), None)
         } else {
-            let (journal, work) = self.start_journal(&clock).await;
+            let (journal, work) = self.start_journal(&clock, &uplink).await;
             (SimStore::Journal(journal), Some(work))
         };
         let environment = Environment {
@@ -486,13 +491,22 @@ impl Bridge {
         }
     }
 
-    async fn start_journal(&mut self, clock: &Arc<ProcessClock>) -> (Arc<SimJournal>, AbortHandle) {
-        self.fill_disk(self.disk_is_full);
+    async fn start_journal(
+        &mut self,
+        clock: &Arc<ProcessClock>,
+        uplink: &Arc<Uplink>,
+    ) -> (Arc<SimJournal>, AbortHandle) {
+        self.fill_disk(self.space.is_full());
         let (journal, steps) = self.open_journal().await;
         let chance = SeededRng::new(self.chance.below(u64::MAX));
         let work = disk::work(steps, clock.clone(), chance, self.longest_sync);
         let work = tokio::spawn(process_task(clock.clone(), work));
-        SimJournal::new(journal, work)
+        let state = StateLine {
+            documents: self.documents.clone(),
+            host: self.space.clone(),
+            uplink: uplink.clone(),
+        };
+        SimJournal::new(journal, Arc::new(state), work)
     }
 
     /// Lets the service follow the changes of a queue that replicas share. Returns when another
@@ -626,7 +640,7 @@ impl Bridge {
 
     /// Fills the disk, or makes room again.
     pub fn fill_disk(&mut self, full: bool) {
-        self.disk_is_full = full;
+        self.space.set_full(full);
         self.disk.set_capacity(full.then(|| self.disk.used()));
     }
 

@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, ReadFrom,
-    ReadLimit, Seq, StoreError, StoredEntry,
+    BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MemoryState, MessageId, MoveResult,
+    ReadFrom, ReadLimit, Seq, StateStore, StoreError, StoredEntry,
 };
 use bridge_queue_postgres::{
     BlockIndex, CommitResult, DeadLetterTotals, OpenedQueues, QueueDatabase, QueueOwner,
@@ -25,6 +25,7 @@ use tokio::time::sleep;
 
 use self::tables::Tables;
 use crate::network::{Reach, Uplink};
+use crate::state::{StateHost, StateLine};
 use crate::trace::Trace;
 
 /// How long a process waits for a database that does not answer.
@@ -37,6 +38,7 @@ const LONGEST_COMMIT: u64 = 4_000;
 pub struct SimDatabase {
     trace: Arc<Trace>,
     tables: Mutex<Tables>,
+    documents: Arc<MemoryState>,
     /// Held by the transaction that is carried out.
     writing: tokio::sync::Mutex<()>,
     access: Mutex<Access>,
@@ -59,6 +61,7 @@ impl SimDatabase {
         Self {
             trace,
             tables: Mutex::default(),
+            documents: Arc::default(),
             writing: tokio::sync::Mutex::default(),
             access: Mutex::new(Access {
                 chance: SeededRng::new(seed),
@@ -177,7 +180,22 @@ impl fmt::Display for DatabaseLine {
     }
 }
 
+impl StateHost for DatabaseLine {
+    fn admit(&self, _: bool) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(self.connect())
+    }
+}
+
 impl DatabaseLine {
+    /// The documents that the replicas share.
+    pub fn state(self: &Arc<Self>) -> Arc<dyn StateStore> {
+        Arc::new(StateLine {
+            documents: self.database.documents.clone(),
+            host: self.clone(),
+            uplink: self.uplink.clone(),
+        })
+    }
+
     /// Waits until a dead process would get an answer, which is never.
     async fn lives(&self) {
         if self.uplink.is_dead() {

@@ -1,16 +1,48 @@
 //! Runs the work of the journal's threads in the thread of the world, with the delays of a
 //! simulated disk.
 
-use std::future::poll_fn;
+use std::future::{poll_fn, ready};
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::Poll;
 use std::time::Duration;
 
-use bridge_core::Clock;
+use bridge_core::{BoxFuture, Clock, StoreError};
 use bridge_queue::simulation::{JournalDriver, NextWake};
 use bridge_testkit::SeededRng;
 use tokio::time::{Instant, Sleep, sleep_until};
+
+use crate::state::StateHost;
+
+/// Whether a disk is full.
+#[derive(Debug, Default)]
+pub struct FreeSpace {
+    is_full: AtomicBool,
+}
+
+impl FreeSpace {
+    /// Whether no more data fits.
+    pub fn is_full(&self) -> bool {
+        self.is_full.load(Ordering::Relaxed)
+    }
+
+    /// Fills the disk, or makes room again.
+    pub fn set_full(&self, full: bool) {
+        self.is_full.store(full, Ordering::Relaxed);
+    }
+}
+
+impl StateHost for FreeSpace {
+    fn admit(&self, writes: bool) -> BoxFuture<'_, Result<(), StoreError>> {
+        let place = "the simulated disk".to_owned();
+        Box::pin(ready(if writes && self.is_full() {
+            Err(StoreError::Full { place })
+        } else {
+            Ok(())
+        }))
+    }
+}
 
 /// Works until the journal is closed. If this future is dropped, the journal stops like in a killed
 /// process.

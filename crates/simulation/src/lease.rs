@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Name};
+use bridge_core::{BoxFuture, MemoryState, Name, StateStore, StoreError};
 use bridge_lease::{
     AcquireError, CurrentHolder, FencingToken, LeaseClaim, LeaseOwner, LeaseStore, LeaseStoreError,
     RenewError,
@@ -15,6 +15,7 @@ use bridge_lease::{
 use tokio::time::{Instant, sleep};
 
 use crate::network::Uplink;
+use crate::state::{StateHost, StateLine};
 
 /// The name of the lease of an exclusive pair.
 pub const PAIR: &str = "pair";
@@ -33,6 +34,8 @@ struct LeaseTable {
     /// The latest token of all leases.
     latest: FencingToken,
     held: BTreeMap<Name, HeldLease>,
+    /// The documents that belong to each lease.
+    documents: BTreeMap<Name, Arc<MemoryState>>,
     /// The first process that wrote to a broker without the lease of the pair, and when.
     unleased_write: Option<(u32, Instant)>,
 }
@@ -68,6 +71,22 @@ impl SimLeases {
     /// The first process that wrote to a broker without the lease of the pair, and when.
     pub fn unleased_write(&self) -> Option<(u32, Instant)> {
         self.state().unleased_write
+    }
+}
+
+impl StateHost for SimLeases {
+    fn admit(&self, _: bool) -> BoxFuture<'_, Result<(), StoreError>> {
+        Box::pin(async {
+            sleep(DELAY).await;
+            if self.away.load(Ordering::Relaxed) {
+                return Err(StoreError::Io {
+                    action: "reach",
+                    place: "the simulated lease".to_owned(),
+                    error: "the connection is refused".to_owned(),
+                });
+            }
+            Ok(())
+        })
     }
 }
 
@@ -112,6 +131,15 @@ impl LeaseLine {
 }
 
 impl LeaseStore for LeaseLine {
+    fn state(&self, name: &Name) -> Option<Arc<dyn StateStore>> {
+        let mut table = self.leases.state();
+        Some(Arc::new(StateLine {
+            documents: table.documents.entry(name.clone()).or_default().clone(),
+            host: self.leases.clone(),
+            uplink: self.uplink.clone(),
+        }))
+    }
+
     fn acquire<'a>(
         &'a self,
         claim: &'a LeaseClaim,

@@ -25,6 +25,7 @@ pub mod lease;
 pub mod machine;
 pub mod network;
 pub mod plan;
+pub mod state;
 pub mod storage;
 pub mod trace;
 pub mod world;

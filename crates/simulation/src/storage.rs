@@ -3,7 +3,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use bridge_core::{BoxFuture, Store};
+use bridge_core::{BoxFuture, StateStore, Store};
 use bridge_lease::LeaseStore;
 use bridge_queue::Journal;
 use bridge_service::{
@@ -27,21 +27,37 @@ pub enum SimStore {
 #[derive(Debug)]
 pub struct SimJournal {
     journal: Arc<Journal>,
+    state: Arc<dyn StateStore>,
     work: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl SimJournal {
     /// Also returns a way to end the work, like in a killed process.
-    pub fn new(journal: Journal, work: JoinHandle<()>) -> (Arc<Self>, AbortHandle) {
+    pub fn new(
+        journal: Journal,
+        state: Arc<dyn StateStore>,
+        work: JoinHandle<()>,
+    ) -> (Arc<Self>, AbortHandle) {
         let abort = work.abort_handle();
         let (journal, work) = (Arc::new(journal), Mutex::new(Some(work)));
-        (Arc::new(Self { journal, work }), abort)
+        (
+            Arc::new(Self {
+                journal,
+                state,
+                work,
+            }),
+            abort,
+        )
     }
 }
 
 impl OpenStore for SimJournal {
     fn store(&self) -> Arc<dyn Store> {
         self.journal.clone()
+    }
+
+    fn state(&self) -> Option<Arc<dyn StateStore>> {
+        Some(self.state.clone())
     }
 
     fn close(&self) -> BoxFuture<'_, ()> {
