@@ -78,6 +78,15 @@ trail:
 # after the next start. Messages of QoS 0 and of an ephemeral session are lost.
 drain_timeout: 30s
 
+# How a changed configuration file is applied.
+reload:
+  # Whether the bridge applies a changed file by itself. If not, it reads the file only on SIGHUP and
+  # `mqtt-bridge reload`.
+  watch: true
+  # How long a changed file has to stay the same before the bridge applies it by itself, if the change does more than
+  # add. A file that is only half written looks like such a change. SIGHUP and `mqtt-bridge reload` never wait.
+  removal_grace: 60s
+
 # How many threads carry messages. One thread needs the least CPU time for each message. More threads help only if
 # one core is always busy. The admin API and the monitor have their own thread.
 threads: 1

@@ -57,12 +57,28 @@ pub struct Config {
     pub monitor: Option<SocketAddr>,
     /// How long a stop waits for messages that are not settled yet.
     pub drain_timeout: Duration,
+    /// How a changed configuration file is applied.
+    pub reload: ReloadSettings,
     /// How many threads carry messages.
     pub threads: usize,
     /// What is logged, unless the command line sets another level.
     pub log_level: LogLevel,
     /// The fields of the file that contain a variable or name a file.
     pub references: References,
+}
+
+/// How a changed configuration file is applied.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+pub struct ReloadSettings {
+    /// Whether the bridge applies a changed file by itself; if not, it reads the file only on SIGHUP
+    /// and `mqtt-bridge reload`.
+    #[schemars(extend("default" = true))]
+    pub watch: bool,
+    /// How long a changed file has to stay the same before the bridge applies it by itself, if the
+    /// change does more than add; a file that is only half written looks like such a change; SIGHUP
+    /// and `mqtt-bridge reload` never wait.
+    #[schemars(transform = duration("0s", "1h"), extend("default" = "60s"))]
+    pub removal_grace: Duration,
 }
 
 /// How much is logged.
@@ -120,6 +136,8 @@ struct RootSection {
     /// would lose them, so the bridge settles its messages first.
     #[schemars(transform = duration("1s", "1h"), extend("default" = "30s"))]
     drain_timeout: Duration,
+    /// How a changed configuration file is applied.
+    reload: ReloadSettings,
     /// How many threads carry messages; one thread needs the least CPU time for each message; more
     /// threads help only if one core is always busy.
     #[schemars(range(min = 1, max = 256), extend("default" = 1))]
@@ -318,6 +336,7 @@ pub(crate) fn read(
         admin,
         monitor,
         drain_timeout: fields.drain_timeout,
+        reload: fields.reload,
         threads: fields.threads,
         log_level: fields.log_level,
         references: References::default(),

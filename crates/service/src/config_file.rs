@@ -4,6 +4,9 @@
 //! This happens when the content of the file changes, on SIGHUP, and by a call of the admin API. A
 //! file is applied as a whole or not at all: a file with an error, or with a change that needs a
 //! restart, changes nothing.
+//!
+//! Nobody tells the watcher that a file is complete. So a change that it notices waits for
+//! `reload.removal_grace`, unless the change only adds.
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -18,8 +21,10 @@ use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
 use crate::config::Config;
+use crate::difference::ConfigDiff;
 use crate::metrics::Samples;
 use crate::registry::Registry;
+use crate::removals::removals;
 
 /// How often the bridge checks whether the file has changed.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);
@@ -67,8 +72,22 @@ struct ConfigStatus {
     since: Timestamp,
     /// Why the current file is not in use, one line for each reason. Empty while it is in use.
     problems: Vec<String>,
-    /// When to try again, if the file was refused for a reason that is not in the file.
+    /// When to try again, if the file waits, or was refused for a reason that is not in the file.
     retry_at: Option<Instant>,
+    /// The content that is in use.
+    in_use: Option<FileContent>,
+    /// `reload.watch` of the configuration that is in use.
+    is_watched: bool,
+    waiting: Option<WaitingChange>,
+}
+
+/// A change that waits for `reload.removal_grace`.
+#[derive(Debug)]
+struct WaitingChange {
+    content: Option<FileContent>,
+    due: Instant,
+    /// What it changes and when, for people.
+    description: String,
 }
 
 impl ConfigFile {
@@ -79,6 +98,9 @@ impl ConfigFile {
             since: SystemClock::new().wall(),
             problems: Vec::new(),
             retry_at: None,
+            in_use: None,
+            is_watched: false,
+            waiting: None,
         };
         Self {
             path,
@@ -112,10 +134,62 @@ impl ConfigFile {
             .take()
     }
 
+    /// The content that was last read is in use, as `config`.
+    pub(crate) fn set_in_use(&self, config: &Config) {
+        let content = self.content().clone();
+        let mut status = self.lock();
+        (status.in_use, status.is_watched) = (content, config.reload.watch);
+    }
+
+    /// Whether the content that was last read, which is `new`, may not replace `running` yet.
+    /// [`ConfigFile::watch`] asks again when the wait is over.
+    pub(crate) fn has_to_wait(&self, running: &Config, new: &Config) -> bool {
+        let (content, now) = (self.content().clone(), Instant::now());
+        let mut status = self.lock();
+        if let Some(waiting) = status.waiting.as_ref().filter(|one| one.content == content) {
+            let due = waiting.due;
+            status.retry_at = Some(due);
+            return now < due;
+        }
+        let is_appended = matches!(
+            (&status.in_use, &content),
+            (Some(Ok(old)), Some(Ok(new)))
+                if new.text().starts_with(old.text()) && new.text().ends_with('\n')
+        );
+        let (removals, grace) = (
+            removals(running, new, is_appended),
+            running.reload.removal_grace,
+        );
+        // A file that needs a restart is rejected without a wait.
+        if removals.is_empty()
+            || grace.is_zero()
+            || !ConfigDiff::between(running, new).restart.is_empty()
+        {
+            return false;
+        }
+        let until = SystemClock::new().wall().after(grace);
+        warn!(
+            event = "config_waiting",
+            changes = removals.join("; "),
+            %until,
+            "the changed configuration file does more than add, so it is applied only if it stays \
+             the same for reload.removal_grace; `mqtt-bridge reload` or SIGHUP applies it now"
+        );
+        let changes = first_of(&removals).unwrap_or_default();
+        status.problems.clear();
+        status.retry_at = Some(now + grace);
+        status.waiting = Some(WaitingChange {
+            content,
+            due: now + grace,
+            description: format!("{changes}; it is applied at {until} if it stays the same"),
+        });
+        true
+    }
+
     /// Logs and remembers the result of a reload.
     pub(crate) fn record(&self, reloaded: Reloaded) -> Reloaded {
         let mut status = self.lock();
-        status.retry_at = None;
+        (status.retry_at, status.waiting) = (None, None);
         match &reloaded {
             Ok(changes) => {
                 status.problems.clear();
@@ -145,13 +219,13 @@ impl ConfigFile {
         reloaded
     }
 
-    /// Refuses the present content of the file for now. [`ConfigFile::watch`] asks again later.
-    pub(crate) async fn refuse(&self, why: String) {
-        let path = self.path.clone();
-        let content = tokio::task::spawn_blocking(move || SourceFile::read_regular(&path)).await;
-        *self.content() = content.ok();
+    /// Refuses the content that was last read, for now. [`ConfigFile::watch`] asks again later.
+    pub(crate) fn refuse(&self, why: String) {
+        // A change that has waited does not wait again.
+        let waiting = self.lock().waiting.take();
         drop(self.record(Err(ReloadError::Invalid(vec![why]))));
-        self.lock().retry_at = Some(Instant::now() + RETRY_INTERVAL);
+        let mut status = self.lock();
+        (status.retry_at, status.waiting) = (Some(Instant::now() + RETRY_INTERVAL), waiting);
     }
 
     pub(crate) fn metrics(&self, samples: &mut Samples) {
@@ -182,13 +256,13 @@ impl ConfigFile {
     /// Why the file is not in use.
     pub(crate) fn symptom(&self) -> Option<Symptom> {
         let status = self.lock();
-        let (first, others) = status.problems.split_first()?;
-        let summary = "the changed configuration file is not in use";
-        let symptom = Symptom::new(ConditionType::ReloadRejected, summary);
-        Some(match others.len() {
-            0 => symptom.because(first),
-            more => symptom.because(format!("{first} (and {more} more)")),
-        })
+        if let Some(problems) = first_of(&status.problems) {
+            let summary = "the changed configuration file is not in use";
+            return Some(Symptom::new(ConditionType::ReloadRejected, summary).because(problems));
+        }
+        let summary = "the changed configuration file waits, because it does more than add";
+        let waiting = status.waiting.as_ref()?;
+        Some(Symptom::new(ConditionType::ReloadWaiting, summary).because(&waiting.description))
     }
 
     /// Checks a text as if it were the content of the configuration file. It can use only the
@@ -232,24 +306,55 @@ impl ConfigFile {
         self.read.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Asks for a reload whenever the file has changed. Never ends. The file must be the same in
-    /// two checks in a row, so that a file that is still being written is not read.
+    /// Asks for a reload whenever a watched file has changed. Never ends. The file must be the same
+    /// in two checks in a row, so that a file that is still being written is not read.
     pub(crate) async fn watch(self) {
         let mut before = self.content().clone();
         loop {
             sleep(POLL_INTERVAL).await;
+            let (is_watched, retries) = {
+                let status = self.lock();
+                (status.is_watched, status.retry_at.is_some())
+            };
+            if !is_watched && !retries {
+                continue;
+            }
             let path = self.path.clone();
             let now = tokio::task::spawn_blocking(move || Some(SourceFile::read_regular(&path)));
             let Ok(now) = now.await else { return };
-            let is_due = |at: &mut Instant| *at <= Instant::now();
-            if now == before
-                && (self.lock().retry_at.take_if(is_due).is_some() || now != *self.content())
-            {
-                self.request(ReloadCause::ChangedFile);
+            self.end_wait_unless(now.as_ref());
+            if now == before {
+                let is_due = |at: &mut Instant| *at <= Instant::now();
+                let is_retry = self.lock().retry_at.take_if(is_due).is_some();
+                let is_changed = now != *self.content();
+                if (is_changed && is_watched) || (!is_changed && is_retry) {
+                    self.request(ReloadCause::ChangedFile);
+                }
             }
             before = now;
         }
     }
+
+    /// Ends a wait if the file has another content. If the content returns, it waits anew.
+    fn end_wait_unless(&self, content: Option<&FileContent>) {
+        let is_other = |waiting: &mut WaitingChange| waiting.content.as_ref() != content;
+        if self.lock().waiting.take_if(is_other).is_some() {
+            *self.content() = None;
+            info!(
+                event = "config_wait_ended",
+                "the configuration file has changed again; the change that waited is not applied"
+            );
+        }
+    }
+}
+
+/// The first line, and how many more there are.
+fn first_of(lines: &[String]) -> Option<String> {
+    let (first, others) = lines.split_first()?;
+    Some(match others.len() {
+        0 => first.clone(),
+        more => format!("{first} (and {more} more)"),
+    })
 }
 
 /// Logs the warnings about a configuration.

@@ -107,6 +107,7 @@ impl ConfigDiff {
                 admins.is_some_and(|(old, new)| old.tokens != new.tokens),
             ),
             ("drain_timeout", old.drain_timeout != new.drain_timeout),
+            ("reload", old.reload != new.reload),
             ("log_level", old.log_level != new.log_level),
         ];
         Self {

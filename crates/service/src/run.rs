@@ -2,16 +2,20 @@
 
 use std::pin::pin;
 
-use bridge_config::ConfigErrors;
+use bridge_config::{ConfigErrors, Warning};
 use bridge_dlq_admin::ReloadError;
 use bridge_runtime::ShutdownReport;
 use bridge_trail::Actor;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::error;
 
+use crate::config::Config;
 use crate::config_file::{ConfigFile, ReloadCause, Reloaded, log_warnings};
 use crate::error::ServiceError;
 use crate::service::{Interruption, Service};
+
+/// The configuration in a file, with its warnings.
+type Loaded = Result<(Config, Vec<Warning>), ReloadError>;
 
 impl Service {
     /// Runs until `stop` completes, and then stops in order. Dropping the future stops at once.
@@ -28,6 +32,9 @@ impl Service {
         let environment = self.environment().clone();
         let file = environment.file.as_ref();
         let mut requests = file.and_then(ConfigFile::take_requests);
+        if let Some(file) = file {
+            file.set_in_use(&self.observer().config());
+        }
         let watching = file.map(|file| self.listeners().spawn(file.clone().watch()));
         let watching = watching.map(AbortOnDropHandle::new);
         let failure = loop {
@@ -67,13 +74,19 @@ impl Service {
 
     /// Reloads, and records who asked for it.
     async fn reload_for(&mut self, file: &ConfigFile, cause: ReloadCause) {
+        let loaded = load(file).await;
+        if let (ReloadCause::ChangedFile, Ok((config, _))) = (&cause, &loaded)
+            && file.has_to_wait(&self.observer().config(), config)
+        {
+            return;
+        }
         // These names have a space, so no token can have them.
         let (name, via) = match cause {
             ReloadCause::Signal => ("a signal", "SIGHUP"),
             ReloadCause::ChangedFile => ("a changed file", "the configuration file"),
             ReloadCause::Call(caller) => {
                 // The caller may have stopped waiting for the answer.
-                return drop(caller.send(file.record(self.reload_file(file).await)));
+                return drop(caller.send(file.record(self.reload_file(file, loaded).await)));
             }
         };
         let actor = Actor {
@@ -85,21 +98,14 @@ impl Service {
         };
         let record = self.auditor().record(actor, "reload", "configuration");
         match record.begin().await {
-            Ok(mut act) => act.reloaded(&file.record(self.reload_file(file).await)),
-            Err(refusal) => file.refuse(refusal.to_string()).await,
+            Ok(mut act) => act.reloaded(&file.record(self.reload_file(file, loaded).await)),
+            Err(refusal) => file.refuse(refusal.to_string()),
         }
     }
 
-    /// Reads the file again and applies the changes.
-    async fn reload_file(&mut self, file: &ConfigFile) -> Reloaded {
-        let file = file.clone();
-        let (config, warnings) = match tokio::task::spawn_blocking(move || file.load()).await {
-            Ok(Ok(loaded)) => loaded,
-            Ok(Err(ConfigErrors(report))) => {
-                return Err(ReloadError::Invalid(report.error_lines()));
-            }
-            Err(defect) => return Err(ReloadError::Invalid(vec![defect.to_string()])),
-        };
+    /// Applies the changes of a file that was just read.
+    async fn reload_file(&mut self, file: &ConfigFile, loaded: Loaded) -> Reloaded {
+        let (config, warnings) = loaded?;
         let level = config.log_level;
         let difference = self.reload(config).await;
         let difference =
@@ -107,6 +113,7 @@ impl Service {
         if !difference.restart.is_empty() {
             return Err(ReloadError::NeedsRestart(difference.restart));
         }
+        file.set_in_use(&self.observer().config());
         if !difference.is_empty() {
             log_warnings(&warnings);
         }
@@ -115,4 +122,13 @@ impl Service {
         }
         Ok(self.observer().planned(&difference).changes)
     }
+}
+
+async fn load(file: &ConfigFile) -> Loaded {
+    let file = file.clone();
+    match tokio::task::spawn_blocking(move || file.load()).await {
+        Ok(loaded) => loaded.map_err(|ConfigErrors(report)| report.error_lines()),
+        Err(defect) => Err(vec![defect.to_string()]),
+    }
+    .map_err(ReloadError::Invalid)
 }

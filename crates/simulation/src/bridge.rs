@@ -423,6 +423,10 @@ impl Bridge {
             admin: None,
             monitor: None,
             drain_timeout: DRAIN,
+            reload: bridge_service::ReloadSettings {
+                watch: false,
+                removal_grace: Duration::ZERO,
+            },
             threads: 1,
             log_level: LogLevel::Info,
             references: bridge_service::References::default(),

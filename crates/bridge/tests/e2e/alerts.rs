@@ -595,6 +595,14 @@ async fn by_hand(views: &Views) {
     )
     .await;
     views.end(&line.bridge, Type::ReloadRejected).await;
+
+    let renamed = String::from_utf8_lossy(&good).replace("bridge-cloud", "other");
+    std::fs::write(&file, renamed).unwrap();
+    views
+        .show(&line.bridge, Type::ReloadWaiting, "session cloud changes")
+        .await;
+    line.bridge.sighup();
+    views.end(&line.bridge, Type::ReloadWaiting).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

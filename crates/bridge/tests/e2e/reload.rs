@@ -2,6 +2,7 @@
 
 mod every_field;
 mod load;
+mod watcher;
 
 use std::fs;
 use std::time::Duration;

@@ -146,6 +146,9 @@ condition_types! {
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
         "correct the file with `mqtt-bridge check`; if the change needs a restart, restart the bridge";
+    /// A changed configuration file waits for `reload.removal_grace`.
+    ReloadWaiting "reload_waiting", Warning, "BridgeConfigurationNotApplied",
+        "if the change is intended, wait, or apply it now with `mqtt-bridge reload` or SIGHUP; if not, restore the file";
     /// A certificate of the bridge expires soon, or has expired.
     CertificateExpiring "certificate_expiring", Warning, "BridgeCertificateEnds",
         "replace the certificate and its key; the bridge reads the new files by itself";

@@ -204,6 +204,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::TrailIncomplete
         | Type::BindingRemoved
         | Type::ReloadRejected
+        | Type::ReloadWaiting
         | Type::CertificateExpiring => false,
     }
 }

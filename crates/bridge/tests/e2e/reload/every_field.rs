@@ -21,6 +21,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("keep: 7d", "keep: 30d"),
     ("\n  max_bytes: 1 GiB", "\n  max_bytes: 2 GiB"),
     ("drain_timeout: 30s", "drain_timeout: 20s"),
+    ("watch: true", "watch: false"),
+    ("removal_grace: 60s", "removal_grace: 2m"),
     ("threads: 1", "threads: 2"),
     ("log_level: info", "log_level: debug"),
     (
