@@ -9,18 +9,23 @@
 //! it. So the store waits for one `ttl` before it writes a new row. Only the replica that creates
 //! the table knows that there never was a lease, and writes the row together with the table. A
 //! process that uses several leases writes the rows that others need too.
+//!
+//! If the database goes back in time, the row may show an earlier term. Then the store also waits
+//! for one `ttl`, and the next token is still greater than all that were lost.
 
 mod session;
 mod statements;
 
 use std::fmt;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Name};
-use bridge_postgres::{Connection, Connector, PostgresSettings};
+use bridge_core::{BoxFuture, Clock, Name, StateStore};
+use bridge_postgres::{ConnectError, Connection, Connector, PostgresSettings, PostgresState};
 use tokio_postgres::Row;
 use tokio_postgres::types::{ToSql, Type};
+use tracing::warn;
 use uuid::Uuid;
 
 use crate::LeaseOwner;
@@ -41,6 +46,11 @@ pub struct PostgresLease {
     observed: Mutex<ObservedRow>,
     /// A lease that nobody has held yet if the first connection of this store creates the table.
     beside: Mutex<Option<LeaseClaim>>,
+    /// Whether the lease has the name of this process. Others hold it only while they adopt its
+    /// queues, which the row of their owner protects.
+    is_own: bool,
+    /// The highest token that the row has had.
+    highest_token: AtomicI64,
 }
 
 /// The row as it was last seen.
@@ -73,6 +83,8 @@ impl PostgresLease {
                 needed: Duration::ZERO,
             }),
             beside: Mutex::default(),
+            is_own: false,
+            highest_token: AtomicI64::new(0),
         }
     }
 
@@ -89,6 +101,8 @@ impl PostgresLease {
                 needed: Duration::ZERO,
             }),
             beside: Mutex::default(),
+            is_own: false,
+            highest_token: AtomicI64::new(0),
         };
         // No lease has this version.
         lease.observe(Some((-1, -1)), Duration::MAX);
@@ -96,7 +110,7 @@ impl PostgresLease {
     }
 
     /// For a lease that only this process can have held, because its name is new. So its row can be
-    /// written at once.
+    /// written at once, also after a replica that has adopted its queues has deleted the row.
     ///
     /// `beside` is another lease that the process waits for. If this store creates the table, that
     /// lease is free at once too.
@@ -107,8 +121,17 @@ impl PostgresLease {
     ) -> Self {
         let mut lease = Self::new(settings, clock);
         lease.beside = Mutex::new(beside);
+        lease.is_own = true;
         lease.observe(None, Duration::ZERO);
         lease
+    }
+
+    /// Logs in, and asks whether the user has the rights that a lease needs. Changes nothing.
+    ///
+    /// # Errors
+    /// The database cannot be reached, or a right is missing.
+    pub async fn check(settings: PostgresSettings, within: Duration) -> Result<(), ConnectError> {
+        session::check(&Connector::new(settings), within).await
     }
 
     /// Deletes the row of a lease that nobody holds, and that nobody needs any more.
@@ -146,7 +169,7 @@ impl PostgresLease {
             let kept = self.connection.lock();
             kept.unwrap_or_else(PoisonError::into_inner).take()
         };
-        if let Some(connection) = kept.filter(|kept| !kept.is_closed()) {
+        if let Some(connection) = kept.filter(Connection::is_usable) {
             return Ok(connection);
         }
         let beside = self.beside().clone();
@@ -174,9 +197,12 @@ impl PostgresLease {
         parameters: &[(&(dyn ToSql + Sync), Type)],
     ) -> Result<Vec<Row>, LeaseStoreError> {
         let connection = self.connection(ttl, first).await?;
-        let rows = connection.query_typed(statement, parameters).await;
+        let begin = session::begin(ttl);
+        let rows = connection.run(&begin, statement, parameters).await;
         // After an error, use a new connection: this server may no longer be the primary.
         let rows = rows.map_err(|error| self.failure(&error))?;
+        let is_primary = connection.check_timeline();
+        is_primary.map_err(|failure| session::failure_at(self.to_string(), failure))?;
         self.return_connection(connection);
         Ok(rows)
     }
@@ -225,13 +251,14 @@ impl PostgresLease {
             version,
             is_stale: quiet,
         } = self.last_check();
-        let may_make = version.is_none() && quiet;
+        let may_make = self.is_own || (version.is_none() && quiet);
+        let highest = self.highest_token.load(Ordering::Relaxed);
         let (token, renewals) = version.unzip();
         // If the row was missing at the last look, pass -1, a token that no row has.
         let token = token.or((!first).then_some(-1));
         let (name, boot) = (claim.name.as_str(), claim.owner.boot().to_string());
         let (instance, ttl_ms) = (claim.owner.instance(), millis(claim.ttl));
-        let parameters: [(&(dyn ToSql + Sync), Type); 8] = [
+        let parameters: [(&(dyn ToSql + Sync), Type); 9] = [
             (&name, Type::TEXT),
             (&instance, Type::TEXT),
             (&boot, Type::TEXT),
@@ -240,6 +267,7 @@ impl PostgresLease {
             (&renewals, Type::INT8),
             (&quiet, Type::BOOL),
             (&may_make, Type::BOOL),
+            (&highest, Type::INT8),
         ];
         let rows = self
             .rows(
@@ -255,6 +283,7 @@ impl PostgresLease {
         let acquired: Option<i64> = self.column(row, "acquired")?;
         if let Some(token) = acquired {
             self.observe(Some((token, 0)), claim.ttl);
+            self.remember_token(token);
             let token =
                 u64::try_from(token).map_err(|_| self.unexpected_row("the token is negative"))?;
             return Ok(Some(token));
@@ -264,6 +293,11 @@ impl PostgresLease {
             return Ok(None);
         }
         Err(self.held(claim, row)?)
+    }
+
+    /// Returns whether the row has had a higher token before.
+    fn remember_token(&self, token: i64) -> bool {
+        !self.is_own && self.highest_token.fetch_max(token, Ordering::Relaxed) > token
     }
 
     /// The version from the last look, and whether it has been unchanged for long enough.
@@ -308,6 +342,15 @@ impl PostgresLease {
         let ttl = from_millis(self.column(row, "ttl_ms")?);
         let version = Some((token, renewals));
         if !seen.version.is(&version) {
+            if self.remember_token(token) {
+                warn!(
+                    event = "lease_went_back",
+                    lease = %claim.name,
+                    store = %self,
+                    "the database shows an earlier term of the lease, as after a failover to a \
+                     standby that was behind; the lease is free if nobody renews it for lease_ttl"
+                );
+            }
             // At the first read, only the clock of the database can tell.
             seen.needed = if first_look {
                 from_millis(self.column(row, "remaining_ms")?).min(ttl)
@@ -394,6 +437,11 @@ impl LeaseStore for PostgresLease {
         token: FencingToken,
     ) -> BoxFuture<'a, Result<(), RenewError>> {
         Box::pin(self.forget(claim, token))
+    }
+
+    fn state(&self, name: &Name) -> Option<Arc<dyn StateStore>> {
+        let settings = self.connector.settings().clone();
+        Some(Arc::new(PostgresState::of_lease(settings, name)))
     }
 
     fn delete_released<'a>(&'a self, name: &'a Name) -> BoxFuture<'a, Result<(), LeaseStoreError>> {

@@ -1,7 +1,5 @@
 //! Connecting to the first host of a database that accepts writes.
 
-use std::error::Error as _;
-use std::ops::Deref;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
@@ -9,106 +7,30 @@ use bridge_core::BoxFuture;
 use bridge_net::Address;
 use bridge_net::dial::{DialError, TcpDialer};
 use bridge_net::keys::{KeyError, Password, Secret};
-use tokio::task::JoinHandle;
-use tokio_postgres::config::Host;
-use tokio_postgres::error::SqlState;
-use tokio_postgres::tls::TlsStream;
-use tokio_postgres::{Client, Config, NoTls, Socket};
+use tokio_postgres::config::{Host, TargetSessionAttrs};
+use tokio_postgres::{Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tracing::debug;
 
+use crate::connection::Connection;
+use crate::error::{ConnectError, tls_error};
 use crate::settings::{DatabasePassword, PostgresSettings};
+use crate::timeline::{KnownTimelines, TimelineReporter};
 
-/// A connection. Dropping it closes it and ends the request in flight.
-#[derive(Debug)]
-pub struct Connection {
-    client: Client,
-    driver: JoinHandle<()>,
-}
-
-impl Deref for Connection {
-    type Target = Client;
-
-    fn deref(&self) -> &Client {
-        &self.client
-    }
-}
-
-impl Drop for Connection {
-    fn drop(&mut self) {
-        self.driver.abort();
-    }
-}
-
-/// Why there is no connection.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ConnectError {
-    /// The database may work again without help.
-    #[error("{why}")]
-    Unreachable {
-        /// What went wrong.
-        why: String,
-    },
-    /// A person has to correct something.
-    #[error("{why}; {remedy}")]
-    Unusable {
-        /// What is wrong.
-        why: String,
-        /// What the person has to do.
-        remedy: String,
-    },
-    /// The database did not answer in time.
-    #[error("no answer within {after:?}")]
-    TimedOut {
-        /// How long this took.
-        after: Duration,
-    },
-}
-
-impl ConnectError {
-    /// Translates an error of the database.
-    pub fn of(error: &tokio_postgres::Error) -> Self {
-        if let Some(tls) = tls_error(error) {
-            let why = tls.with_remedy();
-            return Self::Unreachable { why };
-        }
-        let why = cause(error);
-        let remedy = match error.code() {
-            _ if why.contains("channel binding") => {
-                "if a proxy between the bridge and the database has a certificate of its own, add \
-                 channel_binding=disable to the URL"
-            }
-            Some(code)
-                if *code == SqlState::INVALID_PASSWORD
-                    || *code == SqlState::INVALID_AUTHORIZATION_SPECIFICATION =>
-            {
-                "correct the user and the password, or pg_hba.conf"
-            }
-            Some(code) if *code == SqlState::INVALID_CATALOG_NAME => {
-                "create the database, or correct its name"
-            }
-            _ => return Self::Unreachable { why },
-        };
-        let remedy = remedy.to_owned();
-        Self::Unusable { why, remedy }
-    }
-}
-
-impl From<tokio_postgres::Error> for ConnectError {
-    fn from(error: tokio_postgres::Error) -> Self {
-        Self::of(&error)
-    }
-}
+/// How often each of several hosts is asked for its timeline.
+const MONITOR_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a host may take to tell its timeline.
+const MONITOR_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Prepares a new connection for its requests.
 pub trait Prepare: Sync {
     /// The time that this takes is a part of the time for the host.
-    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>>;
+    fn prepare<'a>(&'a self, client: &'a Connection) -> BoxFuture<'a, Result<(), ConnectError>>;
 }
 
 /// Nothing has to be prepared.
 impl Prepare for () {
-    fn prepare<'a>(&'a self, _: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>> {
+    fn prepare<'a>(&'a self, _: &'a Connection) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(std::future::ready(Ok(())))
     }
 }
@@ -137,7 +59,8 @@ impl Connector {
         &self.settings
     }
 
-    /// Connects to the first host that can be written to. Several hosts share the time `within`
+    /// Connects to the first host that can be written to and is no former primary. Several hosts
+    /// share the time `within`
     /// equally. With a single host, the caller decides how long to wait. The first attempt goes to
     /// the host of the last success, or to the one after a host that did not answer in time.
     ///
@@ -154,6 +77,15 @@ impl Connector {
         );
         let mut hosts = self.settings.each_host();
         let count = hosts.len();
+        let timelines = &self.settings.timelines;
+        if count > 1 {
+            timelines.monitor(hosts.clone(), |host, reporter| {
+                // The task must not keep `timelines`, which ends the task when it is dropped.
+                let mut settings = self.settings.clone();
+                settings.timelines = KnownTimelines::default();
+                tokio::spawn(monitor(Self::new(settings), host, reporter))
+            });
+        }
         let begin = self.begin_with.load(Ordering::Relaxed) % count.max(1);
         hosts.rotate_left(begin);
         let share = match u32::try_from(hosts.len()) {
@@ -170,8 +102,11 @@ impl Connector {
                 host.password(password.expose());
             }
             let opening = async {
-                let connection = self.open_host(host, tls.as_ref(), within, share).await?;
-                prepare.prepare(&connection.client).await?;
+                let mut connection = self.open_host(host, tls.as_ref(), within, share).await?;
+                connection.track_timeline(timelines).await?;
+                timelines.all_asked().await;
+                connection.check_timeline()?;
+                prepare.prepare(&connection).await?;
                 Ok(connection)
             };
             match tokio::time::timeout(share, opening).await {
@@ -258,34 +193,52 @@ impl Connector {
             config.tcp_user_timeout(within);
         }
         let Some(tls) = tls else {
-            return Ok(drive(config.connect(NoTls).await?));
+            return Ok(Connection::new(config.connect(NoTls).await?));
         };
         let connected = config.connect(tls).await.inspect_err(|error| {
             if matches!(tls_error(error), Some(DialError::UnknownIssuer)) {
                 self.dialer.reload_trust_store();
             }
         });
-        Ok(drive(connected?))
+        Ok(Connection::new(connected?))
     }
 }
 
-fn tls_error(error: &tokio_postgres::Error) -> Option<DialError> {
-    DialError::of_tls(error.source()?.downcast_ref()?)
-}
-
-fn drive<T>((client, connection): (Client, tokio_postgres::Connection<Socket, T>)) -> Connection
-where
-    T: TlsStream + Unpin + Send + 'static,
-{
-    let driver = tokio::spawn(async move {
-        if let Err(error) = connection.await {
-            debug!(
-                error = cause(&error),
-                "the connection to the database ended"
-            );
-        }
-    });
-    Connection { client, driver }
+/// Asks one host for its timeline again and again, also if it is a standby. So a promotion is
+/// noticed although the former primary still answers.
+async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineReporter) {
+    host.target_session_attrs(TargetSessionAttrs::Any);
+    let mut kept: Option<Connection> = None;
+    loop {
+        let asking = async {
+            let connection = if let Some(connection) = kept.take() {
+                connection
+            } else {
+                let (mut host, tls) = (host.clone(), connector.tls().await?);
+                if let Some(password) = read_password(&connector.settings.password).await? {
+                    host.password(password.expose());
+                }
+                let (within, share) = (MONITOR_TIMEOUT, MONITOR_TIMEOUT);
+                connector
+                    .open_host(host, tls.as_ref(), within, share)
+                    .await?
+            };
+            let timeline = connection.ask_timeline().await;
+            if !connection.is_closed() {
+                kept = Some(connection);
+            }
+            Ok(timeline?)
+        };
+        let after = MONITOR_TIMEOUT;
+        let answer = tokio::time::timeout(after, asking).await;
+        let answer = answer.unwrap_or(Err(ConnectError::TimedOut { after }));
+        // Hosts may be down. The requests of the bridge report it if no host can be used.
+        reporter.report(answer.unwrap_or_else(|error| {
+            debug!(%error, host = ?host.get_hosts(), "a host does not tell its timeline");
+            None
+        }));
+        tokio::time::sleep(MONITOR_INTERVAL).await;
+    }
 }
 
 async fn read_password(password: &DatabasePassword) -> Result<Option<Secret>, ConnectError> {
@@ -305,15 +258,6 @@ fn unusable(error: &KeyError, remedy: &str) -> ConnectError {
         why: error.to_string(),
         remedy: remedy.to_owned(),
     }
-}
-
-/// The innermost cause of an error. The outer errors of this library only name the kind of error.
-pub fn cause(error: &dyn std::error::Error) -> String {
-    let mut error = error;
-    while let Some(source) = error.source() {
-        error = source;
-    }
-    error.to_string()
 }
 
 #[cfg(test)]

@@ -7,7 +7,8 @@ use bridge_net::keys::{ClientCertificate, Tls, Trust};
 use tokio_postgres::Config;
 use tokio_postgres::config::{ChannelBinding, Host, SslMode, TargetSessionAttrs};
 
-use crate::connect::cause;
+use crate::error::cause;
+use crate::timeline::KnownTimelines;
 
 /// Where the password of the database's user comes from.
 #[derive(Clone, PartialEq, Eq)]
@@ -36,6 +37,8 @@ pub struct PostgresSettings {
     pub(crate) config: Config,
     pub(crate) password: DatabasePassword,
     pub(crate) tls: Tls,
+    /// Clones share this, so the lease, the queue and the trail use the same primary.
+    pub(crate) timelines: KnownTimelines,
 }
 
 /// Why a text is not a valid URL of a database. The messages do not repeat the text, because it may
@@ -134,6 +137,7 @@ impl PostgresSettings {
                 alpn: vec!["postgresql".to_owned()],
                 ..Tls::default()
             },
+            timelines: KnownTimelines::default(),
         })
     }
 
@@ -258,7 +262,7 @@ impl fmt::Debug for PostgresSettings {
             .field("encrypted", &self.is_encrypted())
             .field("password", &self.password)
             .field("tls", &self.tls)
-            .finish()
+            .finish_non_exhaustive()
     }
 }
 

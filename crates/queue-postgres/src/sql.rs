@@ -268,7 +268,7 @@ struct QueueSessionSetup {
 }
 
 impl Prepare for QueueSessionSetup {
-    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>> {
+    fn prepare<'a>(&'a self, client: &'a Connection) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
             client.batch_execute(SESSION_SETUP).await?;
             if self.creates_schema {

@@ -51,6 +51,6 @@ pub use registry::Registry;
 pub use service::{Interruption, Service};
 pub use sessions::session_use;
 pub use storage::journal::journal_options;
-pub use storage::postgres::{shared_messages, shared_trail};
+pub use storage::postgres::{shared_messages, shared_state, shared_trail};
 pub use storage::shared::{Replica, SharedDatabase};
 pub use storage::{OpenStore, StoreChange, StoreContext, StoreProvider, TRAIL};

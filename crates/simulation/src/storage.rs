@@ -85,6 +85,7 @@ impl StoreProvider for SimStore {
             let others = leases.clone();
             let database = SharedDatabase {
                 queues: database.clone(),
+                state: database.state(),
                 own_lease: &|_| leases.clone(),
                 other_lease: Box::new(move || others.clone()),
             };

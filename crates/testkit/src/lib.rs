@@ -96,7 +96,7 @@ pub use nats::Nats;
 pub use numbered::{ArrivalCounts, number_of, numbered, trickle};
 pub use permit::ScriptedPermit;
 pub use port::PortLease;
-pub use postgres::{Postgres, postgres_folder};
+pub use postgres::{PgBouncer, Postgres, postgres_folder};
 pub use process::{BridgeProcess, BridgeProcessBuilder, MetricSample, ScrapedMetrics};
 pub use program::find_program;
 pub use prometheus::{Prometheus, promtool};

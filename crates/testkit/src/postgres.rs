@@ -1,5 +1,7 @@
 //! A real PostgreSQL server in its own folder.
 
+mod pooler;
+
 use std::ffi::OsStr;
 use std::fs::{self, OpenOptions, Permissions};
 use std::os::unix::fs::{PermissionsExt as _, chown};
@@ -13,6 +15,7 @@ use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;
 
+pub use self::pooler::PgBouncer;
 use crate::certificates::CertifiedKeyFiles;
 use crate::port::PortLease;
 use crate::program::find_program;
@@ -162,6 +165,38 @@ impl Postgres {
         self.sql("SELECT pg_promote()").await;
     }
 
+    /// Makes a backup with `pg_dump`, for [`Postgres::restore`].
+    pub async fn back_up(&self) {
+        self.run_client(
+            "pg_dump",
+            Self::DATABASE,
+            &["--format=custom", "--file"],
+            "dump",
+        )
+        .await;
+    }
+
+    /// Replaces the database with its backup. Clients lose their connections.
+    pub async fn restore(&self) {
+        let (user, database) = (Self::USER, Self::DATABASE);
+        self.sql(&format!("CREATE DATABASE restored OWNER {user}"))
+            .await;
+        self.run_client("pg_restore", "restored", &[], "dump").await;
+        for statement in [
+            format!("DROP DATABASE {database} WITH (FORCE)"),
+            format!("ALTER DATABASE restored RENAME TO {database}"),
+        ] {
+            self.sql_in("postgres", &statement).await;
+        }
+    }
+
+    /// `url` with the ports of this server and of `other`.
+    pub fn url_with(&self, other: &Self) -> String {
+        let (first, second) = (self.port(), other.port());
+        let ports = format!(":{first},127.0.0.1:{second}");
+        self.url().replace(&format!(":{first}"), &ports)
+    }
+
     /// Restarts a server that has TLS. Then a client on TCP needs its password, and a certificate
     /// for its user name from this authority.
     ///
@@ -223,24 +258,41 @@ impl Postgres {
     }
 
     async fn sql_in(&self, database: &str, statement: &str) -> String {
-        let port = self.port().to_string();
-        let arguments = [
-            OsStr::new("--host"),
-            self.folder.path().as_os_str(),
-            OsStr::new("--port"),
-            OsStr::new(&port),
-            OsStr::new("--username"),
-            OsStr::new(SUPERUSER),
-            OsStr::new("--no-psqlrc"),
-            OsStr::new("--quiet"),
-            OsStr::new("--tuples-only"),
-            OsStr::new("--no-align"),
-            OsStr::new("--set=ON_ERROR_STOP=1"),
-            OsStr::new("--dbname"),
-            OsStr::new(database),
-            OsStr::new("--command"),
+        let options = [
+            "--no-psqlrc",
+            "--quiet",
+            "--tuples-only",
+            "--no-align",
+            "--set=ON_ERROR_STOP=1",
+            "--command",
         ];
-        self.run("psql", arguments, statement).await
+        self.run_client("psql", database, &options, statement).await
+    }
+
+    /// Runs a program that connects to `database` as superuser.
+    async fn run_client(
+        &self,
+        program: &str,
+        database: &str,
+        options: &[&str],
+        last: &str,
+    ) -> String {
+        let (folder, port) = (
+            self.folder.path().display().to_string(),
+            self.port().to_string(),
+        );
+        let login = [
+            "--host",
+            &folder,
+            "--port",
+            &port,
+            "--username",
+            SUPERUSER,
+            "--dbname",
+            database,
+        ];
+        let arguments = login.iter().chain(options).map(OsStr::new);
+        self.run(program, arguments, last).await
     }
 
     /// The whole log of the server.
@@ -305,7 +357,7 @@ impl Postgres {
             ("port", &port),
             ("unix_socket_directories", &folder),
             ("shared_buffers", "16MB"),
-            ("max_connections", "30"),
+            ("max_connections", "60"),
             // The data survives the end of the processes even without fsync, and no test cuts the
             // power.
             ("fsync", "off"),
@@ -454,7 +506,11 @@ pub fn postgres_folder() -> Option<PathBuf> {
 /// A command for a program of PostgreSQL. If the test runs as root, the command runs as another
 /// user, because PostgreSQL refuses to run as root.
 fn command(name: &str) -> Command {
-    let mut command = Command::new(program(name));
+    unprivileged(&program(name))
+}
+
+fn unprivileged(program: &Path) -> Command {
+    let mut command = Command::new(program);
     if let Some((user, group)) = server_user() {
         command.uid(user).gid(group);
     }

@@ -80,6 +80,13 @@ pub(crate) const TESTS: &[Requirement] = &[
         only_for: None,
     },
     Requirement {
+        name: "PgBouncer",
+        why: "a pooler in front of PostgreSQL",
+        origin: Origin::Apt("pgbouncer"),
+        is_met: || has("pgbouncer"),
+        only_for: Some("test(pgbouncer)"),
+    },
+    Requirement {
         name: "nginx",
         why: "a real HTTP server",
         origin: Origin::Apt("nginx-light"),

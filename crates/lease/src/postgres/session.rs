@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bridge_core::BoxFuture;
-use bridge_postgres::{ConnectError, Connection, Connector, Prepare, cause};
+use bridge_postgres::{ConnectError, Connection, Connector, Prepare, TableRights, cause};
 use tokio_postgres::Client;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
@@ -18,34 +18,43 @@ pub(super) async fn open(
     ttl: Duration,
     first: Option<&LeaseClaim>,
 ) -> Result<Connection, LeaseStoreError> {
-    // The server ends statements that the bridge has given up, so that they do not wait for ever.
-    // But the limit must not be shorter than the time for which the bridge waits for the answer. If
-    // a statement is cancelled while it waits for a synchronous standby, the server reports
-    // success, although the standby may not have the change.
-    let settings = format!(
-        "SET lock_timeout = {}; SET statement_timeout = {}; {}",
-        (ttl / 3).as_millis().max(1),
-        ttl.as_millis().max(1),
-        statements::PREPARE_SESSION
-    );
-    let session = LeaseSessionSetup { settings, first };
+    let session = LeaseSessionSetup { ttl, first };
     let connection = connector.connect(ttl / 3, &session).await;
     connection.map_err(|failure| failure_at(connector.settings().to_string(), failure))
 }
 
+/// Begins each transaction.
+///
+/// The server ends statements that the bridge has given up, so that they do not wait for ever. But
+/// the limit must not be shorter than the time for which the bridge waits for the answer. If a
+/// statement is cancelled while it waits for a synchronous standby, the server reports success,
+/// although the standby may not have the change.
+pub(super) fn begin(ttl: Duration) -> String {
+    format!(
+        "BEGIN ISOLATION LEVEL READ COMMITTED; \
+         SET LOCAL lock_timeout = {}; SET LOCAL statement_timeout = {}",
+        (ttl / 3).as_millis().max(1),
+        ttl.as_millis().max(1),
+    )
+}
+
+/// Tries the login and the rights, and changes nothing.
+pub(super) async fn check(connector: &Connector, within: Duration) -> Result<(), ConnectError> {
+    let connection = connector.connect(within, &()).await?;
+    let table = ("bridge_lease", TableRights::Of("SELECT, INSERT, UPDATE"));
+    connection.check_rights(&[table], false).await
+}
+
 struct LeaseSessionSetup<'a> {
-    settings: String,
+    ttl: Duration,
     first: Option<&'a LeaseClaim>,
 }
 
 impl Prepare for LeaseSessionSetup<'_> {
-    fn prepare<'a>(&'a self, client: &'a Client) -> BoxFuture<'a, Result<(), ConnectError>> {
+    fn prepare<'a>(&'a self, client: &'a Connection) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            let prepared = async {
-                client.batch_execute(&self.settings).await?;
-                create_table(client, self.first).await
-            };
-            prepared.await.map_err(|error| explained(&error))
+            let created = create_table(client, self.ttl, self.first).await;
+            created.map_err(|error| explained(&error))
         })
     }
 }
@@ -54,29 +63,22 @@ impl Prepare for LeaseSessionSetup<'_> {
 /// it complete. If a step fails or is given up, the connection closes, which also ends the
 /// transaction and releases the lock.
 async fn create_table(
-    client: &Client,
+    client: &Connection,
+    ttl: Duration,
     first: Option<&LeaseClaim>,
 ) -> Result<(), tokio_postgres::Error> {
-    if has_table(client).await? {
+    if client.has_table("bridge_lease").await? {
         return Ok(());
     }
-    // Take the lock outside of the transaction: a transaction would not notice that another replica
-    // has just created the table.
+    client.begin(&begin(ttl)).await?;
     client.batch_execute(statements::LOCK_SCHEMA).await?;
-    if !has_table(client).await? {
-        client.batch_execute("BEGIN").await?;
+    if !client.has_table("bridge_lease").await? {
         client.batch_execute(statements::CREATE_TABLE).await?;
         if let Some(claim) = first {
             insert_free_lease(client, claim).await?;
         }
-        client.batch_execute("COMMIT").await?;
     }
-    client.batch_execute(statements::UNLOCK_SCHEMA).await
-}
-
-async fn has_table(client: &Client) -> Result<bool, tokio_postgres::Error> {
-    let rows = client.query_typed(statements::TABLE_EXISTS, &[]).await?;
-    rows.first().map_or(Ok(false), |row| row.try_get(0))
+    client.batch_execute("COMMIT").await
 }
 
 async fn insert_free_lease(
@@ -104,7 +106,7 @@ pub(super) fn failure(store: &str, error: &tokio_postgres::Error) -> LeaseStoreE
     failure_at(store.to_owned(), explained(error))
 }
 
-fn failure_at(store: String, failure: ConnectError) -> LeaseStoreError {
+pub(super) fn failure_at(store: String, failure: ConnectError) -> LeaseStoreError {
     match failure {
         ConnectError::Unreachable { why } => LeaseStoreError::Unreachable { store, why },
         ConnectError::Unusable { why, remedy } => LeaseStoreError::Unusable { store, why, remedy },

@@ -1,18 +1,7 @@
 //! The SQL statements. Each request is one statement, so that it is atomic.
 
 /// The advisory lock for creating the table. Its number is the text `bridge` in ASCII.
-pub(super) const LOCK_SCHEMA: &str = "SELECT pg_advisory_lock(x'627269646765'::bigint)";
-
-/// Releases the lock of [`LOCK_SCHEMA`].
-pub(super) const UNLOCK_SCHEMA: &str = "SELECT pg_advisory_unlock(x'627269646765'::bigint)";
-
-/// Runs in every new session. Stricter settings of the server's operator stay.
-pub(super) const PREPARE_SESSION: &str = "\
-    SET default_transaction_isolation = 'read committed';
-    SELECT set_config('synchronous_commit', 'on', false)
-     WHERE current_setting('synchronous_commit') IN ('off', 'local')";
-
-pub(super) const TABLE_EXISTS: &str = "SELECT to_regclass('bridge_lease') IS NOT NULL";
+pub(super) const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'627269646765'::bigint)";
 
 /// The table. An administrator may create it beforehand. Then the bridge's user needs SELECT,
 /// INSERT and UPDATE on it, and no right to create anything.
@@ -37,24 +26,29 @@ VALUES ($1, false, $2, $3, (extract(epoch FROM clock_timestamp()) * 1000)::bigin
 
 /// Acquires a lease. `$1` name, `$2` owner, `$3` boot, `$4` ttl in ms; `$5`, `$6` the last seen
 /// token and renewals, or null at the first look; `$7` whether these have been unchanged for long
-/// enough; `$8` whether a missing row may be inserted.
+/// enough; `$8` whether a missing row may be inserted; `$9` the highest token that was ever seen.
 ///
 /// A plain UPDATE that finds no row locks nothing and writes nothing, unlike ON CONFLICT DO UPDATE.
-/// The first token is the time in milliseconds, so that it is greater than the tokens of a deleted
-/// row.
+///
+/// A token is at least the time in milliseconds, so that it is greater than the tokens of a deleted
+/// row, and than those that a database has lost when it went back in time. A row with a token below
+/// `$9` has gone back, and says nothing about the present holder: it has to be observed first.
 pub(super) const ACQUIRE: &str = "\
 WITH taken AS (
     UPDATE bridge_lease
-       SET held = true, owner = $2, boot = $3, token = token + 1, renewals = 0, ttl_ms = $4,
+       SET held = true, owner = $2, boot = $3, renewals = 0, ttl_ms = $4,
+           token = greatest(token + 1, $9 + 1,
+                            (extract(epoch FROM clock_timestamp()) * 1000)::bigint),
            expires_at = clock_timestamp() + $4 * interval '1 millisecond'
      WHERE name = $1
-       AND (NOT held OR boot = $3 OR
+       AND (token >= $9 AND (NOT held OR boot = $3) OR
             CASE WHEN $5::bigint IS NULL THEN expires_at <= clock_timestamp()
                  ELSE $7 AND token = $5 AND renewals = $6 END)
     RETURNING token
 ), made AS (
     INSERT INTO bridge_lease (name, held, owner, boot, token, renewals, ttl_ms, expires_at)
-    SELECT $1, true, $2, $3, (extract(epoch FROM clock_timestamp()) * 1000)::bigint, 0, $4,
+    SELECT $1, true, $2, $3,
+           greatest($9 + 1, (extract(epoch FROM clock_timestamp()) * 1000)::bigint), 0, $4,
            clock_timestamp() + $4 * interval '1 millisecond'
      WHERE $8 AND NOT EXISTS (SELECT FROM bridge_lease WHERE name = $1)
     ON CONFLICT (name) DO NOTHING

@@ -4,8 +4,8 @@ use std::fs;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bridge_core::{Clock, SystemClock};
-use bridge_lease::{AcquireError, LeaseStore, LeaseStoreError, PostgresLease};
+use bridge_core::{Clock, Name, SystemClock};
+use bridge_lease::{AcquireError, LeaseStore, LeaseStoreError, PostgresLease, RenewError};
 use bridge_net::keys::ClientCertificate;
 use bridge_postgres::{DatabasePassword, PostgresSettings};
 use bridge_testkit::{CertificateAuthority, CertifiedKeyFiles, Postgres, wait_for};
@@ -242,10 +242,103 @@ async fn a_process_that_creates_the_table_for_one_lease_frees_the_other_that_it_
     // This time somebody may rely on the lease whose row is gone.
     server.sql("DROP TABLE bridge_lease").await;
     own.acquire().await.unwrap_err();
-    own.acquire().await.unwrap_err();
+    own.acquire().await.unwrap();
     let late = LeaseCandidate::new(&place, "plant-7");
     let failure = store_failure(late.acquire().await.unwrap_err());
     assert!(failure.to_string().contains("was deleted"), "{failure}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_document_of_a_lease_is_only_replaced_if_nobody_else_has_changed_it() {
+    let server = Postgres::start().await;
+    let store = LeaseCandidate::new(&PostgresBackend::of(&server), "plant-7").store;
+    let of = |lease| store.state(&Name::parse(lease).unwrap()).unwrap();
+    server.sql("CREATE USER reader").await;
+    let reader = with(PostgresSettings::parse(&server.socket_url("reader")).unwrap());
+    let reader = reader.store.state(&reader.claim.name).unwrap();
+    assert_eq!(reader.load("a").await.unwrap(), None, "without the table");
+    let refused = reader.replace("a", None, Some("1")).await.unwrap_err();
+    assert!(refused.to_string().contains("CREATE TABLE"), "{refused}");
+
+    // All of them find no table.
+    let racing = [(); 6].map(|()| {
+        let state = of("plant-7");
+        tokio::spawn(async move { state.replace("a", None, Some("1")).await })
+    });
+    let mut won = 0;
+    for replaced in racing {
+        won += u32::from(replaced.await.unwrap().unwrap());
+    }
+    assert_eq!(won, 1);
+    let state = of("plant-7");
+    assert!(!state.replace("a", Some("2"), Some("3")).await.unwrap());
+    assert!(!state.replace("a", Some("2"), None).await.unwrap());
+    assert!(!state.replace("a", None, None).await.unwrap());
+    assert!(state.replace("a", Some("1"), Some("3")).await.unwrap());
+    assert_eq!(of("plant-8").load("a").await.unwrap(), None);
+    server.sql("GRANT SELECT ON bridge_state TO reader").await;
+    assert_eq!(reader.load("a").await.unwrap().as_deref(), Some("3"));
+    assert!(state.replace("a", Some("3"), None).await.unwrap());
+    assert_eq!(state.load("a").await.unwrap(), None);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i18_a_lease_that_went_back_in_time_is_not_free_and_repeats_no_token() {
+    let server = Postgres::start().await;
+    let place = PostgresBackend::of(&server);
+    let [a, b] = [(); 2].map(|()| LeaseCandidate::new(&place, "plant-7"));
+    let first = b.acquire().await.unwrap();
+    b.store.release(&b.claim, first).await.unwrap();
+    server.back_up().await;
+    let mut long = a.claim.clone();
+    long.ttl = TIMEOUT;
+    let lost = a.store.acquire(&long).await.unwrap();
+    b.refused().await;
+    server.restore().await;
+    // The row says that the lease is free, but `a` may still rely on it.
+    let restored = Instant::now();
+    assert!(written_in_time(&b).await > lost);
+    assert!(restored.elapsed() >= TTL, "{:?}", restored.elapsed());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_108_a_lease_is_never_taken_from_a_former_primary() {
+    let old = Postgres::start().await;
+    let mut new = old.follower().await;
+    let url = old.url_with(&new);
+    let both = PostgresBackend { url, server: &old };
+    let running = LeaseCandidate::for_long(&both, "plant-7");
+    let token = running.acquire().await.unwrap();
+    let copied = "SELECT to_regclass('bridge_lease') IS NOT NULL";
+    wait_for("the standby has the table", TIMEOUT, async || {
+        (new.sql(copied).await == "t").then_some(())
+    })
+    .await;
+    // The former primary goes on, and is the first host of the URL.
+    new.promote().await;
+    let released = "UPDATE bridge_lease SET held = false";
+    new.sql(released).await;
+    let started = LeaseCandidate::for_long(&both, "plant-7");
+    let next = started.acquire().await.unwrap();
+    assert_eq!(
+        new.sql("SELECT token FROM bridge_lease").await,
+        next.to_string()
+    );
+    wait_for(
+        "the first holder finds the new primary",
+        TIMEOUT,
+        async || {
+            let renewed = running.store.renew(&running.claim, token).await;
+            (renewed == Err(RenewError::Lost)).then_some(())
+        },
+    )
+    .await;
+    new.kill().await;
+    wait_for("the former primary is refused", TIMEOUT, async || {
+        let failure = store_failure(started.acquire().await.unwrap_err());
+        failure.to_string().contains("former primary").then_some(())
+    })
+    .await;
 }
 
 /// Requests the lease until the store has written its missing row.

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::{fmt, io};
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BoxFuture, PeerPage, PeerQueues, ReadLimit, Seq, StoreError};
+use bridge_core::{BoxFuture, PeerPage, PeerQueues, ReadLimit, Seq, StateStore, StoreError};
 use bridge_lease::{LeaseTimes, PostgresLease};
-use bridge_postgres::DatabaseSection;
+use bridge_postgres::{DatabaseSection, PostgresState};
 use bridge_queue::{BindingInfo, JournalSnapshot, lock_folder};
 use bridge_queue_postgres::{PeerSelection, PostgresDatabase, PostgresTrail};
 use bridge_trail::{TrailFolder, TrailStorage};
@@ -85,6 +85,10 @@ impl StoreProvider for PostgresProvider {
             let queues = Arc::new(PostgresDatabase::new(settings.clone()));
             let database = SharedDatabase {
                 queues: queues.clone(),
+                state: Arc::new(PostgresState::of_bridge(
+                    settings.clone(),
+                    &context.config.bridge_id,
+                )),
                 own_lease: &|beside| {
                     Arc::new(PostgresLease::new_lease(
                         settings.clone(),
@@ -120,6 +124,16 @@ pub fn shared_trail(config: &Config) -> io::Result<Option<Arc<dyn TrailStorage>>
     };
     let trail = PostgresTrail::new(queue.database.clone(), config.bridge_id.as_str())?;
     Ok(Some(Arc::new(trail)))
+}
+
+/// The documents of the bridge in the database of the shared queue, for commands without a running
+/// bridge; `None` without a shared queue. Loading a document needs only the right to read.
+pub fn shared_state(config: &Config) -> Option<Arc<dyn StateStore>> {
+    let settings = config.shared_queue()?.database.clone();
+    Some(Arc::new(PostgresState::of_bridge(
+        settings,
+        &config.bridge_id,
+    )))
 }
 
 /// All messages in the shared queue, with the dead letters, for a search without a running bridge;

@@ -14,7 +14,8 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, Store, process_task,
+    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
+    process_task,
 };
 use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore};
 use bridge_queue::LockedFolder;
@@ -46,6 +47,8 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
 pub struct SharedDatabase<'a> {
     /// The tables with the messages.
     pub queues: Arc<dyn QueueDatabase>,
+    /// The documents that all replicas of the bridge share.
+    pub state: Arc<dyn StateStore>,
     /// Makes the store for the lease of this process, which has a new name. It gets the lease of the
     /// exclusive sessions, if there is one.
     pub own_lease: &'a dyn Fn(Option<LeaseClaim>) -> Arc<dyn LeaseStore>,
@@ -57,6 +60,7 @@ pub struct SharedDatabase<'a> {
 #[derive(Debug)]
 pub struct Replica {
     queues: Arc<ReplicaQueues>,
+    state: Arc<dyn StateStore>,
     ownership: tokio::sync::Mutex<Vec<watch::Receiver<Ownership>>>,
     /// Renews the lease of this process.
     keeper: Arc<LeaseKeeper>,
@@ -146,6 +150,7 @@ impl Replica {
         Ok(Self {
             ownership: tokio::sync::Mutex::new(ownership),
             queues,
+            state: database.state,
             keeper,
             lease: (lease, name),
             fencing,
@@ -204,6 +209,10 @@ impl Replica {
 impl OpenStore for Replica {
     fn store(&self) -> Arc<dyn Store> {
         self.queues.clone()
+    }
+
+    fn state(&self) -> Option<Arc<dyn StateStore>> {
+        Some(self.state.clone())
     }
 
     fn begin(&self) {

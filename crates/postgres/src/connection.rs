@@ -1,0 +1,260 @@
+//! One connection and its transactions.
+//!
+//! A pooler such as PgBouncer gives the connection to the server to another client after each
+//! transaction, and may lead the next transaction to another server. So settings and locks last only
+//! for a transaction, and each transaction asks for the timeline.
+
+use std::ops::Deref;
+use std::sync::{Mutex, Once, PoisonError};
+
+use futures_util::future::join3;
+use tokio::task::JoinHandle;
+use tokio_postgres::tls::TlsStream;
+use tokio_postgres::types::{ToSql, Type};
+use tokio_postgres::{Client, Error, Row, SimpleQueryMessage, Socket};
+use tracing::{debug, warn};
+
+use crate::error::{ConnectError, cause};
+use crate::timeline::{self, KnownTimelines, Timeline};
+
+/// The settings of every transaction. Stricter settings of the server's operator stay.
+///
+/// If a machine fails between the statements of a transaction and its COMMIT, the server may notice
+/// this after hours. Until then, the transaction would keep its locks. So the server ends it.
+const SETTINGS: &str = "\
+    SET LOCAL idle_in_transaction_session_timeout = '5s'; \
+    SELECT set_config('synchronous_commit', 'on', true) \
+     WHERE current_setting('synchronous_commit') IN ('off', 'local')";
+
+/// The table with the name `$1` in the search path. Unlike `to_regclass`, this also finds a table
+/// that another client has created while the transaction waited for a lock.
+const TABLE: &str = "pg_class WHERE relname = $1 AND relnamespace IN \
+                     (SELECT oid FROM pg_namespace WHERE nspname = ANY (current_schemas(false)))";
+
+/// A parameter of a statement.
+pub type SqlParameter<'a> = (&'a (dyn ToSql + Sync), Type);
+
+/// What the bridge has to be allowed to do with a table.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TableRights {
+    /// These privileges, as in `GRANT`.
+    Of(&'static str),
+    /// What only the owner may do.
+    Owner,
+}
+
+/// A connection. Dropping it closes it and ends the request in flight.
+#[derive(Debug)]
+pub struct Connection {
+    client: Client,
+    driver: JoinHandle<()>,
+    /// `None` if the server does not tell its timeline.
+    known: Option<KnownTimelines>,
+    /// The timeline at the latest transaction.
+    timeline: Mutex<Option<Timeline>>,
+}
+
+impl Connection {
+    pub(crate) fn new<T>(
+        (client, connection): (Client, tokio_postgres::Connection<Socket, T>),
+    ) -> Self
+    where
+        T: TlsStream + Unpin + Send + 'static,
+    {
+        let driver = tokio::spawn(async move {
+            // A request in flight fails with its own error.
+            if let Err(error) = connection.await {
+                debug!(
+                    error = cause(&error),
+                    "the connection to the database ended"
+                );
+            }
+        });
+        Self {
+            client,
+            driver,
+            known: None,
+            timeline: Mutex::default(),
+        }
+    }
+
+    /// Begins a transaction with the statements `begin`, of which the first one is a `BEGIN`.
+    /// Call [`Self::check_timeline`] before anything of the transaction is relied on.
+    ///
+    /// # Errors
+    /// A statement or the connection has failed.
+    pub async fn begin(&self, begin: &str) -> Result<(), Error> {
+        let query = self.known.as_ref().map_or("", |_| timeline::QUERY);
+        let statements = format!("{begin}; {SETTINGS}; {query}");
+        self.remember(read_timeline(&self.simple_query(&statements).await?));
+        Ok(())
+    }
+
+    /// Runs one statement in a transaction, in one round trip. See [`Self::begin`].
+    ///
+    /// # Errors
+    /// A statement or the connection has failed.
+    pub async fn run(
+        &self,
+        begin: &str,
+        statement: &str,
+        parameters: &[SqlParameter<'_>],
+    ) -> Result<Vec<Row>, Error> {
+        // After an error, COMMIT rolls the transaction back.
+        let (begun, rows, committed) = join3(
+            self.begin(begin),
+            self.query_typed(statement, parameters),
+            self.batch_execute("COMMIT"),
+        )
+        .await;
+        let rows = begun.and(rows)?;
+        committed.map(|()| rows)
+    }
+
+    /// Checks the server of the latest transaction.
+    ///
+    /// # Errors
+    /// It is a former primary: another server is on a newer timeline.
+    pub fn check_timeline(&self) -> Result<(), ConnectError> {
+        let timeline = *self.timeline.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = self.known.as_ref().zip(timeline);
+        known.map_or(Ok(()), |(known, timeline)| known.check(timeline))
+    }
+
+    /// Whether the connection is open, and does not lead to a former primary.
+    pub fn is_usable(&self) -> bool {
+        !self.is_closed() && self.check_timeline().is_ok()
+    }
+
+    /// Whether the search path has this table.
+    ///
+    /// # Errors
+    /// The connection has failed.
+    pub async fn has_table(&self, name: &str) -> Result<bool, Error> {
+        let query = format!("SELECT FROM {TABLE}");
+        let rows = self.query_typed(&query, &[(&name, Type::TEXT)]).await?;
+        Ok(!rows.is_empty())
+    }
+
+    /// Checks that the user has these rights on `tables`. It also needs the right to create tables
+    /// if one of them is missing, or if the caller `creates_tables`.
+    ///
+    /// # Errors
+    /// A right is missing, or the connection has failed.
+    pub async fn check_rights(
+        &self,
+        tables: &[(&str, TableRights)],
+        mut creates_tables: bool,
+    ) -> Result<(), ConnectError> {
+        let user = "SELECT quote_ident(current_user), quote_ident(current_schema()), \
+                           coalesce(has_schema_privilege(current_schema(), 'CREATE'), false)";
+        let row = self.query_typed_one(user, &[]).await?;
+        let (user, schema): (&str, Option<&str>) = (row.try_get(0)?, row.try_get(1)?);
+        let query = format!(
+            "SELECT CASE $2 WHEN '' THEN pg_has_role(relowner, 'USAGE') \
+                    ELSE (SELECT bool_and(has_table_privilege(pg_class.oid, one)) \
+                            FROM unnest(string_to_array($2, ', ')) AS one) END FROM {TABLE}"
+        );
+        for (table, rights) in tables {
+            let privileges = match rights {
+                TableRights::Of(privileges) => privileges,
+                TableRights::Owner => "",
+            };
+            let parameters: [SqlParameter<'_>; 2] =
+                [(table, Type::TEXT), (&privileges, Type::TEXT)];
+            let rows = self.query_typed(&query, &parameters).await?;
+            let (why, remedy) = match (rows.first().map(|row| row.try_get(0)).transpose()?, rights)
+            {
+                (None, _) => {
+                    creates_tables = true;
+                    continue;
+                }
+                (Some(true), _) => continue,
+                (Some(false), TableRights::Of(_)) => (
+                    format!("the user {user} lacks a right on the table {table}"),
+                    format!("GRANT {privileges} ON {table} TO {user}"),
+                ),
+                (Some(false), TableRights::Owner) => (
+                    format!("the user {user} does not own the table {table}"),
+                    "all replicas need the same user".to_owned(),
+                ),
+            };
+            return Err(ConnectError::Unusable { why, remedy });
+        }
+        if creates_tables && !row.try_get::<_, bool>(2)? {
+            return Err(ConnectError::Unusable {
+                why: format!("the user {user} may not create tables"),
+                remedy: format!(
+                    "GRANT USAGE, CREATE ON SCHEMA {} TO {user}, or give it a schema of its own",
+                    schema.unwrap_or("public")
+                ),
+            });
+        }
+        Ok(())
+    }
+
+    pub(crate) async fn ask_timeline(&self) -> Result<Option<Timeline>, Error> {
+        Ok(read_timeline(&self.simple_query(timeline::QUERY).await?))
+    }
+
+    /// From now on, the timeline of the server is compared with `known`.
+    pub(crate) async fn track_timeline(&mut self, known: &KnownTimelines) -> Result<(), Error> {
+        static WARNED: Once = Once::new();
+        match self.ask_timeline().await {
+            Ok(timeline) => {
+                self.known = Some(known.clone());
+                self.remember(timeline);
+            }
+            // Some hosted services do not have these functions, or forbid them. The classes are
+            // "feature not supported", "access rule violation" and "not in prerequisite state".
+            Err(error) if is_of_class(&error, &["0A", "42", "55"]) => WARNED.call_once(|| {
+                warn!(
+                    event = "timeline_unknown",
+                    error = cause(&error),
+                    "the database does not tell its timeline, so a former primary is not refused"
+                );
+            }),
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    fn remember(&self, timeline: Option<Timeline>) {
+        if let Some((known, timeline)) = self.known.as_ref().zip(timeline) {
+            known.add(timeline);
+            *self.timeline.lock().unwrap_or_else(PoisonError::into_inner) = Some(timeline);
+        }
+    }
+}
+
+impl Deref for Connection {
+    type Target = Client;
+
+    fn deref(&self) -> &Client {
+        &self.client
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.driver.abort();
+    }
+}
+
+fn is_of_class(error: &Error, classes: &[&str]) -> bool {
+    let code = error.code().map_or("", |code| code.code());
+    classes.iter().any(|class| code.starts_with(class))
+}
+
+/// The timeline in the last row of an answer; `None` if this row is from another query.
+fn read_timeline(answer: &[SimpleQueryMessage]) -> Option<Timeline> {
+    let row = answer.iter().rev().find_map(|message| match message {
+        SimpleQueryMessage::Row(row) => Some(row),
+        _ => None,
+    })?;
+    let number = |column: usize| row.try_get(column).ok()??.parse().ok();
+    Some(Timeline {
+        cluster: number(0)?,
+        number: number(1)?,
+    })
+}
