@@ -86,6 +86,9 @@ reload:
   # How long a changed file has to stay the same before the bridge applies it by itself, if the change does more than
   # add. A file that is only half written looks like such a change. SIGHUP and `mqtt-bridge reload` never wait.
   removal_grace: 60s
+  # Client ids of earlier sessions whose waiting messages the bridge gives up, for example because their broker is gone.
+  # This ends the condition `session_left_behind`.
+  abandon_sessions: []
 
 # How many threads carry messages. One thread needs the least CPU time for each message. More threads help only if
 # one core is always busy. The admin API and the monitor have their own thread.

@@ -23,7 +23,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock};
+use bridge_core::{BoxFuture, Clock, Name, StateStore};
+use bridge_queue::StateFolder;
 use tokio::sync::Mutex as AsyncMutex;
 
 use self::record::{LeaseRecord, RecordParseError};
@@ -124,6 +125,13 @@ impl fmt::Display for FileLease {
 }
 
 impl LeaseStore for FileLease {
+    /// The documents are in the folder `<path>.state`.
+    fn state(&self, _: &Name) -> Option<Arc<dyn StateStore>> {
+        let mut folder = self.path().as_os_str().to_owned();
+        folder.push(".state");
+        Some(Arc::new(StateFolder::new(folder.into())))
+    }
+
     fn acquire<'a>(
         &'a self,
         claim: &'a LeaseClaim,

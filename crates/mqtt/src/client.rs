@@ -684,6 +684,14 @@ impl<C> Client<C> {
         !self.inbound.has_pending_acks() && self.releasing.is_empty()
     }
 
+    /// The received QoS 1 and 2 messages that take a place in the window of the broker, as numbers
+    /// in the order of arrival. All messages before the range are acknowledged, or belong to an
+    /// earlier connection.
+    pub fn unacknowledged(&self) -> std::ops::Range<u64> {
+        let pending = self.inbound.pending_acks();
+        pending.start.saturating_sub(self.releasing.len() as u64)..pending.end
+    }
+
     // === the connection ===
 
     /// Reports that bytes have arrived from the broker.

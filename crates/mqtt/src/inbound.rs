@@ -356,6 +356,11 @@ impl InboundState {
         !self.queue.is_empty()
     }
 
+    /// The numbers of the messages that need an acknowledgement on this connection.
+    pub(crate) fn pending_acks(&self) -> std::ops::Range<u64> {
+        self.front..self.next()
+    }
+
     /// Whether an older retained message of this topic was handed out again on this connection.
     pub(crate) fn is_overtaken(&self, retained: Option<u64>) -> bool {
         retained.is_some_and(|topic| self.repeated.contains(&topic))

@@ -1,16 +1,16 @@
 //! The intake of one source session: receives messages and gives them to the bindings of every
 //! route that takes them.
 
+pub(crate) mod handover;
 mod retained_order;
 
-use std::collections::BTreeMap;
 use std::pin::{Pin, pin};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use bridge_core::{
-    Backoff, BindingKey, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId,
-    MessageIds, Name, QoS, RetainedReplay, Source, StoredMessage, Subscription, Topic, TopicFilter,
+    Backoff, Delivery, DiscardReason, DiscardedMessage, MarkOwnedError, MessageId, MessageIds,
+    Name, QoS, RetainedReplay, Source, StoredMessage, Subscription, Topic, TopicFilter,
     UnsettledMessages,
 };
 use bridge_trail::{MessageOutcome, MessagePath, PayloadDigest, Trail, TrailRecord};
@@ -19,11 +19,13 @@ use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
+use self::handover::{Handover, SourceHandovers};
 use self::retained_order::RetainedOrder;
 use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
 use crate::pressure::SourcePressure;
 use crate::settlement::{self, Urgency};
+use crate::topology::Topology;
 use crate::{ReplayPolicy, RetainPolicy, RouteSpec};
 
 /// How much memory the unsettled messages of one session may use: 64 MiB, in units of 1 KiB.
@@ -62,8 +64,21 @@ pub fn subscriptions_of<'a>(routes: impl IntoIterator<Item = &'a RouteSpec>) -> 
     kept
 }
 
-/// Routes, each with its bindings.
-type RouteTable = Vec<(RouteSpec, Vec<Arc<RunningBinding>>)>;
+/// Where the messages of one session go.
+#[derive(Debug, Default)]
+struct RouteTable {
+    /// The routes, each with its bindings.
+    routes: Vec<(RouteSpec, Vec<Arc<RunningBinding>>)>,
+    handovers: SourceHandovers,
+}
+
+impl RouteTable {
+    /// All routes that get messages from the session.
+    fn specs(&self) -> impl Iterator<Item = &RouteSpec> {
+        let own = self.routes.iter().map(|(route, _)| route);
+        own.chain(self.handovers.routes())
+    }
+}
 
 /// The routes of one session. They can be replaced while messages arrive.
 #[derive(Debug, Default)]
@@ -71,24 +86,36 @@ pub(crate) struct Router {
     routes: RwLock<RouteTable>,
     /// Wakes the intake, which marks the subscriptions of new routes as owned.
     replaced: Notify,
+    /// Wakes the intake if it holds a message.
+    released: Notify,
 }
 
 impl Router {
     /// Replaces the routes. After this call, the bindings of the earlier routes get no more
-    /// messages.
-    pub(crate) fn set<'a>(
+    /// messages. `name` is the name by which routes read from `source`, if any do.
+    pub(crate) fn set(
         &self,
-        routes: impl IntoIterator<Item = &'a RouteSpec>,
-        bindings: &BTreeMap<BindingKey, Arc<RunningBinding>>,
+        (name, source): (Option<&Name>, &Arc<dyn Source>),
+        topology: &Topology,
+        handovers: &[Handover],
     ) {
-        let routes = routes.into_iter().map(|route| {
-            let of_route = route.keys().filter_map(|key| bindings.get(&key).cloned());
-            let mut of_route: Vec<_> = of_route.collect();
-            in_one_order(&mut of_route);
-            (route.clone(), of_route)
-        });
-        *self.routes.write().unwrap_or_else(PoisonError::into_inner) = routes.collect();
+        let routes = topology.routes.iter();
+        let routes = routes
+            .filter(|route| Some(&route.source) == name)
+            .map(|route| {
+                let of_route = route
+                    .keys()
+                    .filter_map(|key| topology.bindings.get(&key).cloned());
+                let mut of_route: Vec<_> = of_route.collect();
+                in_one_order(&mut of_route);
+                (route.clone(), of_route)
+            });
+        *self.routes.write().unwrap_or_else(PoisonError::into_inner) = RouteTable {
+            routes: routes.collect(),
+            handovers: SourceHandovers::new(handovers, topology, (name, source)),
+        };
         self.replaced.notify_one();
+        self.released.notify_waiters();
     }
 
     /// The current routes. They do not change while the guard exists.
@@ -103,11 +130,16 @@ pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
     bindings.sort_by(|a, b| a.key.cmp(&b.key));
 }
 
-fn bindings_for(routes: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> {
-    let routes = routes.iter().filter(|(route, _)| route.matches(topic));
-    routes
+fn bindings_for(table: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> {
+    let routes = table
+        .routes
+        .iter()
+        .filter(|(route, _)| route.matches(topic));
+    let mut bindings = routes
         .flat_map(|(_, bindings)| bindings.iter().cloned())
-        .collect()
+        .collect();
+    table.handovers.add_bindings(topic, &mut bindings);
+    bindings
 }
 
 /// Removes the bindings that do not get a replay. Returns whether it counts as skipped.
@@ -121,7 +153,7 @@ fn keep_receivers(
         return bindings.is_empty();
     }
     let before = bindings.len();
-    for (route, _) in routes {
+    for route in routes.specs() {
         if route.retained_replays == ReplayPolicy::Skip {
             bindings.retain(|binding| binding.key.route != route.name);
         }
@@ -131,7 +163,7 @@ fn keep_receivers(
 
 /// Whether a binding retains messages that were not published as retained ones.
 fn retains_always(routes: &RouteTable) -> bool {
-    let mut bindings = routes.iter().flat_map(|(route, _)| &route.bindings);
+    let mut bindings = routes.specs().flat_map(|route| &route.bindings);
     bindings.any(|binding| binding.retain == RetainPolicy::Always)
 }
 
@@ -251,7 +283,23 @@ impl Intake {
             };
             // The semaphore is closed only after this intake has ended.
             let Ok(share) = share else { return };
-            self.take(delivery, share, &mut order);
+            loop {
+                let released = self.router.released.notified();
+                {
+                    let routes = self.router.routes();
+                    // A source that is being emptied would lose the message.
+                    if !routes.handovers.holds(&delivery.message.topic) || stop.begun.is_cancelled()
+                    {
+                        break self.take(&routes, delivery, share, &mut order);
+                    }
+                }
+                tokio::select! {
+                    biased;
+                    () = &mut over => return,
+                    () = stop.begun.cancelled() => {}
+                    () = released => {}
+                }
+            }
         }
     }
 
@@ -284,7 +332,8 @@ impl Intake {
 
     /// Tells the source that only the lanes count attempts (I19).
     async fn mark_subscriptions(&self) -> Result<(), (TopicFilter, MarkOwnedError)> {
-        let subscriptions = subscriptions_of(self.router.routes().iter().map(|(route, _)| route));
+        let subscriptions =
+            subscriptions_of(self.router.routes().routes.iter().map(|(route, _)| route));
         for Subscription { filter, .. } in subscriptions {
             let marked = self
                 .source
@@ -328,6 +377,7 @@ impl Intake {
 
     fn take(
         &self,
+        routes: &RouteTable,
         mut delivery: Delivery,
         share: tokio::sync::OwnedSemaphorePermit,
         order: &mut RetainedOrder,
@@ -336,8 +386,7 @@ impl Intake {
         if delivery.redelivered {
             self.metrics.redelivered.inc();
         }
-        let routes = self.router.routes();
-        let mut bindings = bindings_for(&routes, &delivery.message.topic);
+        let mut bindings = bindings_for(routes, &delivery.message.topic);
         let id = self.ids.next(delivery.received);
         if bindings.is_empty() {
             self.metrics.unrouted.inc();
@@ -346,17 +395,17 @@ impl Intake {
             let record = || self.discard_record(id, topic, size, DiscardReason::Unrouted);
             // A message with a wrong topic probably has its key where the other messages of its
             // session have theirs.
-            let key = routes.iter().find_map(|(route, _)| route.trail_key.clone());
+            let key = routes.specs().find_map(|route| route.trail_key.clone());
             self.trail.with_key(key).record(message, record);
         }
         let urgency = self.urgency(delivery.message.qos);
         if let Some(replay) = &delivery.replay {
             delivery.message.qos = replay.qos;
-            if keep_receivers(&routes, replay, &mut bindings) {
+            if keep_receivers(routes, replay, &mut bindings) {
                 self.metrics.replays_skipped.inc();
             }
         }
-        if !bindings.is_empty() && (delivery.message.retain || retains_always(&routes)) {
+        if !bindings.is_empty() && (delivery.message.retain || retains_always(routes)) {
             delivery.received = order.stamp(&delivery.message.topic, delivery.received);
         }
         let tokens = settlement::tokens(delivery.acknowledge, share, bindings.len(), &urgency);

@@ -1,6 +1,7 @@
 //! The running routes, from their start until they are told to stop.
 
 mod change;
+mod sources;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,12 +18,13 @@ use tokio::time::Instant;
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::{error, info, warn};
 
+use self::sources::IntakeHandle;
 use crate::control::ControlShared;
-use crate::intake::{IntakeStop, Router};
+use crate::intake::IntakeStop;
 use crate::metrics::RuntimeMetrics;
 use crate::session::SinkSession;
 use crate::topology::SharedTopology;
-use crate::{Control, RouteSpec, StatusReader};
+use crate::{Control, Handover, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -100,6 +102,9 @@ pub struct Runtime {
     /// The state that all bindings to one destination share.
     destinations: BTreeMap<Name, Arc<SinkSession>>,
     intake_handles: BTreeMap<Name, IntakeHandle>,
+    /// The intakes of sources without routes.
+    retired: Vec<IntakeHandle>,
+    handovers: Vec<Handover>,
     /// For each source and destination, the guard that ends its restorer.
     restorers: BTreeMap<(Name, Name), DropGuard>,
     intakes: JoinSet<Name>,
@@ -108,14 +113,6 @@ pub struct Runtime {
     closing: JoinSet<()>,
     stop_intake: IntakeStop,
     stop_workers: CancellationToken,
-}
-
-/// Controls the intake of one source session.
-#[derive(Debug)]
-struct IntakeHandle {
-    router: Arc<Router>,
-    stop: IntakeStop,
-    ended: CancellationToken,
 }
 
 /// How a runtime ended.
@@ -154,6 +151,8 @@ impl Runtime {
             annotate: parts.annotate,
             destinations: BTreeMap::new(),
             intake_handles: BTreeMap::new(),
+            retired: Vec::new(),
+            handovers: Vec::new(),
             restorers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),
@@ -251,8 +250,9 @@ impl Runtime {
         let topology = self.overview.topology.current();
         join_all(topology.sinks.values().map(|sink| sink.close())).await;
         while self.closing.join_next().await.is_some() {}
-        let sources = topology.sources.values();
-        join_all(sources.map(|(source, _)| source.close())).await;
+        let sources = topology.sources.values().map(|(source, _)| source);
+        let sources = sources.chain(self.retired.iter().map(|retired| &retired.source));
+        join_all(sources.map(|source| source.close())).await;
         let queued = topology
             .bindings
             .values()

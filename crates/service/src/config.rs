@@ -68,7 +68,7 @@ pub struct Config {
 }
 
 /// How a changed configuration file is applied.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize, JsonSchema)]
 pub struct ReloadSettings {
     /// Whether the bridge applies a changed file by itself; if not, it reads the file only on SIGHUP
     /// and `mqtt-bridge reload`.
@@ -79,6 +79,10 @@ pub struct ReloadSettings {
     /// and `mqtt-bridge reload` never wait.
     #[schemars(transform = duration("0s", "1h"), extend("default" = "60s"))]
     pub removal_grace: Duration,
+    /// Client ids of earlier sessions whose waiting messages the bridge gives up, for example
+    /// because their broker is gone; this ends the condition `session_left_behind`.
+    #[serde(default)]
+    pub abandon_sessions: Vec<String>,
 }
 
 /// How much is logged.

@@ -284,7 +284,7 @@ fn sessions(old: &Config, new: &Config) -> BTreeMap<Name, SessionChange> {
 
 /// `Subscribes` if the subscriptions of the session change. Called only if its connection stays.
 fn subscriptions(old: &Config, new: &Config, name: &Name) -> Option<SessionChange> {
-    let [old, new] = [old, new].map(|config| wanted(config, name).subscriptions);
+    let [old, new] = [old, new].map(|config| wanted(config.routes.iter(), name).subscriptions);
     let changes = old.len() != new.len() || old.iter().any(|asked| !new.contains(asked));
     changes.then_some(SessionChange::Subscribes)
 }

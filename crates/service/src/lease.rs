@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 
-use bridge_core::{Clock, Name, Permit};
+use bridge_core::{Clock, Name, Permit, StateStore};
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_lease::{
     FileLease, InvalidOwner, LeaseKeeper, LeaseLocation, LeaseOwner, LeaseSettings, LeaseStats,
@@ -59,6 +59,11 @@ impl Lease {
     /// store of the lease does not answer, this replica is on standby until it does.
     pub(crate) fn start(&self) -> Arc<dyn Permit> {
         self.keeper().clone()
+    }
+
+    /// The store for documents that the next holder of the lease needs, if there is one.
+    pub(crate) fn state(&self) -> Option<Arc<dyn StateStore>> {
+        self.store.state(&self.name)
     }
 
     fn keeper(&self) -> &Arc<LeaseKeeper> {

@@ -16,6 +16,7 @@ mod config_file;
 mod difference;
 mod environment;
 mod error;
+mod handover;
 mod lease;
 mod listener;
 mod metrics;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Name, Permit, Store};
+use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Store};
 use bridge_dlq_admin::{Admin, Auditor, Monitor};
 use bridge_runtime::{Control, Runtime, RuntimeParts, ShutdownReport};
 use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
@@ -22,6 +22,7 @@ use crate::config::Config;
 use crate::difference::ConfigDiff;
 use crate::environment::Environment;
 use crate::error::ServiceError;
+use crate::handover::Handovers;
 use crate::lease::Lease;
 use crate::listener::ListenerTask;
 use crate::observer::Observer;
@@ -54,7 +55,8 @@ pub enum Interruption {
 }
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
-/// replica learns of messages in a shared queue only while one of them is awaited.
+/// replica learns of messages in a shared queue, exclusive sessions begin a term, and topics move to
+/// another session only while one of them is awaited.
 ///
 /// Dropping it stops the routes at once, and no message that was acknowledged is lost. The
 /// connections, the store and the lease stay until its last [`Observer`] is dropped too.
@@ -62,6 +64,7 @@ pub struct Service {
     environment: Environment,
     clock: Arc<dyn Clock>,
     sessions: Sessions,
+    handovers: Handovers,
     runtime: Runtime,
     observer: Arc<Observer>,
     storage: Arc<dyn OpenStore>,
@@ -153,10 +156,25 @@ impl Service {
             None => Vec::new(),
         };
 
+        let state = storage
+            .state()
+            .unwrap_or_else(|| Arc::new(bridge_queue::StateFolder::of_data_dir(&config.data_dir)));
+        let of_lease = lease.as_ref().map(|lease| {
+            let permit = storage.exclusive_permit().unwrap_or_else(|| lease.start());
+            (permit, lease.state().unwrap_or_else(|| state.clone()))
+        });
+        let mut handovers = Handovers::open(config, &clock, state.clone(), of_lease).await;
+
         let mut sessions = Sessions::default();
-        start_sessions(&mut sessions, config, &clock, &*storage, lease.as_deref());
+        let retired = handovers.start_retired(config);
+        sessions.start_missing(
+            config,
+            &clock,
+            &handovers,
+            storage.publish_permit().as_ref(),
+        );
         let metrics = prometheus::Registry::new();
-        let runtime = Runtime::start(RuntimeParts {
+        let mut runtime = Runtime::start(RuntimeParts {
             routes: config.routes.clone(),
             sources: sessions.sources(),
             sinks: sessions.sinks(),
@@ -167,6 +185,11 @@ impl Service {
             trail,
             annotate: environment.traces.as_ref().map(|traces| traces.annotate()),
         })?;
+        handovers.route(&sessions, &mut runtime);
+        runtime.apply_handovers();
+        for (name, source) in &retired {
+            runtime.add_retired(name, source);
+        }
         if let Some(peers) = storage.peers() {
             runtime.control().search_peers(peers);
         }
@@ -199,6 +222,7 @@ impl Service {
             environment,
             clock,
             sessions,
+            handovers,
             runtime,
             observer,
             storage,
@@ -299,24 +323,44 @@ impl Service {
             // A value may have moved into a variable, which `plan` may read from now on.
             self.observer.set_config(&config, &self.sessions);
         }
-        if difference.is_empty() || !difference.restart.is_empty() {
+        // A session without routes is no difference, but it may be the way to a retired one.
+        let is_same = difference.is_empty() && !self.handovers.has_left_behind();
+        if is_same || !difference.restart.is_empty() {
             return Ok(difference);
         }
         if let Some(lease) = &self.lease {
             lease.reconfigure(&config);
         }
-        self.sessions
-            .close_changed(&current, &config, &mut self.runtime)
+        let (configs, sessions) = ((&*current, &config), &mut self.sessions);
+        let needed = self
+            .handovers
+            .reconfigure(configs, sessions, &mut self.runtime)
+            .await;
+        sessions
+            .close_changed(configs, &needed, &mut self.runtime)
             .await;
         self.storage.reconfigure(&config);
-        let (storage, lease) = (&*self.storage, self.lease.as_deref());
-        start_sessions(&mut self.sessions, &config, &self.clock, storage, lease);
+        self.start_missing(&config)?;
+        self.sessions.subscribed(&config, &self.handovers).await;
+        Ok(difference)
+    }
+
+    /// Starts the connections that do not exist yet, and lets the routes of `config` use them.
+    fn start_missing(&mut self, config: &Config) -> Result<(), ServiceError> {
+        let retired = self.handovers.start_retired(config);
+        let publishing = self.storage.publish_permit();
+        self.sessions
+            .start_missing(config, &self.clock, &self.handovers, publishing.as_ref());
+        self.handovers.route(&self.sessions, &mut self.runtime);
         let (sources, sinks) = (self.sessions.sources(), self.sessions.sinks());
         self.runtime
             .change(config.routes.clone(), &sources, sinks)?;
-        self.observer.set_config(&config, &self.sessions);
-        self.sessions.subscribe(&config).await;
-        Ok(difference)
+        for (name, source) in &retired {
+            self.runtime.add_retired(name, source);
+        }
+        self.observer.set_config(config, &self.sessions);
+        self.handovers.subscribe(config, &self.sessions);
+        Ok(())
     }
 
     /// Waits until the service cannot go on, and returns why. The future can be dropped at any time.
@@ -328,6 +372,15 @@ impl Service {
                     return Interruption::Failed(failure);
                 }
                 change = self.storage.changed() => change,
+                () = self.handovers.due() => {
+                    let config = self.observer.config();
+                    if self.handovers.step(&config, &mut self.sessions, &mut self.runtime)
+                        && let Err(failure) = self.start_missing(&config)
+                    {
+                        return Interruption::Failed(failure);
+                    }
+                    continue;
+                }
             };
             if change == StoreChange::Lost {
                 return Interruption::QueueLost;
@@ -367,6 +420,7 @@ impl Service {
             checkpoints.stop().await;
         }
         let stopped = self.runtime.shutdown(drain_timeout).await;
+        self.handovers.saved().await;
         self.storage.hand_over().await;
         if let Some(lease) = &self.lease {
             lease.release().await;
@@ -403,21 +457,6 @@ impl fmt::Debug for Service {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Service({})", self.observer.config().bridge_id)
     }
-}
-
-/// Starts the connections that do not exist yet, each with the permit that it needs.
-fn start_sessions(
-    sessions: &mut Sessions,
-    config: &Config,
-    clock: &Arc<dyn Clock>,
-    storage: &dyn OpenStore,
-    lease: Option<&Lease>,
-) {
-    let exclusive = |session: &Name| -> Option<Arc<dyn Permit>> {
-        let lease = lease.filter(|_| config.is_exclusive(session))?;
-        Some(storage.exclusive_permit().unwrap_or_else(|| lease.start()))
-    };
-    sessions.start_missing(config, clock, &exclusive, storage.publish_permit().as_ref());
 }
 
 /// The bindings that an operator has paused at any replica. If the store does not answer in time,

@@ -2,13 +2,14 @@
 //! settings have not changed.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bridge_core::{Clock, Name, Permit, Sink, Source, Subscription};
-use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, subscriptions_of};
+use bridge_runtime::{ReplayPolicy, RouteSpec, Runtime, Symptom, subscriptions_of};
 use bridge_transport_kit::{
-    DesiredSubscriptions, Roles, SessionReader, SessionUse, SessionWriter, Side, SkippedBy,
+    DesiredSubscriptions, Roles, SessionReader, SessionState, SessionUse, SessionWriter, Side,
+    SkippedBy,
 };
 use futures_util::future::join_all;
 use tokio::time::timeout;
@@ -18,9 +19,20 @@ use crate::config::Config;
 /// How long a reload waits for a broker to answer to changed subscriptions.
 const SUBSCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Returns the permit that an exclusive session needs before it connects. For other sessions, it
-/// returns `None`.
-pub(crate) type Permits<'a> = &'a dyn Fn(&Name) -> Option<Arc<dyn Permit>>;
+/// What the connections need beside their settings.
+pub(crate) trait SessionSupport {
+    /// The permit that an exclusive session needs before it connects; `None` for other sessions.
+    fn permit(&self, is_exclusive: bool) -> Option<Arc<dyn Permit>>;
+
+    /// Where a reader records its subscriptions.
+    fn state(&self, is_exclusive: bool) -> SessionState;
+
+    /// The subscriptions that a session should have at the moment.
+    fn wanted(&self, config: &Config, name: &Name) -> DesiredSubscriptions;
+
+    /// The reader without routes that is connected with the client id with which a session publishes.
+    fn retired_with_writer(&self, config: &Config, name: &Name) -> Option<&Arc<dyn SessionReader>>;
+}
 
 /// The connections of the bridge.
 #[derive(Debug, Default)]
@@ -30,15 +42,18 @@ pub(crate) struct Sessions {
     /// Connections that are not in the current configuration, with their client ids. The runtime
     /// closes each one when it has no more messages to send.
     leaving: BTreeMap<Name, (Arc<dyn SessionWriter>, Option<String>)>,
+    /// The sessions of earlier configurations whose messages cannot be read.
+    pub(crate) left_behind: Arc<Mutex<Vec<Symptom>>>,
 }
 
 impl Sessions {
     /// Closes each connection whose settings change from `old` to `new`. Messages that it has
-    /// received have up to `drain_timeout` to settle.
+    /// received have up to `drain_timeout` to settle. The subscriptions of the readers in `needed` are
+    /// used again, under another name or for a handover.
     pub(crate) async fn close_changed(
         &mut self,
-        old: &Config,
-        new: &Config,
+        (old, new): (&Config, &Config),
+        needed: &BTreeSet<Name>,
         runtime: &mut Runtime,
     ) {
         let changed = |side, names: Vec<&Name>| -> BTreeSet<Name> {
@@ -52,6 +67,7 @@ impl Sessions {
         // If no route reads from a session any more, the session unsubscribes first. Otherwise the
         // broker would continue to collect messages for it.
         let unused = reading.iter().filter(|name| !roles(new, name).source);
+        let unused = unused.filter(|name| !needed.contains(*name));
         let unused = unused.filter_map(|name| self.readers.get(name));
         join_all(unused.map(|reader| resubscribe(&**reader, DesiredSubscriptions::default())))
             .await;
@@ -92,20 +108,27 @@ impl Sessions {
         &mut self,
         config: &Config,
         clock: &Arc<dyn Clock>,
-        permits: Permits<'_>,
+        support: &dyn SessionSupport,
         publishing: Option<&Arc<dyn Permit>>,
     ) {
         for (name, session) in &config.sessions {
-            let usage = session_use(config, name);
+            let usage = SessionUse {
+                roles: roles(config, name),
+                wanted: support.wanted(config, name),
+            };
+            let is_exclusive = config.is_exclusive(name);
+            let permit = support.permit(is_exclusive);
             if usage.roles.source && !self.readers.contains_key(name) {
-                let reader = session.start_reader(&usage, clock.clone(), permits(name));
+                let state = support.state(is_exclusive);
+                let reader = session.start_reader(&usage, clock.clone(), permit.clone(), state);
                 self.readers
                     .extend(reader.map(|reader| (name.clone(), reader)));
             }
             if usage.roles.destination && !self.writers.contains_key(name) {
-                let permit = permits(name).or_else(|| publishing.cloned());
+                let permit = permit.or_else(|| publishing.cloned());
                 let reader = self.readers.get(name);
                 let reader = reader.filter(|_| has_one_connection(config, name));
+                let reader = reader.or_else(|| support.retired_with_writer(config, name));
                 let writer = reader.and_then(|reader| reader.writer(permit.clone()));
                 let writer =
                     writer.unwrap_or_else(|| session.start_writer(&usage, clock.clone(), permit));
@@ -114,11 +137,13 @@ impl Sessions {
         }
     }
 
-    /// Subscribes every source session to the topic filters of its routes, and waits a short time
-    /// for the answers.
-    pub(crate) async fn subscribe(&self, config: &Config) {
+    /// Waits a short time until the brokers have answered the subscriptions.
+    pub(crate) async fn subscribed(&self, config: &Config, support: &(dyn SessionSupport + Sync)) {
         let readers = self.readers.iter();
-        join_all(readers.map(|(name, reader)| resubscribe(&**reader, wanted(config, name)))).await;
+        join_all(
+            readers.map(|(name, reader)| resubscribe(&**reader, support.wanted(config, name))),
+        )
+        .await;
     }
 
     pub(crate) fn sources(&self) -> BTreeMap<Name, Arc<dyn Source>> {
@@ -160,7 +185,7 @@ pub(crate) fn has_one_connection(config: &Config, name: &Name) -> bool {
 pub fn session_use(config: &Config, name: &Name) -> SessionUse {
     SessionUse {
         roles: roles(config, name),
-        wanted: wanted(config, name),
+        wanted: wanted(config.routes.iter(), name),
     }
 }
 
@@ -193,8 +218,11 @@ fn client_ids(config: &Config, name: &Name) -> [Option<String>; 2] {
 }
 
 /// The subscriptions of a session, and the bindings behind each topic filter.
-pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
-    let routes = config.routes.iter().filter(|route| route.source == *name);
+pub(crate) fn wanted<'a>(
+    routes: impl Iterator<Item = &'a RouteSpec> + Clone,
+    name: &Name,
+) -> DesiredSubscriptions {
+    let routes = routes.filter(|route| route.source == *name);
     let subscriptions = subscriptions_of(routes.clone());
     let always = routes
         .clone()
@@ -210,6 +238,7 @@ pub(crate) fn wanted(config: &Config, name: &Name) -> DesiredSubscriptions {
             .filter_map(|asked| Some((asked.filter.clone(), skipped_by(asked, routes.clone())?)))
             .collect(),
         subscriptions,
+        keeps_others: false,
     }
 }
 

@@ -426,6 +426,7 @@ impl Bridge {
             reload: bridge_service::ReloadSettings {
                 watch: false,
                 removal_grace: Duration::ZERO,
+                abandon_sessions: Vec::new(),
             },
             threads: 1,
             log_level: LogLevel::Info,

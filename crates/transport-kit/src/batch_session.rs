@@ -7,8 +7,8 @@ use tokio::time::Instant;
 
 use crate::{
     BatchSink, BatchSlot, LinkFault, ProbeOptions, ProbeReport, ReceiverSource, Roles, Sender,
-    Session, SessionInfo, SessionReader, SessionSettings, SessionUse, SessionWriter, Side,
-    Transport,
+    Session, SessionInfo, SessionReader, SessionSettings, SessionState, SessionUse, SessionWriter,
+    Side, Transport,
 };
 
 /// A session that writes with a [`BatchSink`], and reads with a [`ReceiverSource`].
@@ -48,6 +48,7 @@ impl<T: Transport> Session for BatchSession<T> {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         _: Option<Arc<dyn Permit>>,
+        _: SessionState,
     ) -> Option<Arc<dyn SessionReader>> {
         let (settings, filters) = (self.settings.clone(), usage.wanted.filters());
         let source = ReceiverSource::start(self.transport, settings, filters, clock)?;

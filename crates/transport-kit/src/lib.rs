@@ -46,7 +46,9 @@ pub use provider::{
 };
 pub use reconnect_delay::ReconnectDelay;
 pub use sections::{ConnectionSection, ConsumerGroup, ReconnectSection, StartPosition};
-pub use session::{Roles, Session, SessionInfo, SessionReader, SessionUse, SessionWriter, Side};
+pub use session::{
+    Roles, Session, SessionInfo, SessionReader, SessionState, SessionUse, SessionWriter, Side,
+};
 pub use settings::{SessionSettings, Url};
 pub use sink::BatchSink;
 pub use source::ReceiverSource;

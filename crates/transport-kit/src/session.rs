@@ -4,8 +4,11 @@ use std::any::Any;
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Sink, Source};
+use bridge_core::{
+    BoxFuture, Clock, MemoryState, Name, Outgoing, Permit, Sink, Source, SourceState, StateStore,
+};
 
 use crate::{DesiredSubscriptions, ProbeOptions, ProbeReport, SessionStats};
 
@@ -24,7 +27,15 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
+        state: SessionState,
     ) -> Option<Arc<dyn SessionReader>>;
+
+    /// A session with this server and login that resumes the persistent session of an earlier
+    /// configuration. Returns `None` if the protocol has no client ids.
+    fn resuming(&self, name: &Name, client_id: &str, expiry: Duration) -> Option<Arc<dyn Session>> {
+        let _ = (name, client_id, expiry);
+        None
+    }
 
     /// Starts the connection that writes. With a `permit`, it sends only while the permit is
     /// granted. Not called if the session [has one connection](SessionInfo::has_one_connection).
@@ -57,11 +68,42 @@ pub trait SessionReader: Source {
         None
     }
 
-    /// Changes the subscriptions, and completes when the server has answered or is not connected.
+    /// Changes the subscriptions at once. The future only waits until the server has answered or is
+    /// not connected.
     /// The default is for transports that need a new connection for this: see [`Session::keeps`].
     fn resubscribe(&self, wanted: DesiredSubscriptions) -> BoxFuture<'_, ()> {
         let _ = wanted;
         Box::pin(async {})
+    }
+
+    /// Whether the reader is connected, and the server has granted or refused each subscription.
+    fn is_answered(&self) -> bool {
+        self.state() != SourceState::Down
+    }
+
+    /// Completes when the server has answered the subscriptions, and the messages that it held for
+    /// the reader at that time have settled. New messages may arrive all the time.
+    fn backlog_settled(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+}
+
+/// Where a reader records what its server keeps for it.
+#[derive(Debug, Clone)]
+pub struct SessionState {
+    /// The store of the session: that of the lease if the session is exclusive.
+    pub own: Arc<dyn StateStore>,
+    /// The store that the session would have in the other mode. A record there moves to `own`.
+    pub other: Option<Arc<dyn StateStore>>,
+}
+
+impl Default for SessionState {
+    /// The record lasts as long as this value and its clones.
+    fn default() -> Self {
+        Self {
+            own: Arc::new(MemoryState::default()),
+            other: None,
+        }
     }
 }
 
@@ -105,6 +147,13 @@ pub struct SessionInfo {
     pub transport: &'static str,
     /// The URLs of the servers.
     pub urls: Vec<String>,
+    /// The servers in a form that is equal for all URLs of one host and port; only if the protocol
+    /// has client ids.
+    pub servers: Vec<String>,
+    /// How long the server keeps the session and its messages for a client id, if it does.
+    pub session_expiry: Option<Duration>,
+    /// The topic on which the session says whether it is connected, if any.
+    pub status_topic: Option<String>,
     /// The version of the protocol, if there is a choice.
     pub protocol: Option<String>,
     /// What the server keeps while the bridge is disconnected, if there is a choice.

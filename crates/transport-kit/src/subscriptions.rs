@@ -16,6 +16,9 @@ pub struct DesiredSubscriptions {
     pub skipped: BTreeMap<TopicFilter, SkippedBy>,
     /// The filters whose retained values are requested with each connection.
     pub always_replayed: BTreeSet<TopicFilter>,
+    /// The other subscriptions that the broker has do not end yet, because another session has to
+    /// take their messages first.
+    pub keeps_others: bool,
 }
 
 /// Which of the routes behind a filter skip the retained values that a subscription causes.
@@ -34,9 +37,7 @@ impl From<Vec<Subscription>> for DesiredSubscriptions {
     fn from(subscriptions: Vec<Subscription>) -> Self {
         Self {
             subscriptions,
-            audiences: BTreeMap::new(),
-            skipped: BTreeMap::new(),
-            always_replayed: BTreeSet::new(),
+            ..Self::default()
         }
     }
 }

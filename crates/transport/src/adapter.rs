@@ -1,16 +1,18 @@
 //! An MQTT session as the service sees it: a [`Session`] like that of every other transport.
 
 use std::sync::Arc;
+use std::time::Duration;
 
-use bridge_core::{BoxFuture, Clock, Outgoing, Permit, Source as _, SourceState};
+use bridge_core::{BoxFuture, Clock, Name, Outgoing, Permit, Source as _, SourceState};
 use bridge_transport_kit::{
     DesiredSubscriptions, ProbeOptions, ProbeReport, Roles, Session, SessionInfo, SessionReader,
-    SessionStats, SessionUse, SessionWriter, Side,
+    SessionState, SessionStats, SessionUse, SessionWriter, Side,
 };
 use futures_util::future::join_all;
 
 use crate::probe::probe;
-use crate::{MqttReader, MqttWriter, SessionConfig, SessionKind, WriterIdentity};
+use crate::settings::broker_key;
+use crate::{MqttReader, MqttWriter, ReaderTuning, SessionConfig, SessionKind, WriterIdentity};
 
 impl SessionConfig {
     /// The client id of the connection that publishes, if the session has two connections.
@@ -36,6 +38,12 @@ impl Session for SessionConfig {
             certificate_file: None,
             transport: "MQTT",
             urls: self.brokers.iter().map(ToString::to_string).collect(),
+            servers: self.brokers.iter().map(broker_key).collect(),
+            session_expiry: match self.kind {
+                SessionKind::Ephemeral => None,
+                SessionKind::Persistent { expiry } => Some(expiry),
+            },
+            status_topic: self.status.as_ref().map(|status| status.topic.to_string()),
             protocol: Some(self.protocol.to_string()),
             mode: Some(match self.kind {
                 SessionKind::Ephemeral => "ephemeral",
@@ -62,11 +70,24 @@ impl Session for SessionConfig {
         usage: &SessionUse,
         clock: Arc<dyn Clock>,
         permit: Option<Arc<dyn Permit>>,
+        state: SessionState,
     ) -> Option<Arc<dyn SessionReader>> {
         let (config, wanted) = (reader_config(self, usage.roles), usage.wanted.clone());
-        Some(Arc::new(match permit {
-            Some(permit) => MqttReader::start_with_permit(config, wanted, clock, permit),
-            None => MqttReader::start(config, wanted, clock),
+        let tuning = ReaderTuning::default();
+        let reader = MqttReader::start_with_state(config, wanted, clock, tuning, permit, state);
+        Some(Arc::new(reader))
+    }
+
+    fn resuming(&self, name: &Name, client_id: &str, expiry: Duration) -> Option<Arc<dyn Session>> {
+        Some(Arc::new(Self {
+            name: name.clone(),
+            client_id: client_id.to_owned(),
+            publisher_client_id: None,
+            kind: SessionKind::Persistent { expiry },
+            filters_file: None,
+            // The status belongs to the client id of this session.
+            status: self.status.clone().filter(|_| self.client_id == client_id),
+            ..self.clone()
         }))
     }
 
@@ -117,6 +138,14 @@ impl SessionReader for MqttReader {
                 self.answered().await;
             }
         })
+    }
+
+    fn is_answered(&self) -> bool {
+        Self::is_answered(self)
+    }
+
+    fn backlog_settled(&self) -> BoxFuture<'_, ()> {
+        Box::pin(Self::backlog_settled(self))
     }
 }
 

@@ -76,9 +76,8 @@ pub struct SessionConfig {
     pub preset: Option<Preset>,
     /// The limits that the broker does not announce.
     pub limits: SessionLimits,
-    /// The file in which a persistent session that receives saves its subscribed filters. With it,
-    /// subscriptions that a later configuration no longer contains can be ended at the broker.
-    /// Without it, the filters are only known while the process runs.
+    /// The file in which earlier versions have saved the subscribed filters. Its content moves to
+    /// the [`SessionState`](crate::SessionState) of the reader.
     ///
     /// A session with two-way routes saves its known retained values beside it, with the extension
     /// `values`.

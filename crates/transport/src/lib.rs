@@ -65,7 +65,7 @@ mod stats;
 mod writer;
 
 pub use bridge_mqtt::{PORTABLE_CLIENT_ID, Protocol, UnsupportedFeature};
-pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionStats};
+pub use bridge_transport_kit::{BrokerLimits, DesiredSubscriptions, SessionState, SessionStats};
 pub use config::{
     Address, BrokerAddress, Brokers, ClientCertificate, Credentials, Dialer, Duplex, Endpoint,
     HttpProxy, Network, Oversized, Password, Preset, QosUnavailable, RetainUnavailable, Secret,

@@ -9,6 +9,7 @@
 //! reader and its writers are closed (decision 32).
 
 mod ack;
+mod backlog;
 mod discards;
 mod drain;
 mod fetching;
@@ -35,7 +36,7 @@ use bridge_core::{
     RetainedError, RetainedRequest, Source, SourceState, TopicFilter, UnsettledMessages,
 };
 use bridge_mqtt::ConnAck;
-use bridge_transport_kit::DesiredSubscriptions;
+use bridge_transport_kit::{DesiredSubscriptions, SessionState};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
@@ -69,6 +70,9 @@ const INBOX_MAX_QOS0: usize = 4096;
 const INBOX_MAX_BYTES: u64 = 32 << 20;
 /// How long a new connection waits for its subscriptions before it publishes.
 const SUBSCRIBE_FIRST: Duration = Duration::from_secs(2);
+
+/// For how many seconds the broker keeps a persistent session that an ephemeral one has resumed.
+const INHERITED_EXPIRY: u32 = 3600;
 
 /// The delays of a reader. The defaults are suitable for a service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -118,6 +122,9 @@ struct ReaderShared {
     acks: Arc<AckSender>,
     /// A message was left with the broker, and the next connection has not begun yet.
     leaving: AtomicBool,
+    /// The session is ephemeral, but its client id was persistent before. The reader resumes that
+    /// session until the messages that wait in it have settled.
+    inherits: AtomicBool,
     planner: Mutex<SubscribePlanner>,
     overlaps: Mutex<Overlaps>,
     retained: RetainedFetcher,
@@ -151,7 +158,14 @@ impl MqttReader {
         clock: Arc<dyn Clock>,
         tuning: ReaderTuning,
     ) -> Self {
-        Self::begin(config, wanted.into(), clock, tuning, None)
+        Self::start_with_state(
+            config,
+            wanted.into(),
+            clock,
+            tuning,
+            None,
+            SessionState::default(),
+        )
     }
 
     /// Like [`MqttReader::start`], for an exclusive session, which only connects while `permit`
@@ -162,16 +176,19 @@ impl MqttReader {
         clock: Arc<dyn Clock>,
         permit: Arc<dyn Permit>,
     ) -> Self {
-        let tuning = ReaderTuning::default();
-        Self::begin(config, wanted.into(), clock, tuning, Some(permit))
+        let (tuning, state) = (ReaderTuning::default(), SessionState::default());
+        Self::start_with_state(config, wanted.into(), clock, tuning, Some(permit), state)
     }
 
-    fn begin(
+    /// Like the other ways to start, but the reader records its subscriptions in `state`. So a later
+    /// reader with the same client id can end those that it does not want.
+    pub fn start_with_state(
         config: SessionConfig,
         wanted: DesiredSubscriptions,
         clock: Arc<dyn Clock>,
         tuning: ReaderTuning,
         permit: Option<Arc<dyn Permit>>,
+        state: SessionState,
     ) -> Self {
         let config = Arc::new(config);
         let is_exclusive = permit.is_some();
@@ -228,6 +245,7 @@ impl MqttReader {
             discards: DiscardQueue::default(),
             acks: Arc::new(acks),
             leaving: AtomicBool::new(false),
+            inherits: AtomicBool::new(false),
             subscription_status: Mutex::default(),
             draining: CancellationToken::new(),
             reconnecting: Notify::new(),
@@ -240,7 +258,7 @@ impl MqttReader {
             run(
                 Arc::clone(&shared),
                 session,
-                values_file,
+                (state, values_file),
                 is_exclusive,
                 cancel,
             )
@@ -280,6 +298,17 @@ impl MqttReader {
         let mut answered = self.shared.answered.subscribe();
         // The sender exists as long as the reader, so this cannot fail.
         let _ = answered.wait_for(|to| self.shared.is_wanted(to)).await;
+    }
+
+    /// Whether the reader is connected, and [`MqttReader::answered`] would complete at once.
+    pub fn is_answered(&self) -> bool {
+        self.shared.is_answered()
+    }
+
+    /// Completes when the broker has answered the subscriptions, and the messages that it held for
+    /// the session at that time have settled.
+    pub async fn backlog_settled(&self) {
+        backlog::settled(&self.shared).await;
     }
 
     /// The client id of the connection: the configured one, or the one that the broker assigned if
@@ -408,6 +437,15 @@ impl ReaderShared {
         Arc::ptr_eq(wanted, &self.wanted.borrow())
     }
 
+    fn is_answered(&self) -> bool {
+        self.state.get() != SourceState::Down && self.is_wanted(&self.answered.borrow())
+    }
+
+    /// Whether the broker keeps the subscriptions after this connection.
+    fn keeps_subscriptions(&self) -> bool {
+        self.session_expiry().is_some() || self.inherits.load(Ordering::Relaxed)
+    }
+
     fn overlaps(&self) -> MutexGuard<'_, Overlaps> {
         self.overlaps.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -424,19 +462,26 @@ impl ReaderShared {
 async fn run(
     shared: Arc<ReaderShared>,
     session: MqttSession,
-    values_file: Option<PathBuf>,
+    (state, values_file): (SessionState, Option<PathBuf>),
     is_exclusive: bool,
     cancel: CancellationToken,
 ) {
     let _over = InboxCloseGuard(Arc::clone(&shared));
-    let mut held = KnownFilters::open(shared.config.filters_file.clone()).await;
-    restart::take_subscriptions(&shared, &mut held).await;
+    let known_filters = KnownFilters::new(Arc::clone(&shared.config), state);
+    // Another replica may change the subscriptions of an exclusive session until its lease ends.
+    if !is_exclusive {
+        known_filters.load().await;
+        restart::take_subscriptions(&shared, &known_filters).await;
+        let inherits = shared.session_expiry().is_none() && !known_filters.is_empty();
+        shared.inherits.store(inherits, Ordering::Relaxed);
+    }
     if let Some(path) = values_file.clone() {
         known_values::load(&shared, path).await;
     }
     let side = ReaderRole {
         shared: Arc::clone(&shared),
-        known_filters: tokio::sync::Mutex::new(held),
+        known_filters: &known_filters,
+        is_exclusive,
         writer: WriterRole(Arc::clone(&shared.writer)),
     };
     // The messages that the broker had for a lost connection are lost with it. So the drain is over,
@@ -465,9 +510,8 @@ async fn run(
         }
     };
     tokio::join!(running, saving);
-    // Another replica may change the subscriptions of an exclusive session.
     if !is_exclusive {
-        restart::save_subscriptions(&shared).await;
+        restart::save_subscriptions(&shared, &known_filters).await;
     }
 }
 
@@ -483,14 +527,14 @@ impl Drop for InboxCloseGuard {
 }
 
 #[derive(Debug)]
-struct ReaderRole {
+struct ReaderRole<'a> {
     shared: Arc<ReaderShared>,
-    /// The filters that the brokers keep for the session. Only one connection uses this at a time.
-    known_filters: tokio::sync::Mutex<KnownFilters>,
+    known_filters: &'a KnownFilters,
+    is_exclusive: bool,
     writer: WriterRole,
 }
 
-impl ReaderRole {
+impl ReaderRole<'_> {
     /// Subscribes, and completes when the connection has to be closed.
     async fn read(&self, broker: ConnectedBroker<'_>) -> CloseReason {
         let shared = &self.shared;
@@ -507,8 +551,15 @@ impl ReaderRole {
                 planner.retry_now();
             }
         });
-        let mut held = self.known_filters.lock().await;
-        let mut stale = StaleSubscriptions::new(&mut held, broker);
+        let mut stale = StaleSubscriptions::new(self.known_filters, broker);
+        let inheritance = async {
+            if shared.inherits.load(Ordering::Relaxed) {
+                backlog::settled(shared).await;
+                shared.inherits.store(false, Ordering::Relaxed);
+                self.known_filters.clear().await;
+            }
+            pending().await
+        };
         let subscribed = async {
             tokio::select! {
                 biased;
@@ -547,17 +598,20 @@ impl ReaderRole {
         };
         tokio::select! {
             close_reason = subscribed => close_reason,
+            close_reason = inheritance => close_reason,
             () = left => CloseReason::Reconnect,
             () = overflowed => CloseReason::Reconnect,
         }
     }
 }
 
-impl SessionRole for ReaderRole {
+impl SessionRole for ReaderRole<'_> {
     type Receive = DeliveryHandler;
 
     fn session_expiry(&self, _: bool) -> (u32, bool) {
-        let keep = self.shared.session_expiry();
+        let inherits = self.shared.inherits.load(Ordering::Relaxed);
+        let inherited = inherits.then_some(INHERITED_EXPIRY);
+        let keep = self.shared.session_expiry().or(inherited);
         (keep.unwrap_or_default(), keep.is_some())
     }
 
@@ -580,6 +634,7 @@ impl SessionRole for ReaderRole {
 
     /// A full inbox delays the next connection, unless that connection is needed to publish.
     async fn ready(&self) {
+        self.known_filters.load().await;
         let room = usize::from(self.shared.config.receive_maximum.get());
         tokio::select! {
             biased;
@@ -636,6 +691,9 @@ impl SessionRole for ReaderRole {
     /// Another client may have used the session. Waiting QoS 1 and 2 messages are dropped, because
     /// the broker sends them again.
     fn forget(&self) {
+        if self.is_exclusive {
+            self.known_filters.mark_outdated();
+        }
         if self.shared.session_expiry().is_some() {
             self.shared.inbox.forget_acknowledgeable();
         }

@@ -24,6 +24,7 @@ use serde::Deserialize;
 
 use self::binding::MqttBindingSection;
 use self::brokers::BrokersSection;
+pub(crate) use self::brokers::broker_key;
 use self::identity::{IdentitySection, whole_seconds};
 use self::usage::{CheckedSession, TakenNames};
 use crate::config::{

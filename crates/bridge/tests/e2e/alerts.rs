@@ -551,7 +551,7 @@ async fn certificate_ends(views: &Views) {
 
 async fn by_hand(views: &Views) {
     let prometheus = &views.prometheus;
-    let line = Line::start(with_admin).await;
+    let mut line = Line::start(with_admin).await;
     let port = line.bridge.monitor_port();
     prometheus.watch(port);
     let steer = async |verb| {
@@ -603,6 +603,22 @@ async fn by_hand(views: &Views) {
         .await;
     line.bridge.sighup();
     views.end(&line.bridge, Type::ReloadWaiting).await;
+
+    // The route moves to another session, while the broker of the old one is gone.
+    line.source.stop().await;
+    let moved = String::from_utf8_lossy(&good)
+        .replace(&line.source.url(), &line.destination.url())
+        .replace("bridge-plant", "moved")
+        .replace("[\"#\"]", "[moved]");
+    std::fs::write(&file, &moved).unwrap();
+    line.bridge.sighup();
+    views
+        .show(&line.bridge, Type::SessionLeftBehind, "bridge-plant")
+        .await;
+    let abandoned = moved + "reload: { abandon_sessions: [bridge-plant] }\n";
+    std::fs::write(&file, abandoned).unwrap();
+    line.bridge.sighup();
+    views.end(&line.bridge, Type::SessionLeftBehind).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

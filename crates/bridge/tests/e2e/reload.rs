@@ -1,6 +1,7 @@
 //! Reloads of a changed configuration while messages pass.
 
 mod every_field;
+mod handover;
 mod load;
 mod watcher;
 

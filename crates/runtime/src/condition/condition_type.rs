@@ -143,6 +143,9 @@ condition_types! {
     /// A binding that is not in the configuration still has waiting messages.
     BindingRemoved "binding_removed", Warning, "BridgeQueueUnattended",
         "add the binding to the configuration again; it then sends them";
+    /// A broker holds messages for a session of an earlier configuration, and the bridge cannot read them.
+    SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
+        "put the session into the file again, without routes, and let it connect; to give its messages up, add its client id to `reload.abandon_sessions`";
     /// The configuration file is not the one in use.
     ReloadRejected "reload_rejected", Warning, "BridgeConfigurationNotApplied",
         "correct the file with `mqtt-bridge check`; if the change needs a restart, restart the bridge";
@@ -169,6 +172,7 @@ impl ConditionType {
                 | Self::SourceHeldUp
                 | Self::RouteSilent
                 | Self::SourceLoss
+                | Self::SessionLeftBehind
         )
     }
 

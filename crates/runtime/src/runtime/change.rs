@@ -6,19 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-use bridge_core::{BindingKey, MessageIds, Name, Sink, Source, process_task};
-use futures_util::future::join_all;
-use tokio::sync::{Notify, Semaphore};
-use tokio::time::{Instant, timeout_at};
-use tokio_util::sync::CancellationToken;
+use bridge_core::{BindingKey, Name, Sink, Source, process_task};
+use tokio::sync::Notify;
 
-use super::{IntakeHandle, Runtime, RuntimeStartError};
+use super::{Runtime, RuntimeStartError};
 use crate::binding::RunningBinding;
-use crate::intake::{Intake, Router, UNSETTLED_KIB};
 use crate::lane::LaneConfig;
-use crate::pressure::SourcePressure;
 use crate::restore::Restorer;
 use crate::topology::Topology;
 use crate::{BindingSpec, RouteSpec, worker};
@@ -27,9 +21,6 @@ use crate::{BindingSpec, RouteSpec, worker};
 type Sources = BTreeMap<Name, Arc<dyn Source>>;
 /// The destination sessions.
 type Sinks = BTreeMap<Name, Arc<dyn Sink>>;
-
-/// How long a reload waits for unsettled messages that the broker would deliver again.
-const UNSETTLED_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Runtime {
     /// Changes to other routes and sessions. Every session that the routes name has to exist.
@@ -71,19 +62,8 @@ impl Runtime {
                 }
             }
         }
-        let mut by_source: BTreeMap<&Name, Vec<&RouteSpec>> = BTreeMap::new();
-        for route in &routes {
-            by_source.entry(&route.source).or_default().push(route);
-        }
-        for (name, routes) in by_source {
-            if let Some(source) = sources.get(name) {
-                let room =
-                    self.set_intake_routes(&before, (name, source), &routes, &topology.bindings);
-                topology
-                    .sources
-                    .insert(name.clone(), (source.clone(), room));
-            }
-        }
+        topology.routes = routes;
+        self.route_sources(&mut topology, sources);
         // These bindings get no more messages.
         for (key, binding) in &before.bindings {
             if !topology.bindings.contains_key(key) {
@@ -107,7 +87,7 @@ impl Runtime {
                 });
             }
         }
-        (topology.routes, topology.sinks) = (routes, sinks);
+        topology.sinks = sinks;
         let gone = before.sources.keys();
         let gone: Vec<_> = gone
             .filter(|name| !topology.sources.contains_key(*name))
@@ -118,41 +98,6 @@ impl Runtime {
             self.overview.metrics.forget_source(name);
         }
         Ok(())
-    }
-
-    /// Ends these sources: nothing more is received from them, their messages settle, and they
-    /// disconnect. The broker delivers messages again that have not settled after `timeout`. If a
-    /// broker keeps unacknowledged messages, the wait is shorter.
-    pub async fn end_sources(&mut self, names: &BTreeSet<Name>, timeout: Duration) {
-        let topology = self.overview.topology.current();
-        let deadline = Instant::now() + timeout;
-        let ending = names.iter().filter_map(|name| {
-            let intake_handle = self.intake_handles.remove(name)?;
-            let (source, room) = topology.sources.get(name)?;
-            intake_handle.stop.begun.cancel();
-            let redelivers = source.redelivers();
-            let deadline = if redelivers {
-                deadline.min(Instant::now() + UNSETTLED_TIMEOUT)
-            } else {
-                deadline
-            };
-            Some(async move {
-                let all = async {
-                    intake_handle.ended.cancelled().await;
-                    // If all permits are free, no message is unsettled.
-                    drop(room.acquire_many(UNSETTLED_KIB).await);
-                };
-                // Messages that have not settled by then stay with the broker.
-                let _ = timeout_at(deadline, all).await;
-                intake_handle.stop.deadline_passed.cancel();
-                intake_handle.ended.cancelled().await;
-                source.close().await;
-                if redelivers {
-                    room.close();
-                }
-            })
-        });
-        join_all(ending.collect::<Vec<_>>()).await;
     }
 
     /// The store has more messages than before, because this replica owns the queues of another one
@@ -227,47 +172,6 @@ impl Runtime {
         let work = worker::run(binding.clone(), self.stop_workers.clone());
         self.workers.spawn(process_task(clock, work));
         binding
-    }
-
-    /// Lets the intake of a source serve these routes. Returns the semaphore that limits its
-    /// unsettled messages.
-    fn set_intake_routes(
-        &mut self,
-        before: &Topology,
-        (name, source): (&Name, &Arc<dyn Source>),
-        wanted: &[&RouteSpec],
-        bindings: &BTreeMap<BindingKey, Arc<RunningBinding>>,
-    ) -> Arc<Semaphore> {
-        let known = self.intake_handles.get(name).zip(before.sources.get(name));
-        if let Some((intake_handle, (_, room))) = known {
-            intake_handle.router.set(wanted.iter().copied(), bindings);
-            return room.clone();
-        }
-        let router = Arc::new(Router::default());
-        router.set(wanted.iter().copied(), bindings);
-        let room = Arc::new(Semaphore::new(UNSETTLED_KIB as usize));
-        let (stop, ended) = (self.stop_intake.child(), CancellationToken::new());
-        let intake = Intake {
-            session: name.clone(),
-            ids: MessageIds::new(rand::random()),
-            source: source.clone(),
-            router: router.clone(),
-            backoff: self.backoff,
-            metrics: self.overview.metrics.source(name),
-            unsettled: room.clone(),
-            pressure: SourcePressure::new(self.overview.clock.clone()),
-            trail: self.control.trail.clone(),
-            _ended: ended.clone().drop_guard(),
-        };
-        let work = process_task(self.overview.clock.clone(), intake.run(stop.clone()));
-        self.intakes.spawn(work);
-        let intake_handle = IntakeHandle {
-            router,
-            stop,
-            ended,
-        };
-        self.intake_handles.insert(name.clone(), intake_handle);
-        room
     }
 
     /// Lets one [`Restorer`] run for each source and destination that a binding connects.

@@ -203,6 +203,7 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::StoreNearlyFull
         | Type::TrailIncomplete
         | Type::BindingRemoved
+        | Type::SessionLeftBehind
         | Type::ReloadRejected
         | Type::ReloadWaiting
         | Type::CertificateExpiring => false,

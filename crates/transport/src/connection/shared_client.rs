@@ -224,6 +224,11 @@ impl SharedClient {
         self.lock().is_fully_acknowledged()
     }
 
+    /// See [`Client::unacknowledged`].
+    pub(crate) fn unacknowledged(&self) -> std::ops::Range<u64> {
+        self.lock().unacknowledged()
+    }
+
     /// Reports that an acknowledgement was given.
     pub(crate) fn notify_ack(&self) {
         self.progress.notify_waiters();

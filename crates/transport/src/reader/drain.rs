@@ -70,6 +70,7 @@ pub(super) async fn drain_session(
         "the broker does not keep this session: unsubscribing, and receiving the messages that it \
          still has for the session"
     );
+    shared.retained.lock().broker_subscriptions.clear();
     let before = shared.acks.line.received_count();
     let drained = drained(shared, &filters, stall_timeout).await;
     match drained {

@@ -174,6 +174,11 @@ impl RetainedFetcher {
             };
     }
 
+    /// Whether the broker of this connection has answered the CONNECT like Mosquitto.
+    pub(super) fn is_like_mosquitto(&self) -> bool {
+        self.lock().is_like_mosquitto
+    }
+
     /// The plan for values that only `receivers` need. Where the plain form cannot tell them from
     /// live messages, all bindings get them.
     pub(super) fn plan_for(&self, receivers: Receivers) -> ReplayPlan {

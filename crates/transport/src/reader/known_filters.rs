@@ -1,208 +1,284 @@
-//! Remembers across restarts which filters the brokers keep for a session.
+//! Records which filters the brokers keep for a client id.
 //!
 //! A broker that keeps a session also keeps its subscriptions, including those of an earlier
 //! configuration, and offers no way to list them. So the reader saves each filter before it
-//! subscribes, and removes it when the broker has ended the subscription: the file contains at
+//! subscribes, and removes it when the broker has ended the subscription: the record contains at
 //! least the filters that a broker may have.
 //!
 //! Each filter has an audience: the receivers of its messages, as in
 //! [`DesiredSubscriptions::audiences`](crate::DesiredSubscriptions::audiences).
 //!
-//! ```text
-//!   magic \0 { client id \0 broker \0 { filter \0 audience \0 } \0 } end \0
-//! ```
-//!
-//! While the bridge is stopped, one more entry has the note of [`restart`](super::restart).
-//!
-//! No MQTT string contains NUL, so nothing has to be escaped. A file without its end is damaged,
-//! and ignored.
+//! The record is one JSON document for each client id: `{ broker: { filter: audience } }`. While the
+//! bridge is stopped, one more entry has the note of [`restart`](super::restart).
 
-use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, Write};
-use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
-use std::path::{Path, PathBuf};
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use std::{fs, io};
 
+use bridge_core::{StateStore, StoreError};
+use bridge_transport_kit::SessionState;
+use tokio::time::timeout;
 use tracing::warn;
 
-const MAGIC: &str = "bridge-filters-2";
-/// An older format without audiences.
-const MAGIC_1: &str = "bridge-filters-1";
-const END: &str = "end";
+use crate::SessionConfig;
+
+/// How long a subscription waits for the store.
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long it waits for the store of the other session mode, which rarely has a record.
+const OTHER_STORE_TIMEOUT: Duration = Duration::from_secs(1);
+/// The beginning of the key of the note that a stop leaves.
+const AT_STOP: &str = "at stop";
 
 /// Filters with their audiences.
 pub(super) type FilterAudiences = BTreeMap<String, String>;
-/// Filters by client id and broker.
-type FiltersByBroker = BTreeMap<(String, String), FilterAudiences>;
+type FiltersByBroker = BTreeMap<String, FilterAudiences>;
 
-/// The known filters of one session, and the file that contains them.
-#[derive(Debug, Default)]
+/// The known filters of one session.
+#[derive(Debug)]
 pub(super) struct KnownFilters {
-    /// The file; without it, the filters are forgotten when the process ends.
-    path: Option<PathBuf>,
+    config: Arc<SessionConfig>,
+    state: SessionState,
+    /// The name of the document.
+    document: String,
+    cache: Mutex<FilterCache>,
+}
+
+#[derive(Debug, Default)]
+struct FilterCache {
     by_broker: FiltersByBroker,
-    /// A failed write has been logged.
+    /// Nobody else can have changed the record since it was loaded.
+    is_current: bool,
+    /// The brokers whose filters have changed since the last successful write.
+    unsaved: BTreeSet<String>,
     logged_failure: bool,
 }
 
 impl KnownFilters {
-    /// Reads the filters from the file. A missing file means no filters; so does an unreadable one,
-    /// which is also logged.
-    pub(super) async fn open(path: Option<PathBuf>) -> Self {
-        let Some(path) = path else {
-            return Self::default();
-        };
-        let read = path.clone();
-        let reading = tokio::task::spawn_blocking(move || read_file(&read));
-        let by_broker = match reading.await.map_err(io::Error::other).flatten() {
-            Ok(by_broker) => by_broker,
-            Err(error) => {
-                lost(&path, &error);
-                FiltersByBroker::new()
-            }
-        };
+    pub(super) fn new(config: Arc<SessionConfig>, state: SessionState) -> Self {
+        let digest = blake3::hash(config.client_id.as_bytes());
         Self {
-            path: Some(path),
-            by_broker,
-            logged_failure: false,
+            document: format!("filters-{:.16}", digest.to_hex().as_str()),
+            config,
+            state,
+            cache: Mutex::default(),
         }
+    }
+
+    /// The key of the note that a stop leaves, in place of a broker.
+    pub(super) fn note_key(&self) -> String {
+        format!("{AT_STOP} {}", self.config.name)
+    }
+
+    /// Another replica may have changed the record.
+    pub(super) fn mark_outdated(&self) {
+        self.cache().is_current = false;
+    }
+
+    /// Reads the record, unless it is current. If this fails, the known filters stay as they are.
+    pub(super) async fn load(&self) {
+        if self.cache().is_current {
+            return;
+        }
+        let loaded = self.read(&*self.state.own, STORE_TIMEOUT).await;
+        self.cache().is_current = true;
+        match loaded {
+            Ok(by_broker) if by_broker.is_empty() => self.adopt().await,
+            Ok(by_broker) => {
+                let mut cache = self.cache();
+                (cache.by_broker, cache.unsaved) = (by_broker, BTreeSet::new());
+            }
+            Err(error) => self.log_forgotten(&error),
+        }
+    }
+
+    /// The entries of this session. Another session may have the same client id at other brokers.
+    async fn read(&self, store: &dyn StateStore, limit: Duration) -> io::Result<FiltersByBroker> {
+        let loaded = timeout(limit, store.load(&self.document)).await;
+        let loaded = loaded.unwrap_or(Err(StoreError::Unanswered { after: limit }));
+        let text = loaded.map_err(io::Error::other)?;
+        let mut all: FiltersByBroker = serde_json::from_str(text.as_deref().unwrap_or("{}"))?;
+        let brokers: Vec<_> = self
+            .config
+            .brokers
+            .iter()
+            .map(ToString::to_string)
+            .collect();
+        all.retain(|key, _| brokers.contains(key) || *key == self.note_key());
+        Ok(all)
+    }
+
+    /// Takes over the record from before a change of the session mode, or from an earlier version.
+    async fn adopt(&self) {
+        let mut found = FiltersByBroker::new();
+        if let Some(other) = &self.state.other {
+            // A store that is down is reported by those who rely on it.
+            let read = self.read(&**other, OTHER_STORE_TIMEOUT).await;
+            found = read.unwrap_or_default();
+            if !found.is_empty() && self.save_all(found.clone()).await {
+                let ended = found
+                    .keys()
+                    .map(|key| (key.clone(), FilterAudiences::new()));
+                self.write(&**other, &ended.collect()).await;
+            }
+        }
+        let Some(path) = self
+            .config
+            .filters_file
+            .clone()
+            .filter(|_| found.is_empty())
+        else {
+            return;
+        };
+        let (read, client_id) = (path.clone(), self.config.client_id.clone());
+        let reading = tokio::task::spawn_blocking(move || read_old_file(&read, &client_id));
+        match reading.await.map_err(io::Error::other).flatten() {
+            Ok(mut found) => {
+                if let Some(note) = found.remove(AT_STOP) {
+                    found.insert(self.note_key(), note);
+                }
+                if !found.is_empty() && self.save_all(found).await {
+                    // If the file stays, it is only read again when the record is empty.
+                    drop(tokio::task::spawn_blocking(move || fs::remove_file(path)).await);
+                }
+            }
+            Err(error) => self.log_forgotten(&error),
+        }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.cache().by_broker.values().all(BTreeMap::is_empty)
     }
 
     /// The filters that the broker may keep for this client.
-    pub(super) fn at(&self, client_id: &str, broker: &str) -> FilterAudiences {
-        let key = (client_id.to_owned(), broker.to_owned());
-        self.by_broker.get(&key).cloned().unwrap_or_default()
+    pub(super) fn at(&self, broker: &str) -> FilterAudiences {
+        let cache = self.cache();
+        cache.by_broker.get(broker).cloned().unwrap_or_default()
     }
 
     /// Saves the filters that the broker may keep for this client from now on. Returns when they
-    /// are on disk.
+    /// are stored.
     ///
-    /// If the file cannot be written, the filters are kept in memory, and the error is logged once:
-    /// a full disk must not prevent a subscription.
-    pub(super) async fn save(&mut self, client_id: &str, broker: &str, filters: FilterAudiences) {
-        if self.at(client_id, broker) == filters {
-            return;
+    /// If the store fails, the filters are kept in memory, and the error is logged once: a full disk
+    /// must not prevent a subscription.
+    pub(super) async fn save(&self, broker: &str, filters: FilterAudiences) {
+        self.save_all([(broker.to_owned(), filters)].into()).await;
+    }
+
+    /// No broker keeps a filter any more.
+    pub(super) async fn clear(&self) {
+        let mut ended = self.cache().by_broker.clone();
+        ended.values_mut().for_each(BTreeMap::clear);
+        self.save_all(ended).await;
+    }
+
+    /// Returns whether the store has all changes.
+    async fn save_all(&self, changes: FiltersByBroker) -> bool {
+        for (broker, filters) in changes {
+            if self.at(&broker) != filters {
+                let mut cache = self.cache();
+                cache.unsaved.insert(broker.clone());
+                cache.by_broker.insert(broker, filters);
+            }
         }
-        let key = (client_id.to_owned(), broker.to_owned());
-        if filters.is_empty() {
-            self.by_broker.remove(&key);
-        } else {
-            self.by_broker.insert(key, filters);
+        let unsaved = self.cache().unsaved.clone().into_iter();
+        let unsaved: FiltersByBroker = unsaved.map(|key| (key.clone(), self.at(&key))).collect();
+        let is_saved = unsaved.is_empty() || self.write(&*self.state.own, &unsaved).await;
+        if is_saved {
+            self.cache().unsaved.clear();
         }
-        let Some(path) = self.path.clone() else {
-            return;
-        };
-        let bytes = encode(&self.by_broker);
-        let writing = tokio::task::spawn_blocking(move || write(&path, &bytes));
-        let written = writing.await.map_err(io::Error::other).flatten();
-        if let Err(error) = written
-            && !std::mem::replace(&mut self.logged_failure, true)
+        is_saved
+    }
+
+    async fn write(&self, store: &(dyn StateStore + 'static), changes: &FiltersByBroker) -> bool {
+        let update = store.update(&self.document, |text| {
+            // A damaged document was reported when it was read.
+            let all = text.and_then(|text| serde_json::from_str(text).ok());
+            let mut all: FiltersByBroker = all.unwrap_or_default();
+            all.extend(changes.clone());
+            all.retain(|_, filters| !filters.is_empty());
+            let text = (!all.is_empty()).then(|| serde_json::json!(all).to_string());
+            (text, ())
+        });
+        let after = STORE_TIMEOUT;
+        let written = timeout(after, update).await;
+        let written = written.unwrap_or(Err(StoreError::Unanswered { after }));
+        if let Err(error) = &written
+            && !std::mem::replace(&mut self.cache().logged_failure, true)
         {
             warn!(
                 event = "filters_not_remembered",
-                file = self.path.as_ref().map(|path| path.display().to_string()),
-                error = %error,
+                session = %self.config.name,
+                %error,
                 "cannot save the list of subscribed filters: if a filter is removed from the \
                  configuration while the bridge is stopped, the broker may keep its subscription"
             );
         }
+        written.is_ok()
+    }
+
+    fn log_forgotten(&self, error: &io::Error) {
+        warn!(
+            event = "filters_forgotten",
+            session = %self.config.name,
+            %error,
+            "cannot read the list of subscribed filters: the broker may keep subscriptions of an \
+             earlier configuration"
+        );
+    }
+
+    fn cache(&self) -> MutexGuard<'_, FilterCache> {
+        self.cache.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-fn lost(path: &Path, error: &io::Error) {
-    warn!(
-        event = "filters_forgotten",
-        file = %path.display(),
-        error = %error,
-        "cannot read the list of subscribed filters: the broker may keep subscriptions of an \
-         earlier configuration"
-    );
-}
-
-fn read_file(path: &Path) -> io::Result<FiltersByBroker> {
+fn read_old_file(path: &Path, client_id: &str) -> io::Result<FiltersByBroker> {
     match fs::read(path) {
-        Ok(bytes) => decode(&bytes)
-            .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the file is damaged")),
+        Ok(bytes) => decode_old_file(&bytes, client_id)
+            .ok_or_else(|| io::Error::other(format!("{} is damaged", path.display()))),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(FiltersByBroker::new()),
         Err(error) => Err(error),
     }
 }
 
-/// Replaces the file atomically, also in a crash.
-pub(super) fn write(path: &Path, bytes: &[u8]) -> io::Result<()> {
-    let folder = path.parent().unwrap_or_else(|| Path::new("."));
-    // Filters may reveal confidential facts about a plant, so other users may not read them.
-    let mut builder = fs::DirBuilder::new();
-    builder.recursive(true).mode(0o750).create(folder)?;
-    let mut new = path.as_os_str().to_owned();
-    new.push(".new");
-    let mut options = File::options();
-    options.write(true).create(true).truncate(true).mode(0o640);
-    let mut file = options.open(&new)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&new, path)?;
-    File::open(folder)?.sync_all()
-}
-
-fn encode(by_broker: &FiltersByBroker) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let mut put = |text: &str| {
-        bytes.extend_from_slice(text.as_bytes());
-        bytes.push(0);
-    };
-    put(MAGIC);
-    for ((client_id, broker), filters) in by_broker {
-        put(client_id);
-        put(broker);
-        for (filter, audience) in filters {
-            put(filter);
-            put(audience);
-        }
-        // No filter is empty, so an empty text marks the end.
-        put("");
-    }
-    put(END);
-    bytes
-}
-
-fn decode(bytes: &[u8]) -> Option<FiltersByBroker> {
-    let text = std::str::from_utf8(bytes).ok()?.strip_suffix('\0')?;
-    let mut texts = text.split('\0').map(str::to_owned).peekable();
-    let has_audiences = match texts.next()?.as_str() {
-        MAGIC => true,
-        MAGIC_1 => false,
+/// The format of earlier versions. The first one had no audiences.
+///
+/// ```text
+///   magic \0 { client id \0 broker \0 { filter \0 audience \0 } \0 } end \0
+/// ```
+fn decode_old_file(bytes: &[u8], client_id: &str) -> Option<FiltersByBroker> {
+    let text = std::str::from_utf8(bytes).ok()?.strip_suffix("\0end\0")?;
+    let mut texts = text.split('\0');
+    let has_audiences = match texts.next()? {
+        "bridge-filters-2" => true,
+        "bridge-filters-1" => false,
         _ => return None,
     };
     let mut by_broker = FiltersByBroker::new();
-    loop {
-        let first = texts.next()?;
-        if texts.peek().is_none() {
-            return (first == END).then_some(by_broker);
+    while let Some(owner) = texts.next() {
+        let (broker, mut filters) = (texts.next()?, FilterAudiences::new());
+        while let Some(filter) = Some(texts.next()?).filter(|filter| !filter.is_empty()) {
+            let audience = if has_audiences { texts.next()? } else { "" };
+            filters.insert(filter.to_owned(), audience.to_owned());
         }
-        let key = (first, texts.next()?);
-        let mut filters = FilterAudiences::new();
-        loop {
-            let filter = texts.next()?;
-            if filter.is_empty() {
-                break;
-            }
-            let audience = if has_audiences {
-                texts.next()?
-            } else {
-                String::new()
-            };
-            filters.insert(filter, audience);
+        if owner == client_id {
+            by_broker.insert(broker.to_owned(), filters);
         }
-        by_broker.insert(key, filters);
     }
+    Some(by_broker)
 }
 
 #[cfg(test)]
 mod tests {
-    use tempfile::TempDir;
+    use bridge_core::Name;
 
     use super::*;
+    use crate::{Address, Brokers, Endpoint};
+
+    const OLD_FILE: &[u8] =
+        b"bridge-filters-2\0r\0mqtt://a:1\0x\0of x\0\0q\0mqtt://a:1\0y\0\0\0end\0";
+    const A: &str = "mqtt://a:1";
 
     fn filters(filters: &[&str]) -> FilterAudiences {
         let filters = filters.iter();
@@ -211,76 +287,78 @@ mod tests {
             .collect()
     }
 
-    fn file() -> (PathBuf, TempDir) {
-        let folder = tempfile::tempdir().unwrap();
-        (folder.path().join("sessions").join("plant.filters"), folder)
+    fn config(name: &str, host: &str) -> SessionConfig {
+        let brokers = Brokers::one(Endpoint::tcp(Address {
+            host: host.to_owned(),
+            port: 1,
+        }));
+        SessionConfig::new(Name::parse(name).unwrap(), brokers, "r")
+    }
+
+    async fn loaded(config: SessionConfig, state: &SessionState) -> KnownFilters {
+        let known = KnownFilters::new(Arc::new(config), state.clone());
+        known.load().await;
+        known
     }
 
     #[tokio::test]
-    async fn saved_filters_are_there_after_a_restart() {
-        let (path, _folder) = file();
-        let mut held = KnownFilters::open(Some(path.clone())).await;
-        held.save("r", "mqtt://a", filters(&["b\n/c", "a/#", "a/#"]))
-            .await;
-        held.save("", "mqtt://b", filters(&["$share/g/ü"])).await;
-        held.save("gone", "mqtt://b", filters(&["x"])).await;
-        held.save("gone", "mqtt://b", filters(&[])).await;
-
-        let held = KnownFilters::open(Some(path)).await;
-        assert_eq!(held.at("r", "mqtt://a"), filters(&["a/#", "b\n/c"]));
-        assert_eq!(held.at("", "mqtt://b"), filters(&["$share/g/ü"]));
-        assert_eq!(held.at("r", "mqtt://b"), filters(&[]));
-        assert_eq!(held.by_broker.len(), 2);
-    }
-
-    #[test]
-    fn i25_a_file_that_is_cut_or_changed_is_none_and_no_panic() {
-        let mut by_broker = FiltersByBroker::new();
-        for broker in ["a", "b"] {
-            by_broker.insert(("r".to_owned(), broker.to_owned()), filters(&["x", "end"]));
-        }
-        let bytes = encode(&by_broker);
-        assert_eq!(decode(&bytes), Some(by_broker));
-        for length in 0..bytes.len() {
-            assert_eq!(decode(&bytes[..length]), None, "cut at {length}");
-        }
-        for at in 0..bytes.len() {
-            let mut changed = bytes.clone();
-            changed[at] ^= 0x80;
-            assert_eq!(decode(&changed), None, "changed at {at}");
-        }
-    }
-
-    #[test]
-    fn a_file_in_the_format_without_audiences_is_read() {
-        let by_broker = decode(b"bridge-filters-1\0r\0a\0x\0y\0\0end\0").unwrap();
-        let filters = &by_broker[&("r".to_owned(), "a".to_owned())];
-        assert_eq!(filters.keys().collect::<Vec<_>>(), ["x", "y"]);
-        assert!(filters.values().all(String::is_empty));
+    async fn the_record_belongs_to_client_id_and_broker_and_not_to_the_name() {
+        let state = SessionState::default();
+        let (a, b) = (config("a", "a"), config("b", "b"));
+        let (a, b) = (loaded(a, &state).await, loaded(b, &state).await);
+        a.save(A, filters(&["b\n/c", "a/#"])).await;
+        b.save("mqtt://b:1", filters(&["x"])).await;
+        b.clear().await;
+        let renamed = loaded(config("renamed", "a"), &state).await;
+        assert_eq!(renamed.at(A), filters(&["a/#", "b\n/c"]));
+        assert!(loaded(config("b", "b"), &state).await.is_empty());
     }
 
     #[tokio::test]
-    async fn a_damaged_file_is_ignored_and_replaced() {
-        let (path, _folder) = file();
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(&path, b"garbage").unwrap();
-        let mut held = KnownFilters::open(Some(path.clone())).await;
-        assert_eq!(held.at("r", "a"), filters(&[]));
-        held.save("r", "a", filters(&["x"])).await;
+    async fn the_record_follows_a_session_that_becomes_exclusive() {
+        let before = SessionState::default();
+        let known = loaded(config("a", "a"), &before).await;
+        known.save(A, filters(&["x"])).await;
+        let after = SessionState {
+            other: Some(before.own.clone()),
+            ..SessionState::default()
+        };
         assert_eq!(
-            KnownFilters::open(Some(path)).await.at("r", "a"),
+            loaded(config("a", "a"), &after).await.at(A),
             filters(&["x"])
         );
+        assert!(loaded(config("a", "a"), &before).await.is_empty());
     }
 
     #[tokio::test]
-    async fn filters_that_cannot_be_written_stay_in_memory() {
-        let (path, _folder) = file();
-        fs::create_dir_all(path.parent().unwrap().parent().unwrap()).unwrap();
-        // A file where the folder should be.
-        fs::write(path.parent().unwrap(), b"").unwrap();
-        let mut held = KnownFilters::open(Some(path)).await;
-        held.save("r", "a", filters(&["x"])).await;
-        assert_eq!(held.at("r", "a"), filters(&["x"]));
+    async fn the_file_of_an_earlier_version_is_read_once() {
+        let folder = tempfile::tempdir().unwrap();
+        let (path, state) = (folder.path().join("a.filters"), SessionState::default());
+        fs::write(&path, OLD_FILE).unwrap();
+        let mut config = config("a", "a");
+        config.filters_file = Some(path.clone());
+        for _ in 0..2 {
+            assert_eq!(loaded(config.clone(), &state).await.at(A), filters(&["x"]));
+            assert!(!path.exists());
+        }
+        let first = decode_old_file(b"bridge-filters-1\0r\0a\0x\0y\0\0end\0", "r").unwrap();
+        assert_eq!(first["a"].keys().collect::<Vec<_>>(), ["x", "y"]);
+    }
+
+    #[tokio::test]
+    async fn i25_a_damaged_record_is_ignored_and_replaced() {
+        for length in 0..OLD_FILE.len() {
+            assert_eq!(decode_old_file(&OLD_FILE[..length], "r"), None, "{length}");
+        }
+        let state = SessionState::default();
+        let document = loaded(config("a", "a"), &state).await.document;
+        let damaged = state.own.replace(&document, None, Some("garbage"));
+        assert!(damaged.await.unwrap());
+        let known = loaded(config("a", "a"), &state).await;
+        known.save(A, filters(&["x"])).await;
+        assert_eq!(
+            loaded(config("a", "a"), &state).await.at(A),
+            filters(&["x"])
+        );
     }
 }

@@ -8,8 +8,9 @@
 //!   magic, digest of the configuration, { digest of a topic, digest of its payload }, CRC-32C
 //! ```
 
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Write as _};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +20,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 use tracing::warn;
 
-use super::{ReaderShared, known_filters};
+use super::ReaderShared;
 use crate::retained_echoes::{RetainedDigest, digest_of};
 use crate::writer::WriterShared;
 
@@ -115,9 +116,26 @@ fn write_file(path: &Path, content: Option<Vec<u8>>) -> io::Result<()> {
         removed => removed,
     };
     match content {
-        Some(bytes) => known_filters::write(path, &bytes).or_else(|error| remove().and(Err(error))),
+        Some(bytes) => replace_file(path, &bytes).or_else(|error| remove().and(Err(error))),
         None => remove(),
     }
+}
+
+/// Replaces the file atomically, also in a crash.
+fn replace_file(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let folder = path.parent().unwrap_or_else(|| Path::new("."));
+    // Other users may not read the files of the bridge.
+    let mut builder = fs::DirBuilder::new();
+    builder.recursive(true).mode(0o750).create(folder)?;
+    let mut new = path.as_os_str().to_owned();
+    new.push(".new");
+    let mut options = File::options();
+    options.write(true).create(true).truncate(true).mode(0o640);
+    let mut file = options.open(&new)?;
+    file.write_all(bytes)?;
+    file.sync_all()?;
+    fs::rename(&new, path)?;
+    File::open(folder)?.sync_all()
 }
 
 fn encode(configuration: u64, values: &[RetainedDigest]) -> Vec<u8> {

@@ -9,9 +9,6 @@ use bridge_core::Subscription;
 use super::ReaderShared;
 use super::known_filters::{FilterAudiences, KnownFilters};
 
-/// The name under which the note is saved, in place of a broker.
-const AT_STOP: &str = "at stop";
-
 /// What must not have changed about a subscription since the stop.
 fn terms(shared: &ReaderShared, subscription: &Subscription) -> String {
     let config = &shared.config;
@@ -20,17 +17,20 @@ fn terms(shared: &ReaderShared, subscription: &Subscription) -> String {
 }
 
 /// Removes the note of the last stop, and tells the reader which subscriptions it need not request.
-pub(super) async fn take_subscriptions(shared: &ReaderShared, known: &mut KnownFilters) {
-    let client_id = &shared.config.client_id;
-    let noted = known.at(client_id, AT_STOP);
-    known.save(client_id, AT_STOP, FilterAudiences::new()).await;
+pub(super) async fn take_subscriptions(shared: &ReaderShared, known: &KnownFilters) {
+    let noted = known.at(&known.note_key());
+    known.save(&known.note_key(), FilterAudiences::new()).await;
+    // The session may have run under another name since, and have ended a subscription.
+    let brokers = shared.config.brokers.iter();
+    let filters: FilterAudiences = brokers.flat_map(|it| known.at(&it.to_string())).collect();
     let mut wanted = shared.wanted.borrow().subscriptions.clone();
     wanted.retain(|asked| noted.get(asked.filter.as_str()) == Some(&terms(shared, asked)));
+    wanted.retain(|asked| filters.contains_key(asked.filter.as_str()));
     shared.retained.lock().subscriptions_at_stop = wanted;
 }
 
 /// Saves the note. The session has ended.
-pub(super) async fn save_subscriptions(shared: &ReaderShared) {
+pub(super) async fn save_subscriptions(shared: &ReaderShared, known: &KnownFilters) {
     let config = &shared.config;
     // The next run has to learn of a lower QoS from its own SUBACK.
     let is_downgraded = !shared.subscription_status().downgraded.is_empty();
@@ -40,9 +40,7 @@ pub(super) async fn save_subscriptions(shared: &ReaderShared) {
     let granted = shared.retained.lock().broker_subscriptions.clone();
     let two_way = granted.iter().filter(|asked| asked.no_local);
     let entry = |asked: &Subscription| (asked.filter.as_str().to_owned(), terms(shared, asked));
-    let note: FilterAudiences = two_way.map(entry).collect();
-    if !note.is_empty() {
-        let mut known = KnownFilters::open(config.filters_file.clone()).await;
-        known.save(&config.client_id, AT_STOP, note).await;
-    }
+    known
+        .save(&known.note_key(), two_way.map(entry).collect())
+        .await;
 }

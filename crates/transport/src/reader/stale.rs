@@ -29,7 +29,7 @@ const UNSERVED: &str = "unserved";
 /// Subscriptions at the broker of one connection that are no longer wanted.
 #[derive(Debug)]
 pub(super) struct StaleSubscriptions<'a> {
-    known_filters: &'a mut KnownFilters,
+    known_filters: &'a KnownFilters,
     client_id: String,
     broker: String,
     /// The broker has resumed the session.
@@ -54,7 +54,7 @@ pub(super) struct StaleSubscriptions<'a> {
 }
 
 impl<'a> StaleSubscriptions<'a> {
-    pub(super) fn new(known_filters: &'a mut KnownFilters, broker: ConnectedBroker<'_>) -> Self {
+    pub(super) fn new(known_filters: &'a KnownFilters, broker: ConnectedBroker<'_>) -> Self {
         Self {
             known_filters,
             client_id: broker.client_id.to_owned(),
@@ -94,7 +94,7 @@ impl<'a> StaleSubscriptions<'a> {
         let is_first = self.saved.is_none();
         let mut known_filters = match self.saved.take() {
             Some(saved) => saved,
-            None if shared.session_expiry().is_some() => self.of_an_earlier_connection(shared),
+            None if shared.keeps_subscriptions() => self.of_an_earlier_connection(shared),
             None => FilterAudiences::new(),
         };
         let is_unknown = is_first && self.resumed && known_filters.is_empty();
@@ -132,7 +132,7 @@ impl<'a> StaleSubscriptions<'a> {
 
     /// The filters that the broker still has from an earlier connection.
     fn of_an_earlier_connection(&self, shared: &ReaderShared) -> FilterAudiences {
-        let known_filters = self.known_filters.at(&self.client_id, &self.broker);
+        let known_filters = self.known_filters.at(&self.broker);
         match (self.resumed, known_filters.is_empty()) {
             // aedes keeps no session without a subscription, and none was granted yet.
             (false, _) if self.closed_on_request && !shared.planner(|p| p.has_answers()) => {}
@@ -182,10 +182,8 @@ impl<'a> StaleSubscriptions<'a> {
             .chain(left.map(|filter| (filter, String::new())))
             .collect();
         self.saved = Some(known_filters.clone());
-        if shared.session_expiry().is_some() {
-            self.known_filters
-                .save(&self.client_id, &self.broker, known_filters)
-                .await;
+        if shared.keeps_subscriptions() {
+            self.known_filters.save(&self.broker, known_filters).await;
         }
     }
 
@@ -195,7 +193,7 @@ impl<'a> StaleSubscriptions<'a> {
         self.outdated.contains_key(filter.as_str())
     }
 
-    /// Whether the file has to say that a filter is new. Usually the broker knows this in MQTT 5.
+    /// Whether the record has to say that a filter is new. Usually the broker knows this in MQTT 5.
     fn is_unserved(&self, shared: &ReaderShared, filter: &TopicFilter) -> bool {
         self.new.contains(filter.as_str())
             && (shared.config.protocol == Protocol::V311
@@ -339,7 +337,7 @@ impl<'a> StaleSubscriptions<'a> {
             self.filters = refused;
             self.save(shared).await;
         }
-        // Count them last: the counter then shows that the filters are also removed from the file.
+        // Count them last: the counter then shows that the filters are also removed from the record.
         shared.counters.leftover_subscriptions.add(ended);
         result
     }

@@ -168,7 +168,7 @@ async fn serve(
             SourceState::Connected
         });
         let again = async {
-            if open.is_empty() && stale.is_empty() {
+            if open.is_empty() && (stale.is_empty() || wanted.keeps_others) {
                 std::future::pending::<()>().await;
             }
             attempts += 1;
@@ -228,7 +228,7 @@ async fn exchange(
         stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
     }
     subscribe_all(shared, stale, open, status).await?;
-    if status.covers(open) {
+    if status.covers(open) && !wanted.keeps_others {
         stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
     }
     Ok(())

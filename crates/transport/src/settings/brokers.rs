@@ -150,7 +150,7 @@ impl WebSocketSection {
 }
 
 /// A text that is equal for all spellings of one broker.
-pub(super) fn broker_key(endpoint: &Endpoint) -> String {
+pub(crate) fn broker_key(endpoint: &Endpoint) -> String {
     match &endpoint.place {
         BrokerAddress::Unix(path) => path.display().to_string(),
         BrokerAddress::Tcp(address) => server_key(address, endpoint.proxy.as_ref()),

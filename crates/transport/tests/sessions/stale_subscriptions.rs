@@ -1,6 +1,5 @@
 //! Subscriptions of an earlier configuration that a broker still has.
 
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -10,17 +9,16 @@ use bridge_testkit::{
     Behaviour, Mosquitto, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish, RawSubAck,
     ScriptedBroker, wait_until,
 };
-use bridge_transport::{MqttReader, ReaderTuning, SessionConfig};
+use bridge_transport::{MqttReader, ReaderTuning, SessionConfig, SessionState};
 
 use crate::common::{DEADLINE, clock, config, gone, subscribed, subscription, take, within};
 use crate::logs::Lines;
 
-fn remembering(mut config: SessionConfig, folder: &Path) -> SessionConfig {
-    config.filters_file = Some(folder.join("sessions").join("plant.filters"));
-    config
+fn remembering(config: SessionConfig) -> (SessionConfig, SessionState) {
+    (config, SessionState::default())
 }
 
-fn reading(config: SessionConfig, filters: &[&str]) -> MqttReader {
+fn reading((config, state): (SessionConfig, SessionState), filters: &[&str]) -> MqttReader {
     let filters = filters.iter();
     let subscriptions = filters.map(|filter| subscription(filter, QoS::AtLeastOnce));
     let short = Duration::from_millis(20);
@@ -28,14 +26,14 @@ fn reading(config: SessionConfig, filters: &[&str]) -> MqttReader {
         resubscribe: Backoff::try_new(short, short).unwrap(),
         ..ReaderTuning::default()
     };
-    MqttReader::start_tuned(config, subscriptions.collect::<Vec<_>>(), clock(), tuning)
+    let wanted = subscriptions.collect::<Vec<_>>().into();
+    MqttReader::start_with_state(config, wanted, clock(), tuning, None, state)
 }
 
 #[tokio::test]
 async fn case_07_a_filter_that_is_configured_no_more_ends_at_the_broker() {
-    let folder = tempfile::tempdir().unwrap();
     let broker = Mosquitto::start().await;
-    let settings = remembering(config(broker.port(), "r"), folder.path());
+    let settings = remembering(config(broker.port(), "r"));
     let first = reading(settings.clone(), &["kept", "dropped/#"]);
     subscribed(&first).await;
     within("close", first.close()).await;
@@ -65,21 +63,20 @@ async fn case_07_a_filter_that_is_configured_no_more_ends_at_the_broker() {
 }
 
 #[tokio::test]
-async fn without_a_file_a_session_that_is_not_known_is_told() {
+async fn without_a_record_a_session_that_is_not_known_is_told() {
     let lines = Lines::listen();
     let broker = Mosquitto::start().await;
-    let first = reading(config(broker.port(), "r"), &["dropped"]);
+    let first = reading(remembering(config(broker.port(), "r")), &["dropped"]);
     subscribed(&first).await;
     within("close", first.close()).await;
     gone(&broker, "r", 1).await;
-    let second = reading(config(broker.port(), "r"), &["kept"]);
+    let second = reading(remembering(config(broker.port(), "r")), &["kept"]);
     subscribed(&second).await;
     assert!(lines.names().contains(&"session_unknown".to_owned()));
 }
 
 #[tokio::test]
 async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() {
-    let folder = tempfile::tempdir().unwrap();
     let grants = Arc::new(AtomicBool::new(false));
     let broker = ScriptedBroker::start({
         let grants = Arc::clone(&grants);
@@ -117,7 +114,7 @@ async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() 
         }
     })
     .await;
-    let settings = remembering(config(broker.port(), "r"), folder.path());
+    let settings = remembering(config(broker.port(), "r"));
     let asked = |filter: &str| {
         let packets = broker.packets().into_iter();
         packets
@@ -157,9 +154,8 @@ async fn what_the_broker_does_not_end_is_asked_for_again_also_after_a_restart() 
 
 #[tokio::test]
 async fn a_session_that_the_broker_has_lost_leaves_nothing_over() {
-    let folder = tempfile::tempdir().unwrap();
     let broker = ScriptedBroker::accepting().await;
-    let settings = remembering(config(broker.port(), "r"), folder.path());
+    let settings = remembering(config(broker.port(), "r"));
     for (lost, filters) in [(0, &["kept", "dropped"][..]), (1, &["kept"])] {
         let reader = reading(settings.clone(), filters);
         subscribed(&reader).await;
@@ -174,7 +170,6 @@ async fn a_session_that_the_broker_has_lost_leaves_nothing_over() {
 
 #[tokio::test]
 async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its_turn() {
-    let folder = tempfile::tempdir().unwrap();
     let broker = ScriptedBroker::start(|mut connection| async move {
         connection.expect_connect().await;
         let connack = RawConnAck::with_session(connection.number() > 0);
@@ -204,7 +199,7 @@ async fn what_is_still_in_flight_of_an_ended_subscription_is_acknowledged_in_its
         connection.behave(&Behaviour::new()).await;
     })
     .await;
-    let settings = remembering(config(broker.port(), "r"), folder.path());
+    let settings = remembering(config(broker.port(), "r"));
     let first = reading(settings.clone(), &["kept", "dropped"]);
     subscribed(&first).await;
     within("close", first.close()).await;

@@ -104,13 +104,23 @@ async fn a_broker_that_restarts_with_its_memory_loses_nothing() {
 
 #[tokio::test]
 async fn case_07_filters_that_are_configured_no_more_end_at_the_broker() {
-    let folder = tempfile::tempdir().unwrap();
+    let state = bridge_transport::SessionState::default();
     let broker = Mosquitto::start().await;
-    let mut settings = config_311(broker.port(), "r");
-    settings.filters_file = Some(folder.path().join("plant.filters"));
+    let settings = config_311(broker.port(), "r");
     let reading = |filters: &[&str]| {
         let filters = filters.iter().map(|f| subscription(f, QoS::AtLeastOnce));
-        MqttReader::start(settings.clone(), filters.collect::<Vec<_>>(), clock())
+        let (wanted, tuning) = (
+            filters.collect::<Vec<_>>().into(),
+            bridge_transport::ReaderTuning::default(),
+        );
+        MqttReader::start_with_state(
+            settings.clone(),
+            wanted,
+            clock(),
+            tuning,
+            None,
+            state.clone(),
+        )
     };
     let first = reading(&["kept", "dropped/#", "dropped"]);
     subscribed(&first).await;

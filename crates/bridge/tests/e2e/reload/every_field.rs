@@ -23,6 +23,7 @@ const CHANGES: &[(&str, &str)] = &[
     ("drain_timeout: 30s", "drain_timeout: 20s"),
     ("watch: true", "watch: false"),
     ("removal_grace: 60s", "removal_grace: 2m"),
+    ("abandon_sessions: []", "abandon_sessions: [old]"),
     ("threads: 1", "threads: 2"),
     ("log_level: info", "log_level: debug"),
     (

@@ -1,0 +1,444 @@
+//! Topics move to another source session, while messages wait at the broker and new ones arrive (I33).
+
+use std::fmt::Write as _;
+use std::fs;
+use std::time::Duration;
+
+use bridge_testkit::{
+    BridgeProcess, ClientOptions, Installation, MessageCollector, Mosquitto, Postgres, Proxy,
+    RawClient, RawPublish, number_of, numbered, wait_for, wait_until,
+};
+use tokio::sync::oneshot;
+use tokio::time::sleep;
+
+use crate::setup::{BRIDGE, TIMEOUT, publish, subscriber};
+
+/// Messages go to the topics `t/0` to `t/7`.
+const TOPICS: u64 = 8;
+const STARTED: &str = "handover_started";
+const FINISHED: &str = "handover_finished";
+
+/// The source sessions with their settings, and the routes with their `from`.
+type Layout<'a> = (&'a [(&'a str, &'a str)], &'a [(&'a str, &'a str)]);
+
+const A: (&str, &str) = ("a", "client_id: a");
+const B: (&str, &str) = ("b", "client_id: b");
+const ON_A: (&str, &str) = ("r", "session: a, topics: [t/#]");
+const ON_B: (&str, &str) = ("r", "session: b, topics: [t/#]");
+const OTHER_ON_A: (&str, &str) = ("other", "session: a, topics: [other/#]");
+const AT_FIRST: Layout<'_> = (&[A], &[ON_A]);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum By {
+    Reload,
+    Restart,
+    /// A reload, and a kill as soon as it has begun.
+    Kill,
+    /// A replica with an empty data folder follows.
+    Takeover,
+}
+
+/// Two brokers, and a bridge whose source sessions change.
+struct Plant {
+    source: Mosquitto,
+    /// The address of the source broker.
+    url: String,
+    destination: Mosquitto,
+    collector: MessageCollector,
+    /// Settings of all source sessions.
+    common: String,
+    /// Further lines at the top of the file.
+    top: String,
+    installation: Installation,
+    bridge: BridgeProcess,
+    sent: u64,
+}
+
+impl Plant {
+    async fn start(source: Mosquitto, common: &str, top: &str, layout: Layout<'_>) -> Self {
+        let url = source.url();
+        Self::start_at(source, url, (common, top), layout).await
+    }
+
+    async fn start_at(
+        source: Mosquitto,
+        url: String,
+        (common, top): (&str, &str),
+        layout: Layout<'_>,
+    ) -> Self {
+        let destination = large_broker().await;
+        let collector = MessageCollector::start(destination.port(), "t/#").await;
+        let urls = (&*url, &*destination.url());
+        let installation = Installation::with(|port| yaml(port, urls, (common, top), layout));
+        let bridge = installation.bridge(BRIDGE).start().await;
+        let mut plant = Self {
+            source,
+            url,
+            destination,
+            collector,
+            common: common.to_owned(),
+            top: top.to_owned(),
+            installation,
+            bridge,
+            sent: 0,
+        };
+        // A standby is ready too, so only a message proves the subscription.
+        wait_for("the first message", TIMEOUT, async || {
+            publish(plant.source.port(), [numbered("t", 0, 64)]).await;
+            (plant.collector.distinct() > 0).then_some(())
+        })
+        .await;
+        plant.sent = 1;
+        plant.send(TOPICS).await;
+        plant.collector.until(plant.sent, TIMEOUT).await;
+        plant
+    }
+
+    fn yaml(&self, port: u16, layout: Layout<'_>) -> String {
+        let urls = (&*self.url, &*self.destination.url());
+        yaml(port, urls, (&self.common, &self.top), layout)
+    }
+
+    fn write(&self, layout: Layout<'_>) {
+        let yaml = self.yaml(self.bridge.monitor_port(), layout);
+        fs::write(self.installation.config_path(), yaml).unwrap();
+    }
+
+    async fn send(&mut self, count: u64) {
+        let numbers = self.sent..self.sent + count;
+        publish(self.source.port(), numbers.map(message)).await;
+        self.sent += count;
+    }
+
+    fn logged(&self, event: &str) -> usize {
+        self.bridge.stderr().matches(event).count()
+    }
+
+    async fn until_logged(&self, event: &str, times: usize) {
+        wait_until(event, TIMEOUT, || self.logged(event) >= times).await;
+    }
+
+    async fn stop(&mut self) {
+        self.bridge.sigterm();
+        assert!(self.bridge.wait().await.success());
+    }
+
+    /// Changes the configuration while `backlog` messages wait at the source and more arrive. Returns
+    /// when all have arrived, with the number of repeats.
+    async fn change(&mut self, by: By, backlog: u64, layout: Layout<'_>) -> u64 {
+        let repeats = self.collector.tally().duplicates();
+        let reloads = self.logged("config_reloaded");
+        match by {
+            By::Reload | By::Kill => self.bridge.pause(),
+            By::Restart | By::Takeover => self.stop().await,
+        }
+        self.send(backlog).await;
+        let (stop, stopped) = oneshot::channel();
+        let live = tokio::spawn(trickle(self.source.port(), self.sent, stopped));
+        self.write(layout);
+        match by {
+            By::Reload | By::Kill => {
+                self.bridge.sighup();
+                self.bridge.resume();
+                self.until_logged("config_reloaded", reloads + 1).await;
+            }
+            By::Restart => self.bridge.relaunch(),
+            By::Takeover => {
+                self.installation = Installation::with(|port| self.yaml(port, layout));
+                self.bridge = self.installation.bridge(BRIDGE).spawn();
+            }
+        }
+        if by == By::Kill {
+            self.bridge.kill().await;
+            self.bridge.relaunch();
+        }
+        self.bridge.ready().await;
+        self.collector.until(self.sent + 1, TIMEOUT).await;
+        self.until_handed_over().await;
+        stop.send(()).unwrap();
+        self.sent = live.await.unwrap();
+        self.check(&format!("{by:?} to {layout:?} with {}", self.common))
+            .await;
+        self.collector.tally().duplicates() - repeats
+    }
+
+    async fn until_handed_over(&self) {
+        wait_until("the end of the handover", TIMEOUT, || {
+            let log = self.bridge.stderr();
+            log.rfind(STARTED) <= log.rfind(FINISHED)
+        })
+        .await;
+    }
+
+    /// Nothing is missing, each topic is in order and has its newest value, and new messages arrive once.
+    async fn check(&mut self, what: &str) {
+        // These are behind all repeats.
+        self.send(TOPICS).await;
+        self.collector.until(self.sent, TIMEOUT).await;
+        let before = self.collector.tally();
+        assert_eq!(
+            before.out_of_order_in_topic(),
+            0,
+            "{what}\n{}",
+            self.bridge.stderr()
+        );
+        self.send(5 * TOPICS).await;
+        self.collector.until(self.sent, TIMEOUT).await;
+        assert_eq!(
+            self.collector.tally().duplicates(),
+            before.duplicates(),
+            "{what}"
+        );
+        assert_eq!(self.values().await, self.newest(), "{what}");
+    }
+
+    /// The numbers of the retained values at the destination.
+    async fn values(&self) -> Vec<u64> {
+        let (mut client, mut values) = (subscriber(self.destination.port()).await, Vec::new());
+        for _ in 0..TOPICS {
+            values.extend(number_of(&client.recv(TIMEOUT).await.unwrap().payload));
+        }
+        values.sort_unstable();
+        values
+    }
+
+    fn newest(&self) -> Vec<u64> {
+        (self.sent - TOPICS..self.sent).collect()
+    }
+
+    async fn until_told(&self, text: &str, is_told: bool) {
+        wait_for(text, TIMEOUT, async || {
+            let answer = self.bridge.get("/readyz").await.ok()?;
+            (answer.body.contains(text) == is_told).then_some(())
+        })
+        .await;
+    }
+}
+
+fn yaml(
+    port: u16,
+    (source, cloud): (&str, &str),
+    (common, top): (&str, &str),
+    (sessions, routes): Layout<'_>,
+) -> String {
+    let mut yaml = format!(
+        "bridge: {{ id: test }}\ndata_dir: data\nmonitor: {{ listen: \"127.0.0.1:{port}\" }}\n{top}\n\
+         sessions:\n  cloud: {{ url: \"{cloud}\", client_id: cloud }}\n"
+    );
+    for (name, settings) in sessions {
+        let url = format!("url: \"{source}\", ");
+        let url = if settings.contains("url") { "" } else { &url };
+        let reconnect = "reconnect: { min: 20ms, max: 200ms }";
+        writeln!(
+            yaml,
+            "  {name}: {{ {url}{settings}, {reconnect}, {common} }}"
+        )
+        .unwrap();
+    }
+    yaml.push_str("routes:\n");
+    for (name, from) in routes {
+        // On MQTT 3.1.1, live messages arrive without the retain flag.
+        let out = "{ out: { session: cloud, retain: always } }";
+        writeln!(yaml, "  {name}: {{ from: {{ {from} }}, bindings: {out} }}").unwrap();
+    }
+    yaml
+}
+
+fn message(number: u64) -> RawPublish {
+    numbered("t", number, 64).retained()
+}
+
+/// Publishes about 300 messages per second, from the number `next` on. Returns the next number.
+async fn trickle(port: u16, mut next: u64, mut stop: oneshot::Receiver<()>) -> u64 {
+    let mut client = RawClient::connect(port, "trickle").await.unwrap();
+    while stop.try_recv().is_err() {
+        assert!(client.publish(message(next)).await.unwrap() < 0x80);
+        next += 1;
+        sleep(Duration::from_millis(2)).await;
+    }
+    next
+}
+
+async fn large_broker() -> Mosquitto {
+    let builder = Mosquitto::builder().terse();
+    builder.max_queued_messages(100_000).start().await
+}
+
+/// Applies the layouts one after the other, and then the first one again.
+async fn walk(by: By, common: &str, top: &str, layouts: &[Layout<'_>]) {
+    let mut plant = Plant::start(large_broker().await, common, top, layouts[0]).await;
+    for layout in layouts[1..].iter().chain([&layouts[0]]) {
+        let repeats = plant.change(by, 1_000, *layout).await;
+        println!("{by:?} with {common} to {layout:?}: {repeats} repeats");
+        assert!(by == By::Kill || repeats < 500, "{repeats} repeats");
+    }
+}
+
+/// The old session stays, loses its last route, or leaves the file; the topics are split and joined.
+const MOVES: &[Layout<'_>] = &[
+    (&[A], &[ON_A, OTHER_ON_A]),
+    (&[A, B], &[ON_B, OTHER_ON_A]),
+    (&[A, B], &[ON_A]),
+    (&[B], &[ON_B]),
+    (
+        &[A, B],
+        &[
+            ("r", "session: b, topics: [t/#], except: [t/1, t/2]"),
+            ("part", "session: a, topics: [t/1, t/2]"),
+        ],
+    ),
+];
+
+/// The session is renamed, gets another client id, and its filter is widened and split.
+const RENAMES: &[Layout<'_>] = &[
+    AT_FIRST,
+    (&[("b", "client_id: a")], &[ON_B]),
+    (&[B], &[("r", "session: b, topics: [\"#\"]")]),
+    (
+        &[("b", "client_id: c")],
+        &[("renamed", "session: b, topics: [t/+]")],
+    ),
+];
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_103_a_reload_moves_a_route_while_5000_wait_at_the_source() {
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
+    let repeats = plant.change(By::Reload, 5_000, (&[A, B], &[ON_B])).await;
+    assert!(repeats < 500, "{repeats} repeats");
+    assert_eq!(
+        (
+            plant.logged(FINISHED),
+            plant.logged("handover_out_of_order")
+        ),
+        (1, 0)
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_103_a_stock_broker_drops_nothing_meanwhile() {
+    let source = Mosquitto::builder().stock().start().await;
+    let mut plant = Plant::start(source, "protocol: 3.1.1", "", AT_FIRST).await;
+    plant.change(By::Reload, 500, (&[B], &[ON_B])).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_topics_move_between_sessions_by_reload() {
+    walk(By::Reload, "protocol: 5", "", MOVES).await;
+    walk(By::Reload, "protocol: 3.1.1", "", RENAMES).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_topics_move_between_sessions_by_restart() {
+    walk(By::Restart, "protocol: 3.1.1", "", MOVES).await;
+    walk(By::Restart, "protocol: 5", "", RENAMES).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_kill_in_the_middle_of_a_move_loses_nothing() {
+    walk(By::Kill, "protocol: 5", "", &MOVES[..4]).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_topics_move_between_ephemeral_sessions() {
+    walk(By::Reload, "session_mode: ephemeral", "", MOVES).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_session_that_becomes_ephemeral_gets_what_waited_for_it() {
+    for (by, protocol) in [
+        (By::Restart, "protocol: 5"),
+        (By::Reload, "protocol: 3.1.1"),
+    ] {
+        let mut plant = Plant::start(large_broker().await, protocol, "", AT_FIRST).await;
+        let ephemeral = ("a", "client_id: a, session_mode: ephemeral");
+        plant.change(by, 1_000, (&[ephemeral], &[ON_A])).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_session_that_only_publishes_from_now_on_first_delivers_its_backlog() {
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
+    plant.stop().await;
+    plant.send(1_000).await;
+    plant.write((&[A, B], &[ON_B]));
+    let back =
+        "  back: { from: { session: cloud, topics: [back] }, bindings: { out: { session: a } } }\n";
+    let path = plant.installation.config_path();
+    fs::write(&path, fs::read_to_string(&path).unwrap() + back).unwrap();
+    plant.bridge.relaunch();
+    plant.until_logged(FINISHED, 1).await;
+    plant.check("a only publishes").await;
+    let mut client = RawClient::connect(plant.source.port(), "back")
+        .await
+        .unwrap();
+    client.subscribe(&[("back", 1)]).await.unwrap();
+    publish(plant.destination.port(), [RawPublish::new("back", "x")]).await;
+    assert_eq!(client.recv(TIMEOUT).await.unwrap().topic, "back");
+    assert!(!plant.source.log().contains("Client a already connected"));
+}
+
+async fn replicas_replace_one_another(top: &str) {
+    let narrow = ("r", "session: a, topics: [t/+]");
+    let layouts: &[Layout<'_>] = &[(&[A], &[narrow]), AT_FIRST, (&[B], &[ON_B])];
+    walk(By::Takeover, "session_mode: exclusive", top, layouts).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_lease_file() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("bridge.lease");
+    let lease = format!("lease: {{ store: file, path: \"{}\" }}", path.display());
+    replicas_replace_one_another(&lease).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_shared_queue()
+{
+    let server = Postgres::start().await;
+    let (url, password) = (server.url(), server.password_file());
+    let login = format!("url: \"{url}\", password_file: \"{}\"", password.display());
+    replicas_replace_one_another(&format!("store: {{ postgres: {{ {login} }} }}")).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_session_that_cannot_be_reached_is_a_condition_until_it_is_read_or_given_up() {
+    const TOLD: &str = "may hold messages for the client id a of the earlier session a";
+    let source = large_broker().await;
+    // The bridge cannot know that the two addresses are one broker.
+    let proxy = Proxy::start(source.port()).await;
+    let direct = format!("client_id: b, url: \"{}\"", source.url());
+    let b = ("b", &*direct);
+    let mut plant = Plant::start_at(source, proxy.url(), ("protocol: 5", ""), AT_FIRST).await;
+    plant.stop().await;
+    plant.send(500).await;
+    plant.write((&[b], &[ON_B]));
+    plant.bridge.relaunch();
+    plant.until_told(TOLD, true).await;
+    plant.bridge.ready().await;
+
+    // The old session misses the newest values, so its backlog ends with old ones.
+    let options = ClientOptions::new("a").resumed(Duration::from_secs(3600));
+    let old = options.manual_acks().connect(plant.source.port()).await;
+    let mut old = old.unwrap();
+    assert_eq!(old.unsubscribe(&["t/#"]).await.unwrap(), [0]);
+    drop(old);
+    plant.send(TOPICS).await;
+    plant.write((&[A, b], &[ON_B]));
+    plant.bridge.sighup();
+    plant.until_logged(FINISHED, 1).await;
+    plant.collector.until(plant.sent, TIMEOUT).await;
+    wait_for("I08: the newest values", TIMEOUT, async || {
+        (plant.values().await == plant.newest()).then_some(())
+    })
+    .await;
+    plant.until_told(TOLD, false).await;
+
+    plant.stop().await;
+    plant.write(AT_FIRST);
+    plant.bridge.relaunch();
+    plant.until_told("client id b", true).await;
+    plant.top = "reload: { abandon_sessions: [b] }".to_owned();
+    plant.write(AT_FIRST);
+    plant.bridge.sighup();
+    plant.until_told("client id b", false).await;
+}

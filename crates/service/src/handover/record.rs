@@ -1,0 +1,257 @@
+//! What is recorded about each source session, and which bindings inherit its earlier topics. No I/O.
+
+use std::time::Duration;
+
+use bridge_core::{BindingKey, Name, TopicFilter};
+use bridge_runtime::{RouteSpec, TopicSet};
+use bridge_transport_kit::SessionInfo;
+use serde::{Deserialize, Serialize};
+
+/// One client id at one broker, and what it was read for. It has no secrets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct SourceRecord {
+    /// The latest name of the session.
+    #[serde(with = "text")]
+    pub(super) session: Name,
+    pub(super) client_id: String,
+    pub(super) servers: Vec<String>,
+    /// How long the broker keeps the session; `None` if it is ephemeral.
+    pub(super) expiry: Option<Duration>,
+    /// The only replica that may use the client id, if several share the record.
+    pub(super) replica: Option<String>,
+    /// The present routing. Without one, the session is retired.
+    pub(super) feeds: Vec<Feed>,
+    /// The earlier routing, for which the broker may still hold messages.
+    pub(super) earlier: Vec<EarlierFeed>,
+    /// The heirs no longer wait with their subscriptions.
+    pub(super) caught_up: bool,
+    /// The heirs no longer wait with their messages, so the earlier ones may arrive late.
+    pub(super) overtaken: bool,
+    /// Since when the earlier messages cannot be read, in milliseconds since 1970.
+    pub(super) unreachable_since: Option<u64>,
+}
+
+/// The topics that one binding gets from a session.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Feed {
+    #[serde(with = "text")]
+    pub(super) binding: BindingKey,
+    #[serde(with = "StoredTopics")]
+    pub(super) topics: TopicSet,
+}
+
+/// A feed that a session has lost, or lost in part.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct EarlierFeed {
+    pub(super) feed: Feed,
+    /// The feeds of other sessions at the same broker that had the same topics at that time.
+    pub(super) others: Vec<Feed>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "TopicSet")]
+struct StoredTopics {
+    #[serde(with = "texts")]
+    filters: Vec<TopicFilter>,
+    #[serde(with = "texts")]
+    except: Vec<TopicFilter>,
+}
+
+/// A route of the present configuration, with the facts about its source session.
+#[derive(Debug)]
+pub(super) struct SourcedRoute {
+    pub(super) route: RouteSpec,
+    pub(super) source: SessionInfo,
+}
+
+/// A binding that now gets topics of an earlier feed from another session.
+#[derive(Debug)]
+pub(super) struct Heir<'a> {
+    pub(super) of: &'a EarlierFeed,
+    pub(super) binding: BindingKey,
+    pub(super) route: &'a RouteSpec,
+    /// The topics that the binding already had.
+    pub(super) unless: Vec<TopicSet>,
+    is_at_same_broker: bool,
+}
+
+impl SourceRecord {
+    /// The record of a session with these routes; `None` if its protocol has no client ids.
+    pub(super) fn new(session: &Name, routes: &[SourcedRoute]) -> Option<Self> {
+        let own = routes.iter().filter(|it| it.route.source == *session);
+        let info = &own.clone().next()?.source;
+        let feeds = own.flat_map(|SourcedRoute { route, .. }| {
+            route.keys().map(|binding| Feed {
+                binding,
+                topics: TopicSet::of(route),
+            })
+        });
+        Some(Self {
+            session: session.clone(),
+            client_id: info.reader_id.clone()?,
+            servers: info.servers.clone(),
+            expiry: info.session_expiry,
+            replica: None,
+            feeds: feeds.collect(),
+            earlier: Vec::new(),
+            caught_up: false,
+            overtaken: false,
+            unreachable_since: None,
+        })
+    }
+
+    pub(super) fn is_at(&self, servers: &[String]) -> bool {
+        self.servers.iter().any(|server| servers.contains(server))
+    }
+
+    /// Whether both are the same session at a broker.
+    pub(super) fn is_same(&self, other: &Self) -> bool {
+        self.client_id == other.client_id && self.is_at(&other.servers)
+    }
+
+    /// Whether `other` is the same session, or may be: a broker can have several addresses.
+    pub(super) fn continues_as(&self, other: &Self) -> bool {
+        self.is_same(other) || (self.client_id == other.client_id && self.session == other.session)
+    }
+
+    pub(super) const fn is_retired(&self) -> bool {
+        self.feeds.is_empty()
+    }
+
+    /// Whether the broker may hold messages for the session after a restart.
+    pub(super) const fn outlasts_process(&self) -> bool {
+        self.expiry.is_some() || !self.earlier.is_empty()
+    }
+
+    /// The record after a change. `present` is the session in the new configuration, if routes read
+    /// from it there, and `before` has all records from before the change.
+    pub(super) fn changed(
+        &self,
+        present: Option<Self>,
+        before: &[Self],
+        routes: &[SourcedRoute],
+    ) -> Self {
+        let mut next = present.unwrap_or_else(|| Self {
+            feeds: Vec::new(),
+            ..self.clone()
+        });
+        let stays = |old: &Feed| {
+            let mut feeds = next.feeds.iter();
+            feeds.any(|new| new.binding == old.binding && new.topics.covers(&old.topics))
+        };
+        let lost = self.feeds.iter().filter(|old| !stays(old)).map(|feed| {
+            let others = before
+                .iter()
+                .filter(|other| other.is_at(&self.servers) && other.client_id != self.client_id);
+            let others = others.flat_map(|other| &other.feeds);
+            let others = others.filter(|other| other.topics.overlaps(&feed.topics));
+            EarlierFeed {
+                feed: feed.clone(),
+                others: others.cloned().collect(),
+            }
+        });
+        let mut earlier: Vec<_> = self.earlier.iter().cloned().chain(lost).collect();
+        earlier.retain(|earlier| next.heirs_of(earlier, routes).next().is_some());
+        let goes_on = earlier.iter().any(|it| self.earlier.contains(it));
+        next.earlier = earlier;
+        next.overtaken = goes_on && self.overtaken;
+        next.unreachable_since = self.unreachable_since.filter(|_| goes_on);
+        next.caught_up =
+            !next.earlier.is_empty() && ((goes_on && self.caught_up) || !next.serves_heirs(routes));
+        next
+    }
+
+    /// The bindings that get the messages which the broker holds for the earlier routing.
+    pub(super) fn heirs<'a>(
+        &'a self,
+        routes: &'a [SourcedRoute],
+    ) -> impl Iterator<Item = Heir<'a>> {
+        let earlier = self.earlier.iter();
+        earlier.flat_map(|earlier| self.heirs_of(earlier, routes))
+    }
+
+    /// An heir is the same binding, or any binding that is new to these topics of the same broker.
+    fn heirs_of<'a>(
+        &'a self,
+        of: &'a EarlierFeed,
+        routes: &'a [SourcedRoute],
+    ) -> impl Iterator<Item = Heir<'a>> {
+        let others = routes.iter().filter(|SourcedRoute { route, .. }| {
+            (self.is_retired() || route.source != self.session)
+                && TopicSet::of(route).overlaps(&of.feed.topics)
+        });
+        others.flat_map(move |SourcedRoute { route, source }| {
+            let is_at_same_broker = self.is_at(&source.servers);
+            route.keys().filter_map(move |binding| {
+                let had = of.others.iter().filter(|other| other.binding == binding);
+                let unless: Vec<_> = had.map(|other| other.topics.clone()).collect();
+                let topics = [&of.feed.topics, &TopicSet::of(route)];
+                let had_all = |had: &TopicSet| topics.iter().any(|topics| had.covers(topics));
+                let is_new = is_at_same_broker && !unless.iter().any(had_all);
+                (binding == of.feed.binding || is_new).then_some(Heir {
+                    of,
+                    binding,
+                    route,
+                    unless,
+                    is_at_same_broker,
+                })
+            })
+        })
+    }
+
+    /// Whether the earlier subscriptions bring the heirs all their messages, so that the heirs can
+    /// wait with their own.
+    fn serves_heirs(&self, routes: &[SourcedRoute]) -> bool {
+        let is_served = |heir: Heir<'_>| {
+            let topics = TopicSet::of(heir.route);
+            let mut earlier = self.earlier.iter();
+            heir.is_at_same_broker
+                && heir.of.others.is_empty()
+                && earlier.any(|earlier| earlier.feed.topics.covers(&topics))
+        };
+        self.expiry.is_some() && self.heirs(routes).all(is_served)
+    }
+}
+
+/// A value as its text.
+mod text {
+    use std::fmt::Display;
+    use std::str::FromStr;
+
+    use serde::de::Error as _;
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(value: &impl Display, to: S) -> Result<S::Ok, S::Error> {
+        to.collect_str(value)
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>, T: FromStr<Err: Display>>(
+        from: D,
+    ) -> Result<T, D::Error> {
+        String::deserialize(from)?.parse().map_err(D::Error::custom)
+    }
+}
+
+/// Topic filters as their texts.
+mod texts {
+    use bridge_core::TopicFilter;
+    use serde::de::Error as _;
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(
+        filters: &[TopicFilter],
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
+        to.collect_seq(filters.iter().map(TopicFilter::as_str))
+    }
+
+    pub(super) fn deserialize<'a, D: Deserializer<'a>>(
+        from: D,
+    ) -> Result<Vec<TopicFilter>, D::Error> {
+        let texts = Vec::<String>::deserialize(from)?;
+        let parsed = texts
+            .iter()
+            .map(|text| text.parse().map_err(D::Error::custom));
+        parsed.collect()
+    }
+}
