@@ -1,6 +1,8 @@
 //! The bridge of a world: the service that is shipped, with simulated clocks, network and disk. It
 //! can be killed and started again.
 
+mod changes;
+
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -96,6 +98,10 @@ pub struct Bridge {
     /// The writes that [`Self::writes`] does not count.
     earlier_writes: u64,
     sessions: BTreeMap<Name, SessionConfig>,
+    /// When this replica got each version of the configuration.
+    configured: Vec<Instant>,
+    /// When processes have ended.
+    ends: Vec<Instant>,
     life: u32,
     running: Option<RunningProcess>,
     /// How many messages the earlier processes have dropped because of a policy, by binding.
@@ -190,6 +196,25 @@ fn spec(binding: &Binding) -> BindingSpec {
     }
 }
 
+fn route(
+    plan: &Plan,
+    called: &str,
+    subscriptions: Vec<Subscription>,
+    bindings: Vec<BindingSpec>,
+) -> RouteSpec {
+    RouteSpec {
+        name: name(called),
+        source: name(READER),
+        subscriptions,
+        except: Vec::new(),
+        retained_replays: bridge_runtime::ReplayPolicy::Forward,
+        expect_every: None,
+        trail_key: None,
+        mode: plan.mode,
+        bindings,
+    }
+}
+
 impl Bridge {
     /// A bridge that does not run yet. `instance` is 0 or 1 in a pair.
     pub fn new(plan: &Plan, around: &Surroundings, instance: u32) -> Self {
@@ -209,17 +234,12 @@ impl Bridge {
         let routes = ROUTES.into_iter().zip(subscriptions);
         let routes = routes.map(|(route, subscriptions)| {
             let bindings = plan.bindings.iter().filter(|one| one.route == route);
-            RouteSpec {
-                name: name(route),
-                source: name(READER),
-                subscriptions: subscriptions.to_vec(),
-                except: Vec::new(),
-                retained_replays: bridge_runtime::ReplayPolicy::Forward,
-                expect_every: None,
-                trail_key: None,
-                mode: plan.mode,
-                bindings: bindings.map(spec).collect(),
-            }
+            self::route(
+                plan,
+                route,
+                subscriptions.to_vec(),
+                bindings.map(spec).collect(),
+            )
         });
         let mut source = session(SOURCE, READER, plan.source_protocol);
         if let Ok(most) = plan.receive_maximum.try_into() {
@@ -257,7 +277,7 @@ impl Bridge {
         for session in sessions.values_mut().filter(|_| spare) {
             session.client_id = format!("{SPARE}{}", session.client_id);
         }
-        Self {
+        let mut bridge = Self {
             trace: Arc::clone(&around.trace),
             network: Arc::clone(&around.network),
             clock: Arc::clone(&around.clock),
@@ -283,13 +303,19 @@ impl Bridge {
             quiet_from: Instant::now() + plan.end() + 2 * QUIET_CHECK_INTERVAL,
             earlier_writes: 0,
             sessions,
+            configured: vec![Instant::now()],
+            ends: Vec::new(),
             life: instance * LIVES,
             running: None,
             dropped: BTreeMap::new(),
             bindings: plan.bindings.iter().map(|binding| binding.name).collect(),
             damaged: 0,
             unexplained: None,
+        };
+        if let Some(setup) = &plan.changes {
+            bridge.configure(plan, &setup.first);
         }
+        bridge
     }
 
     /// Whether a process is running.
@@ -466,13 +492,14 @@ impl Bridge {
     }
 
     async fn reload(&mut self) {
-        let Some(mut running) = self.running.take_if(|running| !running.clock.is_halted()) else {
+        let config = self.running.as_ref().map(|one| self.config(&one.uplink));
+        let running = self.running.as_mut().filter(|one| !one.clock.is_halted());
+        let Some((running, config)) = running.zip(config) else {
             return;
         };
-        let changed = running.service.reload(self.config(&running.uplink)).await;
+        let changed = running.service.reload(config).await;
         self.trace
             .note("bridge", format_args!("reloads its settings: {changed:?}"));
-        self.running = Some(running);
     }
 
     /// Halts the process.
@@ -585,6 +612,11 @@ impl Bridge {
             Self::wait_for(&|| self.disk.is_off()).await;
             self.disk.power_on();
         }
+        self.kill_now();
+    }
+
+    fn kill_now(&mut self) {
+        self.ends.push(Instant::now());
         self.trace
             .note("bridge", format_args!("life {} is killed", self.life));
         if let Some(metrics) = self.metrics() {
@@ -635,6 +667,7 @@ impl Bridge {
         if let Some(running) = self.running.take() {
             let observer = running.service.observer();
             stop(running.service).await;
+            self.ends.push(Instant::now());
             self.trace
                 .note("bridge", format_args!("life {} has ended", self.life));
             // Messages that are dropped during the stop are counted too.

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 use crate::network::{End, SimHost};
 use crate::trace::Trace;
-pub use policy::{BrokerRefusal, Policy, Quota, Rule, Which};
+pub use policy::{BrokerRefusal, OverlapCopies, Policy, Quota, Rule, Which};
 pub use record::{Arrival, Record};
 use session::BrokerSession;
 
@@ -87,6 +87,15 @@ impl SimBroker {
             .collect()
     }
 
+    /// The messages that each session still has for its client, by client id.
+    pub fn unacknowledged(&self) -> BTreeMap<String, Vec<u64>> {
+        let state = self.state();
+        let sessions = state.sessions.iter();
+        sessions
+            .map(|(id, session)| (id.clone(), session.unacknowledged().collect()))
+            .collect()
+    }
+
     /// Publishes a message directly at this broker, without the simulated network.
     pub fn publish(&self, publish: &RawPublish) {
         self.state().distribute(publish);
@@ -128,10 +137,10 @@ impl SimBrokerState {
     /// Retains a message if necessary, and adds it to every session with a matching subscription.
     fn distribute(&mut self, publish: &RawPublish) {
         self.retain(publish);
-        let (limit, now) = (self.policy.queue_limit, Instant::now());
+        let now = Instant::now();
         let mut wanted = false;
         for session in self.sessions.values_mut() {
-            wanted |= session.offer(publish, limit, now, &mut self.record);
+            wanted |= session.offer(publish, &self.policy, now, &mut self.record);
         }
         if !wanted && let Some(number) = number_of(&publish.payload) {
             self.record.lost.insert(number, "nobody had subscribed");
@@ -168,7 +177,7 @@ pub fn expiry_of(publish: &RawPublish) -> Option<Duration> {
 }
 
 /// Whether a topic filter matches a topic (MQTT 5 §4.7).
-fn matches(filter: &str, topic: &str) -> bool {
+pub(crate) fn matches(filter: &str, topic: &str) -> bool {
     let mut levels = topic.split('/');
     for wanted in filter.split('/') {
         match (wanted, levels.next()) {

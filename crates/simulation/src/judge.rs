@@ -4,6 +4,7 @@
 //! both directions, what has to happen and what must not happen. Where a fault makes the answer
 //! uncertain, the check names that fault and is skipped.
 
+mod changes;
 mod conditions;
 mod connections;
 mod history;
@@ -26,6 +27,7 @@ use crate::bridge::Bridge;
 use crate::broker::{Arrival, BrokerRefusal, number_of};
 use crate::plan::{Binding, Plan, SOURCE};
 use crate::world::Surroundings;
+pub use changes::judge_changes;
 use history::MessageHistory;
 pub use pair::judge_pair;
 pub use way_back::judge_way_back;

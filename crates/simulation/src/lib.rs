@@ -8,6 +8,9 @@
 //! Every eighth seed gives a world under load instead: a steady publisher, a source with the small
 //! queue of Mosquitto, and one [`Bottleneck`](plan::Bottleneck).
 //!
+//! The seeds from [`CHANGING`](plan::CHANGING) on give worlds in which the configuration changes, by
+//! reload and by restart, while messages wait in the queues and at the source.
+//!
 //! ```text
 //!   seed ─► Plan ─► World ─┬─ Bridge: Reader ─► Runtime ─► Writer    (real)
 //!                          │         and the journal, or the store that replicas share

@@ -1,5 +1,7 @@
 //! The plan of a world: its settings, messages and faults, all generated from a seed.
 
+mod changes;
+mod layout;
 mod load;
 mod way_back;
 mod without;
@@ -16,6 +18,10 @@ use bytes::Bytes;
 
 use crate::broker::{BrokerRefusal, Rule, Which};
 use crate::network::{Direction, Link, Reach};
+pub use changes::{Activation, CHANGING, ChangeSetup, Rollout};
+pub use layout::{
+    Edit, Layout, LayoutBinding, LayoutName, LayoutRoute, LayoutSession, Renaming, TOPICS, stem,
+};
 pub use load::{Bottleneck, CONGESTED};
 pub use way_back::{BACK, TWO_WAY, WayBack};
 pub use without::{InvalidWithout, Without};
@@ -85,6 +91,8 @@ pub struct Plan {
     pub faults: Vec<Fault>,
     /// The traffic from a destination to the source, on the same connections.
     pub way_back: Option<WayBack>,
+    /// Set in a world whose configuration changes. It then has no `bindings`.
+    pub changes: Option<ChangeSetup>,
 }
 
 /// One binding.
@@ -184,6 +192,8 @@ pub enum Trouble {
     SessionChanges(&'static str),
     /// The settings of a binding change, and again at the end.
     BindingChanges(&'static str),
+    /// The sessions, routes or bindings in the configuration change.
+    Change(Rollout),
     /// An operator redrives all dead letters.
     Redrive,
     /// An operator deletes all dead letters.
@@ -291,6 +301,9 @@ impl Plan {
 
     /// The plan for this seed.
     pub fn of(seed: u64) -> Self {
+        if seed >= CHANGING {
+            return Self::with_changes(seed);
+        }
         if seed >= TWO_WAY {
             return Self::of(seed % TWO_WAY).with_way_back(seed);
         }
@@ -357,6 +370,7 @@ impl Plan {
             messages,
             faults,
             way_back: None,
+            changes: None,
         };
         if seed % 32 == 18 {
             draw.halted_beside_a_spare(plan)
@@ -382,11 +396,20 @@ impl Plan {
     /// The numbers of the messages that are published after all faults have ended.
     pub const fn witnesses(&self) -> Range<u64> {
         let count = match self.bottleneck {
+            _ if self.changes.is_some() => 2 * TOPICS.len() as u64,
             // Each topic that stays denied needs accepted messages as evidence.
             None | Some(Bottleneck::ClosesAtTopics) => WITNESSES,
             Some(_) => WITNESSES / 20,
         };
         FIRST_WITNESS..FIRST_WITNESS + count
+    }
+
+    /// The topic of one of these messages.
+    pub fn witness_topic(&self, number: u64) -> &'static str {
+        match self.changes {
+            Some(_) => TOPICS[usize::try_from(number).unwrap_or(0) % TOPICS.len()],
+            None => "t/witness",
+        }
     }
 
     /// How many messages are published, including the witnesses.
@@ -688,12 +711,25 @@ impl fmt::Display for Plan {
         for binding in &self.bindings {
             writeln!(f, "  {binding:?}")?;
         }
+        let mut layouts = self.layouts().into_iter();
+        if let Some((setup, first)) = self.changes.as_ref().zip(layouts.next()) {
+            let (overlap, window) = (setup.overlap, setup.max_in_flight);
+            write!(
+                f,
+                "  copies for overlapping filters: {overlap:?}, max_in_flight {window}\n{first}"
+            )?;
+        }
         for fault in &self.faults {
             writeln!(
                 f,
                 "  at {:?} for {:?}: {:?}",
                 fault.at, fault.lasts, fault.trouble
             )?;
+            if let Trouble::Change(_) = fault.trouble
+                && let Some(layout) = layouts.next()
+            {
+                write!(f, "{layout}")?;
+            }
         }
         Ok(())
     }

@@ -17,13 +17,14 @@ use crate::judge::{self, Finding, Times};
 use crate::lease::SimLeases;
 use crate::machine;
 use crate::network::{Direction, Reach, SimNetwork};
-use crate::plan::{DESTINATIONS, Fault, Plan, SOURCE, Trouble};
+use crate::plan::{Activation, DESTINATIONS, Fault, Plan, SOURCE, Trouble};
 use crate::trace::Trace;
 
 /// How long a world stays quiet before it is judged.
 const QUIET: Duration = Duration::from_secs(1800);
-/// The same for a world under load, in which no window of a deferred message has to end.
-const QUIET_AFTER_LOAD: Duration = Duration::from_secs(60);
+/// The same for a world under load or with changes, in which no window of a deferred message has to
+/// end.
+const SHORT_QUIET: Duration = Duration::from_secs(60);
 /// The time between two messages that are sent after the faults.
 const PACE: Duration = Duration::from_secs(30);
 /// How long the bridge gets to subscribe before the first message.
@@ -91,12 +92,17 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
         mended: Instant::now(),
     };
     for number in plan.witnesses() {
-        around.publish_one(&RawPublish::new("t/witness", number.to_string()));
+        around.publish_one(&RawPublish::new(
+            plan.witness_topic(number),
+            number.to_string(),
+        ));
         attend(&mut bridges, Instant::now() + PACE).await;
     }
-    let quiet = plan.bottleneck.map_or(QUIET, |_| QUIET_AFTER_LOAD);
+    let is_short = plan.bottleneck.is_some() || plan.changes.is_some();
+    let quiet = if is_short { SHORT_QUIET } else { QUIET };
     attend(&mut bridges, Instant::now() + quiet).await;
     let mut findings = match &bridges[..] {
+        all if plan.changes.is_some() => judge::judge_changes(plan, all, &around, times).await,
         [bridge] => judge::judge(plan, bridge, &around, times).await,
         pair => judge::judge_pair(plan, pair, &around, times).await,
     };
@@ -122,6 +128,19 @@ async fn attend(bridges: &mut [Bridge], end: Instant) {
     }
 }
 
+/// Changes the replica `first` when a change begins. At its end, that replica runs again, and the
+/// other one is changed.
+async fn roll_out(plan: &Plan, by: Activation, begins: bool, bridges: &mut [Bridge], first: usize) {
+    if begins {
+        return bridges[first].change(plan, by).await;
+    }
+    bridges[first].start_unless_running().await;
+    if let Some(other) = bridges.get_mut(1 - first) {
+        other.change(plan, by).await;
+        other.start_unless_running().await;
+    }
+}
+
 /// The session that reads from the source, or the session that several bindings to a destination
 /// share.
 fn session_to(host: &str) -> String {
@@ -141,6 +160,9 @@ impl Surroundings {
             let mut policy = Policy::default();
             if host == SOURCE {
                 policy.queue_limit = plan.source_limit;
+                if let Some(setup) = &plan.changes {
+                    policy.overlap = setup.overlap;
+                }
             } else {
                 policy.max_packet_size = plan.max_packet_size;
             }
@@ -221,6 +243,9 @@ impl Surroundings {
             let trouble = &fault.trouble;
             let what = if begins { "begins" } else { "ends" };
             self.note(format_args!("{trouble:?} {what}"));
+            if let Trouble::Change(rollout) = trouble {
+                roll_out(plan, rollout.by, begins, bridges, instance).await;
+            }
             self.turn(trouble, begins, &mut bridges[instance]).await;
         }
     }
@@ -311,6 +336,7 @@ impl Surroundings {
             Trouble::Redrive if begins => bridge.start_job(JobKind::Redrive),
             Trouble::Delete if begins => bridge.start_job(JobKind::Delete),
             Trouble::Cut(_)
+            | Trouble::Change(_)
             | Trouble::Restart(..)
             | Trouble::DeniedForGood(..)
             | Trouble::Kill

@@ -16,7 +16,9 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::session::BrokerSession;
-use super::{Arrival, BrokerRefusal, DEFAULT_WINDOW, SimBroker, expiry_of, number_of};
+use super::{
+    Arrival, BrokerRefusal, DEFAULT_WINDOW, OverlapCopies, SimBroker, expiry_of, number_of,
+};
 use crate::network::End;
 
 /// How long a client may take to send its CONNECT.
@@ -270,6 +272,10 @@ impl SimClient {
                             session.filters.remove(filter);
                         }
                     }
+                    self.note(format_args!(
+                        "ends {:?} for {}",
+                        unsubscribe.filters, self.id
+                    ));
                     self.put(&RawPacket::UnsubAck(RawSubAck {
                         id: unsubscribe.id,
                         codes: vec![0; unsubscribe.filters.len()],
@@ -377,6 +383,7 @@ impl SimClient {
             // On MQTT 3.1.1, a resumed session acknowledges and skips the replay that its SUBSCRIBE
             // causes. That does not make it responsible for a message that the broker has lost.
             let record = &mut state.record;
+            record.released.insert(number, Instant::now());
             if self.protocol == ProtocolLevel::V5 || !record.lost.contains_key(&number) {
                 record
                     .acknowledged
@@ -404,6 +411,14 @@ impl SimClient {
         let Some(session) = state.sessions.get_mut(&self.id) else {
             return;
         };
+        let identifier = subscribe
+            .properties
+            .iter()
+            .find_map(|property| match property {
+                RawProperty::SubscriptionId(identifier) => Some(*identifier),
+                _ => None,
+            });
+        let identifier = identifier.filter(|_| state.policy.overlap != OverlapCopies::Unmarked);
         let mut codes = Vec::new();
         for (filter, options) in &subscribe.filters {
             if refused(filter).is_some() {
@@ -415,7 +430,11 @@ impl SimClient {
                 continue;
             }
             codes.push(options & 0x03);
-            let known = session.filters.insert(filter.clone(), *options).is_some();
+            let subscription = (*options, identifier);
+            let known = session
+                .filters
+                .insert(filter.clone(), subscription)
+                .is_some();
             // Retain handling (MQTT 5 §3.8.3.1).
             let reminds = match options >> 4 & 0x03 {
                 0 => true,
@@ -424,7 +443,7 @@ impl SimClient {
             };
             for (since, publish) in state.retained.values() {
                 if reminds && super::matches(filter, &publish.topic) {
-                    session.add_retained(*since, publish, *options);
+                    session.add_retained(*since, publish, subscription);
                 }
             }
         }

@@ -30,6 +30,19 @@ pub struct Policy {
     /// Topic filters that it refuses. If the flag is set, it closes the connection instead of
     /// sending a reason code.
     pub ungranted: Vec<(String, bool)>,
+    /// What it sends if several subscriptions of a session match a message.
+    pub overlap: OverlapCopies,
+}
+
+/// What a broker sends if several subscriptions of a session match a message (MQTT 5 §3.3.4).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum OverlapCopies {
+    /// One copy without subscription identifiers.
+    Unmarked,
+    /// One copy with the identifiers of all subscriptions.
+    One,
+    /// One copy for each subscription, as Mosquitto 2.0 does.
+    Each,
 }
 
 impl Default for Policy {
@@ -44,6 +57,7 @@ impl Default for Policy {
             receive_maximum: DEFAULT_WINDOW,
             retains_at_release: true,
             ungranted: Vec::new(),
+            overlap: OverlapCopies::Unmarked,
         }
     }
 }

@@ -20,6 +20,8 @@ pub struct Record {
     /// When a client first acknowledged a message, or when it was sent with QoS 0. The broker does
     /// not send these messages again.
     pub acknowledged: BTreeMap<u64, Instant>,
+    /// When a session last gave up its copy of a message: it was acknowledged, or the session ended.
+    pub released: BTreeMap<u64, Instant>,
     /// The lost messages that did not fit into the queue of a connected client.
     pub overflowed: Vec<u64>,
     /// When each connection began, by its number.

@@ -9,13 +9,14 @@ use bridge_testkit::codec::{RawAck, RawAckKind, RawPacket, RawProperty, RawPubli
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-use super::{Record, matches, number_of};
+use super::{OverlapCopies, Policy, Record, matches, number_of};
 
 /// The state that a broker keeps for a client.
 #[derive(Debug)]
 pub(super) struct BrokerSession {
     pub(super) protocol: ProtocolLevel,
-    pub(super) filters: BTreeMap<String, u8>,
+    /// The options and the identifier of each subscription.
+    pub(super) filters: BTreeMap<String, (u8, Option<u32>)>,
     /// Messages that were not sent yet, with the time since which they wait.
     waiting: VecDeque<(Instant, RawPublish)>,
     /// Messages that were sent but not completely acknowledged, in the order of sending.
@@ -80,16 +81,25 @@ impl BrokerSession {
             .is_some_and(|since| since.elapsed() >= self.expiry)
     }
 
+    /// The numbers of the messages that the client has not acknowledged.
+    pub(super) fn unacknowledged(&self) -> impl Iterator<Item = u64> {
+        let unanswered = |open: &&OpenExchange| {
+            matches!(open.stage, InFlightStage::Unsent | InFlightStage::Sent)
+        };
+        let open = self
+            .open
+            .iter()
+            .filter(unanswered)
+            .map(|open| &open.publish);
+        let all = open.chain(self.waiting.iter().map(|(_, publish)| publish));
+        all.filter_map(|publish| number_of(&publish.payload))
+    }
+
     /// Ends the session. Its unacknowledged messages are lost.
     pub(super) fn end(self, record: &mut Record) {
-        let unanswered =
-            |open: &OpenExchange| matches!(open.stage, InFlightStage::Unsent | InFlightStage::Sent);
-        let open = self.open.into_iter().filter(unanswered);
-        let waiting = self.waiting.into_iter().map(|(_, publish)| publish);
-        for publish in open.map(|open| open.publish).chain(waiting) {
-            if let Some(number) = number_of(&publish.payload) {
-                record.lost.insert(number, "the session ended");
-            }
+        for number in self.unacknowledged() {
+            record.lost.insert(number, "the session ended");
+            record.released.insert(number, Instant::now());
         }
     }
 
@@ -97,15 +107,36 @@ impl BrokerSession {
     pub(super) fn offer(
         &mut self,
         publish: &RawPublish,
-        limit: usize,
+        policy: &Policy,
         now: Instant,
         record: &mut Record,
     ) -> bool {
         let filters = self.filters.iter();
         let fitting = filters.filter(|(filter, _)| matches(filter, &publish.topic));
-        let Some(options) = fitting.map(|(_, options)| *options).reduce(|a, b| a | b) else {
-            return false;
+        let fitting: Vec<_> = fitting.map(|(_, subscription)| *subscription).collect();
+        let per_copy = match policy.overlap {
+            OverlapCopies::Unmarked | OverlapCopies::One => usize::MAX,
+            OverlapCopies::Each => 1,
         };
+        for subscriptions in fitting.chunks(per_copy) {
+            let mut copy = publish.clone();
+            let identifiers = subscriptions.iter().filter_map(|(_, id)| *id);
+            copy.properties
+                .extend(identifiers.map(RawProperty::SubscriptionId));
+            let options = subscriptions.iter().fold(0, |all, (one, _)| all | one);
+            self.add(copy, options, policy.queue_limit, now, record);
+        }
+        !fitting.is_empty()
+    }
+
+    fn add(
+        &mut self,
+        publish: RawPublish,
+        options: u8,
+        limit: usize,
+        now: Instant,
+        record: &mut Record,
+    ) {
         let number = number_of(&publish.payload);
         if self.waiting.len() >= limit {
             if let Some(number) = number {
@@ -114,7 +145,7 @@ impl BrokerSession {
                     record.overflowed.push(number);
                 }
             }
-            return true;
+            return;
         }
         // Retain as published (MQTT 5 §3.8.3.1).
         let retain = publish.retain && self.protocol == ProtocolLevel::V5 && options & 0x08 != 0;
@@ -123,25 +154,31 @@ impl BrokerSession {
             if let Some(number) = number {
                 record.lost.insert(number, "QoS 0 and the client was away");
             }
-            return true;
+            return;
         }
         let copy = RawPublish {
             qos,
             retain,
-            ..publish.clone()
+            ..publish
         };
         self.waiting.push_back((now, copy));
         self.wake();
-        true
     }
 
     /// Adds a retained message for a client that has just subscribed.
-    pub(super) fn add_retained(&mut self, since: Instant, publish: &RawPublish, options: u8) {
-        let copy = RawPublish {
+    pub(super) fn add_retained(
+        &mut self,
+        since: Instant,
+        publish: &RawPublish,
+        (options, identifier): (u8, Option<u32>),
+    ) {
+        let mut copy = RawPublish {
             qos: publish.qos.min(options & 0x03),
             retain: true,
             ..publish.clone()
         };
+        copy.properties
+            .extend(identifier.map(RawProperty::SubscriptionId));
         self.waiting.push_back((since, copy));
         self.wake();
     }

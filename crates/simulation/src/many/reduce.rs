@@ -17,8 +17,9 @@ pub(super) fn reduce(seed: u64, broken: &str) -> io::Result<()> {
     shrink(seed, broken, &mut without, plan.bindings.len(), |w| {
         &mut w.bindings
     })?;
-    // A world under load needs its thousands of messages.
-    let messages = plan.bottleneck.map_or(plan.messages.len(), |_| 0);
+    // A world under load needs its thousands of messages, and a change needs its backlog.
+    let needs_all = plan.bottleneck.is_some() || plan.changes.is_some();
+    let messages = if needs_all { 0 } else { plan.messages.len() };
     shrink(seed, broken, &mut without, messages, |w| &mut w.messages)?;
     shrink(seed, broken, &mut without, plan.faults.len(), |w| {
         &mut w.faults

@@ -1,0 +1,308 @@
+//! Checks a world whose configuration has changed (I33, I08). Names change in such a world, so the
+//! judge follows each topic from the publisher to each final receiver.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use bridge_core::{BindingKey, ReadLimit, View};
+use bridge_runtime::{ConditionType, OnRemoved};
+use bridge_testkit::ProtocolLevel;
+use tokio::time::Instant;
+
+use super::{Finding, Times, few};
+use crate::bridge::Bridge;
+use crate::broker::{Arrival, Record, number_of};
+use crate::plan::{BINDINGS, DESTINATIONS, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
+use crate::world::Surroundings;
+
+/// How many messages a change or a fault may repeat at a receiver, in addition to those in flight.
+const REPEATS: usize = 20;
+
+/// What the stores of all replicas have for one receiver at the end.
+#[derive(Debug, Default)]
+struct Leftover {
+    /// Waiting messages, and whether their replica shows a condition for them.
+    waiting: BTreeMap<u64, bool>,
+    dead: BTreeSet<u64>,
+}
+
+struct ReceiverJudge<'a> {
+    plan: &'a Plan,
+    layouts: &'a [Layout],
+    bridges: &'a [Bridge],
+    times: Times,
+    source: &'a Record,
+    /// The messages that sessions at the source still have.
+    at_source: &'a BTreeSet<u64>,
+    receiver: &'static str,
+    arrivals: Vec<Arrival>,
+    /// When each message has arrived first.
+    arrived: BTreeMap<u64, Instant>,
+    findings: &'a mut Vec<Finding>,
+}
+
+/// Checks all receivers when the world has become quiet.
+pub async fn judge_changes(
+    plan: &Plan,
+    bridges: &[Bridge],
+    around: &Surroundings,
+    times: Times,
+) -> Vec<Finding> {
+    let (layouts, mut findings) = (plan.layouts(), Vec::new());
+    let sessions = around.brokers[SOURCE].unacknowledged();
+    let at_source = sessions.values().flatten().copied().collect();
+    for receiver in BINDINGS {
+        let leftover = leftover(bridges, receiver).await;
+        let destinations = DESTINATIONS.map(|host| &around.brokers[host]);
+        let arrivals = destinations.map(|one| one.with_record(|record| record.arrivals.clone()));
+        let mut arrivals = arrivals.concat();
+        arrivals.retain(|arrival| arrival.topic.starts_with(&format!("{receiver}/")));
+        let retained = destinations.iter().flat_map(|broker| broker.retained());
+        let retained = retained.filter_map(|(topic, one)| Some((topic, number_of(&one.payload)?)));
+        let retained = retained.collect();
+        let newest_first = arrivals.iter().rev();
+        let arrived = newest_first.filter_map(|one| Some((one.number?, one.at)));
+        let arrived = arrived.collect();
+        around.brokers[SOURCE].with_record(|source| {
+            let mut judge = ReceiverJudge {
+                plan,
+                layouts: &layouts,
+                bridges,
+                times,
+                source,
+                at_source: &at_source,
+                receiver,
+                arrivals,
+                arrived,
+                findings: &mut findings,
+            };
+            judge.nothing_is_lost(&leftover);
+            judge.nothing_is_stranded(&leftover);
+            judge.the_last_version_is_in_force(&leftover);
+            judge.repeats_are_few();
+            judge.order_holds();
+            judge.retained_values_are_the_newest(&retained);
+        });
+    }
+    findings
+}
+
+async fn leftover(bridges: &[Bridge], receiver: &str) -> Leftover {
+    let all = ReadLimit {
+        entries: usize::MAX,
+        bytes: u64::MAX,
+    };
+    let is_ours = |key: &BindingKey| stem(key.binding.as_str()) == receiver;
+    let mut leftover = Leftover::default();
+    for bridge in bridges {
+        let store = bridge.store().expect("a running process");
+        let conditions = bridge.status().expect("a running process").conditions;
+        let is_reported = conditions.iter().any(|condition| {
+            let kinds = [
+                ConditionType::BindingRemoved,
+                ConditionType::QueueUnattended,
+            ];
+            kinds.contains(&condition.kind) && condition.bindings.iter().any(is_ours)
+        });
+        for key in store.bindings().into_iter().filter(is_ours) {
+            for view in [View::Queue, View::Deferred, View::DeadLetters] {
+                let entries = store.read(&key, view, None, all).await;
+                for entry in entries.expect("a store that can be read") {
+                    let message = entry.message.expect("an entry that can be read");
+                    let number = number_of(&message.message.payload).expect("a number");
+                    if view == View::DeadLetters {
+                        leftover.dead.insert(number);
+                    } else {
+                        leftover.waiting.insert(number, is_reported);
+                    }
+                }
+            }
+        }
+    }
+    leftover
+}
+
+impl ReceiverJudge<'_> {
+    fn find(&mut self, promise: &'static str, seen: impl fmt::Display) {
+        let seen = format!("receiver {}: {seen}", self.receiver);
+        self.findings.push(Finding { promise, seen });
+    }
+
+    /// The messages of a topic: their numbers, when they were published, and their retain flags.
+    fn published(&self, topic: &str) -> impl Iterator<Item = (u64, Instant, bool)> {
+        let messages = self.plan.messages.iter();
+        let messages = messages.filter(move |(_, publish)| publish.topic == topic);
+        messages.filter_map(|(at, one)| {
+            Some((number_of(&one.payload)?, self.times.begun + *at, one.retain))
+        })
+    }
+
+    /// The messages that every version takes from their publication until they leave the source.
+    ///
+    /// If an earlier version did not take the topic, the bridge first has to subscribe, and faults
+    /// can delay that. So the duty begins with the first live message that arrives.
+    fn owed(&self, topic: &str) -> BTreeSet<u64> {
+        let takes = |layout: &Layout| layout.route_for(self.receiver, topic).is_some();
+        let versions: Vec<_> = self.layouts.iter().map(takes).enumerate().collect();
+        let mut owed = BTreeSet::new();
+        for span in versions.chunk_by(|a, b| a.1 == b.1).filter(|one| one[0].1) {
+            let (first, last) = (span[0].0, span[span.len() - 1].0);
+            let rolled_out = self.bridges.iter().map(|one| one.configured()[first]).max();
+            let end = self.plan.rollouts().nth(last);
+            let end = end.map(|(at, _)| self.times.begun + at);
+            let messages = self.published(topic).skip_while(|(number, at, retain)| {
+                let is_live = rolled_out < Some(*at) && !retain;
+                first > 0 && !(is_live && self.arrived.contains_key(number))
+            });
+            let messages = messages.filter(|(number, at, _)| {
+                let left = self.source.released.get(number).unwrap_or(at);
+                end.is_none_or(|end| *left < end && !self.at_source.contains(number))
+            });
+            owed.extend(messages.map(|(number, ..)| number));
+        }
+        owed
+    }
+
+    /// Whether a binding of the receiver was removed with this policy. With `for_good`, it must also
+    /// not have returned under the name that it had.
+    fn was_removed(&self, policy: OnRemoved, for_good: bool) -> bool {
+        let nexts = self.layouts.iter().skip(1).map(Some).chain([None]);
+        self.layouts.iter().zip(nexts).any(|(layout, next)| {
+            layout.routes.iter().enumerate().any(|(index, route)| {
+                let stays = next.is_none_or(|next| next.routes[index].name.now != route.name.now);
+                let mut bindings = route.bindings.iter();
+                (stays || !for_good)
+                    && bindings.any(|one| {
+                        one.is_removed && one.receiver == self.receiver && one.on_removed == policy
+                    })
+            })
+        })
+    }
+
+    /// I33: a message that the old and the new configuration take arrives, or is still stored.
+    fn nothing_is_lost(&mut self, leftover: &Leftover) {
+        let owed = TOPICS.iter().flat_map(|topic| self.owed(topic));
+        let missing = owed.filter(|number| {
+            !self.arrived.contains_key(number)
+                && !leftover.waiting.contains_key(number)
+                && !leftover.dead.contains(number)
+        });
+        let (left, lost): (BTreeSet<_>, _) = missing.partition(|one| self.at_source.contains(one));
+        if !lost.is_empty() {
+            self.find(
+                "I33",
+                format_args!("these messages are lost: {}", few(&lost)),
+            );
+        }
+        if !left.is_empty() {
+            let seen = format!("these messages are left at the source: {}", few(&left));
+            self.find("I33", seen);
+        }
+    }
+
+    /// I33: messages stay in a store only because of `on_removed`, or in the journal of a standby. A
+    /// condition names those that wait.
+    fn nothing_is_stranded(&mut self, leftover: &Leftover) {
+        let waiting = &leftover.waiting;
+        let silent: Vec<_> = waiting.keys().filter(|one| !waiting[one]).collect();
+        let may_wait = self.was_removed(OnRemoved::Keep, true) || self.has_two_journals();
+        if !silent.is_empty() {
+            let seen = format!("no condition says that these wait: {}", few(silent));
+            self.find("I33", seen);
+        } else if !waiting.is_empty() && !may_wait {
+            let seen = format!("no binding sends these messages: {}", few(waiting.keys()));
+            self.find("I33", seen);
+        }
+        if !leftover.dead.is_empty() && !self.was_removed(OnRemoved::DeadLetter, false) {
+            let seen = format!("dead letters without a reason: {}", few(&leftover.dead));
+            self.find("I33", seen);
+        }
+    }
+
+    /// I33: long after the last change, a message arrives once if the last version takes it, and
+    /// otherwise not at all.
+    fn the_last_version_is_in_force(&mut self, leftover: &Leftover) {
+        let last = &self.layouts[self.layouts.len() - 1];
+        for number in self.plan.witnesses().rev().take(TOPICS.len()) {
+            let topic = self.plan.witness_topic(number);
+            let expected = usize::from(last.route_for(self.receiver, topic).is_some());
+            let arrivals = self.arrivals.iter();
+            let count = arrivals.filter(|one| one.number == Some(number)).count();
+            let count = count + usize::from(leftover.dead.contains(&number));
+            if count != expected {
+                let seen = format!("in the end, {topic} arrives {count} times, not {expected}");
+                return self.find("I33", seen);
+            }
+        }
+    }
+
+    /// I09: each change and each fault repeats only a few messages.
+    fn repeats_are_few(&mut self) {
+        let setup = self.plan.changes.as_ref().expect("a world with changes");
+        let in_flight = usize::from(self.plan.receive_maximum + setup.max_in_flight);
+        let faults = self.plan.faults.iter();
+        let causes = faults.map(|fault| match fault.trouble {
+            Trouble::Change(_) => self.bridges.len(),
+            Trouble::Throttled(..) => 0,
+            _ => 1,
+        });
+        let allowed = causes.sum::<usize>() * (in_flight + REPEATS);
+        let repeats = self.arrivals.len() - self.arrived.len();
+        if repeats > allowed {
+            let seen = format!("{repeats} repeats, but changes and faults explain {allowed}");
+            self.find("I09", seen);
+        }
+    }
+
+    const fn has_two_journals(&self) -> bool {
+        self.plan.pair && !self.plan.shared
+    }
+
+    /// Whether another process may have sent newer messages while this one waited in the queue of an
+    /// ended process or of a standby. Each replica keeps only its own order.
+    fn changed_hands(&self, number: u64, arrived: Instant) -> bool {
+        let received = self.source.sent.get(&number).map(|times| times[0]);
+        let mut ends = self.bridges.iter().flat_map(Bridge::ends);
+        self.plan.pair != self.plan.shared
+            && (ends.any(|end| received <= Some(*end) && *end < arrived)
+                || self.plan.has(|trouble| *trouble == Trouble::LeaseAway))
+    }
+
+    /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
+    fn order_holds(&mut self) {
+        let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
+        let mut late = self.arrivals.iter().filter_map(|arrival| {
+            let number = arrival.number.filter(|number| seen.insert(*number))?;
+            let newest = newest.entry(&arrival.topic).or_insert(number);
+            *newest = number.max(*newest);
+            (number < *newest && !self.changed_hands(number, arrival.at))
+                .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
+        });
+        if let Some(first) = late.next() {
+            let more = late.count();
+            self.find("I08", format_args!("{first}, and {more} more came late"));
+        }
+    }
+
+    /// I08: the destination retains the newest of the retained messages that have arrived.
+    fn retained_values_are_the_newest(&mut self, retained: &BTreeMap<String, u64>) {
+        if self.plan.source_protocol == ProtocolLevel::V311 {
+            // The source does not pass the retain flag on.
+            return;
+        }
+        for topic in TOPICS {
+            let arrived = self.published(topic).filter_map(|(number, _, retain)| {
+                (retain && self.arrived.contains_key(&number)).then_some(number)
+            });
+            let newest = arrived.last();
+            let there = retained.get(&format!("{}/{topic}", self.receiver)).copied();
+            // Only replicas that share a queue know of each other's values.
+            let is_unknown = self.has_two_journals()
+                && there.is_some_and(|old| self.changed_hands(old, Instant::now()));
+            if there != newest && !is_unknown {
+                let seen = format!("{topic} retains {there:?}, but {newest:?} is the newest");
+                self.find("I08", seen);
+            }
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! Worlds in which the configuration changes while messages wait in the queue and at the source.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bridge_runtime::{DeliveryMode, OnRemoved};
+use bridge_testkit::codec::RawPublish;
+use bridge_testkit::{ProtocolLevel, SeededRng};
+
+use super::layout::{Edit, Layout, Renaming, TOPICS};
+use super::{BINDINGS, DESTINATIONS, Draw, Fault, Plan, SOURCE, Trouble};
+use crate::broker::OverlapCopies;
+use crate::network::{Link, Reach};
+
+/// The seeds from this one on give worlds with changes.
+pub const CHANGING: u64 = 2_000_000_000;
+
+const SECOND: Duration = Duration::from_secs(1);
+
+/// What a world with changes has in addition to other plans.
+#[derive(Debug)]
+pub struct ChangeSetup {
+    /// The first version of the configuration.
+    pub first: Layout,
+    /// How many messages of a binding may be unanswered at a time.
+    pub max_in_flight: u16,
+    /// What the source sends for overlapping subscriptions.
+    pub overlap: OverlapCopies,
+}
+
+/// An edit of the configuration, and its way to the processes. One replica gets it when the fault
+/// begins, and the other one when the fault ends. Changes do not overlap in time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Rollout {
+    /// The edit.
+    pub edit: Edit,
+    /// Selects what is edited. Any number fits any version, so earlier changes can be omitted.
+    pub choice: usize,
+    /// Whether old `renamed_from` lines and unused sessions are deleted too.
+    pub cleans_up: bool,
+    /// How the replicas get the new file.
+    pub by: Activation,
+}
+
+/// How a replica gets a new file. A process that ends is started again when the fault ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Activation {
+    /// The process reloads it.
+    Reload,
+    /// The process is killed this long after it has begun to reload.
+    KilledReload(Duration),
+    /// The process is stopped.
+    Stop,
+    /// The process is killed.
+    Kill,
+}
+
+impl Plan {
+    /// A world with changes. The last two bits of the seed choose the journal or the shared queue,
+    /// and one process or an exclusive pair.
+    pub(super) fn with_changes(seed: u64) -> Self {
+        let mut draw = Draw(SeededRng::new(seed));
+        let (shared, pair) = (seed & 1 != 0, seed & 2 != 0);
+        let first = draw.layout();
+        let (mut faults, mut times) = (Vec::new(), Vec::new());
+        let (mut at, mut layout) = (10 * SECOND, first.clone());
+        for _ in 0..draw.between(1, 5) {
+            let rollout = draw.rollout(&layout);
+            layout = layout.edited(rollout.edit, rollout.choice, rollout.cleans_up);
+            let (lasts, trouble) = (draw.duration(60 * SECOND), Trouble::Change(rollout));
+            faults.push(Fault { at, lasts, trouble });
+            faults.extend(draw.faults_around(at, shared, pair));
+            times.extend(draw.times_around(at));
+            if pair {
+                times.extend(draw.times_around(at + lasts));
+            }
+            at += lasts + Duration::from_millis(1) + draw.duration(240 * SECOND);
+        }
+        faults.sort_by_key(|fault| fault.at);
+        times.sort_unstable();
+        let protocols = [ProtocolLevel::V311, ProtocolLevel::V5, ProtocolLevel::V5];
+        let source_protocol = draw.pick(&protocols);
+        let overlap = match source_protocol {
+            ProtocolLevel::V5 => draw.pick(&[OverlapCopies::One, OverlapCopies::Each]),
+            ProtocolLevel::V311 => OverlapCopies::Unmarked,
+        };
+        let source = Link {
+            latency: Duration::from_millis(draw.pick(&[1, 5, 50])),
+            bandwidth: None,
+        };
+        Self {
+            seed,
+            bottleneck: None,
+            mode: draw.pick(&[DeliveryMode::StoreAndForward, DeliveryMode::Outbox]),
+            source_protocol,
+            receive_maximum: draw.pick(&[2, 10, 20]),
+            ephemeral: false,
+            source_limit: 100_000,
+            protocols: [draw.pick(&protocols), draw.pick(&protocols)],
+            max_packet_size: None,
+            links: BTreeMap::from([(SOURCE, source)]),
+            bindings: Vec::new(),
+            pair,
+            spare: false,
+            unfenced: false,
+            shared,
+            longest_sync: Duration::from_millis(10),
+            segment_bytes: 16 << 10,
+            messages: draw.messages_at(times),
+            faults,
+            way_back: None,
+            changes: Some(ChangeSetup {
+                first,
+                max_in_flight: draw.pick(&[1, 5, 20]),
+                overlap,
+            }),
+        }
+    }
+
+    /// The changes of the configuration, with their times.
+    pub fn rollouts(&self) -> impl Iterator<Item = (Duration, Rollout)> {
+        self.faults.iter().filter_map(|fault| match fault.trouble {
+            Trouble::Change(rollout) => Some((fault.at, rollout)),
+            _ => None,
+        })
+    }
+
+    /// All versions of the configuration, or none if this is not a world with changes.
+    pub fn layouts(&self) -> Vec<Layout> {
+        let mut rollouts = self.rollouts();
+        let first = self.changes.as_ref().map(|setup| setup.first.clone());
+        let layouts = std::iter::successors(first, |layout| {
+            let (_, next) = rollouts.next()?;
+            Some(layout.edited(next.edit, next.choice, next.cleans_up))
+        });
+        layouts.collect()
+    }
+}
+
+impl Draw {
+    fn choice(&mut self) -> usize {
+        usize::try_from(self.0.below(10_000)).unwrap_or(0)
+    }
+
+    fn layout(&mut self) -> Layout {
+        let [one, two, three] = BINDINGS;
+        let routes = self.pick(&[
+            vec![vec![one]],
+            vec![vec![one, two]],
+            vec![vec![one], vec![two]],
+            vec![vec![one, two], vec![three]],
+        ]);
+        let policies = [OnRemoved::Keep, OnRemoved::Drain, OnRemoved::DeadLetter];
+        let routes = routes.into_iter().map(|receivers| {
+            let receivers = receivers.into_iter();
+            let bindings = receivers.map(|one| (one, self.pick(&policies))).collect();
+            (self.choice(), bindings)
+        });
+        Layout::new(routes.collect())
+    }
+
+    fn rollout(&mut self, layout: &Layout) -> Rollout {
+        let renaming = Renaming {
+            declared: self.one_in(2),
+            back: self.one_in(2),
+        };
+        let changes_id = self.one_in(2);
+        let edit = self.pick(&[
+            Edit::RenameBinding(renaming),
+            Edit::RenameRoute(renaming),
+            Edit::RenameSession(renaming, changes_id),
+            Edit::Move,
+            Edit::Split,
+            Edit::Widen,
+            Edit::Narrow,
+            Edit::Remove,
+        ]);
+        let mut bindings = layout.routes.iter().flat_map(|route| &route.bindings);
+        let restores = bindings.any(|binding| binding.is_removed) && self.one_in(2);
+        let killed = Activation::KilledReload(self.duration(4 * SECOND));
+        Rollout {
+            edit: if restores { Edit::Restore } else { edit },
+            choice: self.choice(),
+            cleans_up: self.one_in(2),
+            by: self.pick(&[
+                Activation::Reload,
+                Activation::Reload,
+                Activation::Reload,
+                killed,
+                Activation::Stop,
+                Activation::Stop,
+                Activation::Kill,
+            ]),
+        }
+    }
+
+    /// Faults that leave messages waiting at the time of a change, and a kill soon after it.
+    fn faults_around(&mut self, change: Duration, shared: bool, pair: bool) -> Vec<Fault> {
+        let mut troubles = Vec::new();
+        for host in DESTINATIONS {
+            let slow = Trouble::Throttled(host, SECOND / 10);
+            troubles.extend(self.pick(&[None, Some(slow), Some(Trouble::Refused(host))]));
+        }
+        if self.one_in(6) {
+            troubles.push(Trouble::Refused(SOURCE));
+        }
+        if (shared || pair) && self.one_in(8) {
+            let reach = self.pick(&[Reach::Refused, Reach::Silent]);
+            troubles.push(if shared {
+                Trouble::DatabaseAway(reach)
+            } else {
+                Trouble::LeaseAway
+            });
+        }
+        let faults = troubles.into_iter().map(|trouble| {
+            let before = SECOND + self.duration(8 * SECOND);
+            let lasts = before + self.duration(240 * SECOND);
+            let at = change.saturating_sub(before);
+            Fault { at, lasts, trouble }
+        });
+        let mut faults: Vec<_> = faults.collect();
+        if self.one_in(4) {
+            faults.push(Fault {
+                at: change + self.duration(30 * SECOND),
+                lasts: self.duration(30 * SECOND),
+                trouble: Trouble::Kill,
+            });
+        }
+        faults
+    }
+
+    /// The times of messages: some long before and after a change, and many close to it. A burst
+    /// just before the change still waits at the source then.
+    fn times_around(&mut self, change: Duration) -> Vec<Duration> {
+        let mut times = Vec::new();
+        for _ in 0..30 {
+            times.push(change.saturating_sub(self.duration(8 * SECOND)));
+            times.push(change + self.duration(30 * SECOND));
+        }
+        let burst = change.saturating_sub(self.duration(SECOND / 5));
+        times.extend(std::iter::repeat_n(burst, self.pick(&[0, 150])));
+        times
+    }
+
+    /// The last retained message of a topic may come at any time, so that a change can meet it.
+    fn messages_at(&mut self, times: Vec<Duration>) -> Vec<(Duration, RawPublish)> {
+        let count = times.len() as u64;
+        let topics = TOPICS.map(|topic| (topic, self.pick(&[0, 1, 1]) * self.0.below(2 * count)));
+        let messages = (0..).zip(times).map(|(number, at): (u64, _)| {
+            let (topic, retained_until) = self.pick(&topics);
+            let mut publish = RawPublish::new(topic, number.to_string());
+            publish.qos = 1;
+            publish.retain = number < retained_until;
+            (at, publish)
+        });
+        messages.collect()
+    }
+}
