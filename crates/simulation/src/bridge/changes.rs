@@ -2,7 +2,7 @@
 
 use bridge_core::{QoS, Subscription, TopicFilter};
 use bridge_runtime::{BindingSpec, OnExpired, OnFull, RouteSpec};
-use tokio::time::{Instant, sleep_until, timeout_at};
+use tokio::time::{Instant, timeout_at};
 
 use super::{Bridge, name, route, session, spec};
 use crate::plan::{Activation, Binding, DESTINATIONS, Layout, LayoutBinding, Plan, ROUTES};
@@ -24,7 +24,7 @@ impl Bridge {
             Activation::KilledReload(after) => {
                 let end = Instant::now() + after;
                 let _ = timeout_at(end, self.reload()).await;
-                sleep_until(end).await;
+                let _ = timeout_at(end, self.queue_lost()).await;
                 self.kill_now();
             }
             Activation::Stop => self.stop().await,

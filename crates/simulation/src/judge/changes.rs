@@ -137,6 +137,12 @@ impl ReceiverJudge<'_> {
         })
     }
 
+    /// From when no replica has used an older version than this one.
+    fn rolled_out(&self, version: usize) -> Option<Instant> {
+        let bridges = self.bridges.iter();
+        bridges.map(|one| one.configured()[version]).max()
+    }
+
     /// The messages that every version takes from their publication until they leave the source.
     ///
     /// If an earlier version did not take the topic, the bridge first has to subscribe, and faults
@@ -147,7 +153,7 @@ impl ReceiverJudge<'_> {
         let mut owed = BTreeSet::new();
         for span in versions.chunk_by(|a, b| a.1 == b.1).filter(|one| one[0].1) {
             let (first, last) = (span[0].0, span[span.len() - 1].0);
-            let rolled_out = self.bridges.iter().map(|one| one.configured()[first]).max();
+            let rolled_out = self.rolled_out(first);
             let end = self.plan.rollouts().nth(last);
             let end = end.map(|(at, _)| self.times.begun + at);
             let messages = self.published(topic).skip_while(|(number, at, retain)| {
@@ -179,6 +185,22 @@ impl ReceiverJudge<'_> {
         })
     }
 
+    /// Whether a binding was to drain, but a process has ended and its session was not in the file.
+    /// The record of the bridge has no credentials, so the next process cannot connect.
+    fn drain_has_no_session(&self) -> bool {
+        let last = &self.layouts[self.layouts.len() - 1];
+        let mut bindings = last.routes.iter().flat_map(|route| &route.bindings);
+        self.bridges
+            .iter()
+            .any(|bridge| !bridge.ends().is_empty() || self.plan.pair)
+            && bindings.any(|one| {
+                let session = &last.sessions[one.sink];
+                (one.receiver, one.on_removed) == (self.receiver, OnRemoved::Drain)
+                    && one.is_removed
+                    && !last.present_sessions().any(|present| present == session)
+            })
+    }
+
     /// I33: a message that the old and the new configuration take arrives, or is still stored.
     fn nothing_is_lost(&mut self, leftover: &Leftover) {
         let owed = TOPICS.iter().flat_map(|topic| self.owed(topic));
@@ -205,7 +227,9 @@ impl ReceiverJudge<'_> {
     fn nothing_is_stranded(&mut self, leftover: &Leftover) {
         let waiting = &leftover.waiting;
         let silent: Vec<_> = waiting.keys().filter(|one| !waiting[one]).collect();
-        let may_wait = self.was_removed(OnRemoved::Keep, true) || self.has_two_journals();
+        let may_wait = self.was_removed(OnRemoved::Keep, true)
+            || self.drain_has_no_session()
+            || self.has_two_journals();
         if !silent.is_empty() {
             let seen = format!("no condition says that these wait: {}", few(silent));
             self.find("I33", seen);
@@ -268,6 +292,20 @@ impl ReceiverJudge<'_> {
                 || self.plan.has(|trouble| *trouble == Trouble::LeaseAway))
     }
 
+    /// Whether another binding has taken over the topic while this message waited in the queue of the
+    /// former one, as in a split. Each binding keeps only its own order.
+    fn changed_binding(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+        let received = self.source.sent.get(&number).map(|times| times[0]);
+        let route = |layout: &Layout| layout.route_for(self.receiver, topic);
+        let mut before = route(&self.layouts[0]);
+        (1..).zip(self.plan.rollouts()).any(|(version, (at, _))| {
+            let now = route(&self.layouts[version]).or(before);
+            std::mem::replace(&mut before, now).is_some_and(|before| Some(before) != now)
+                && received <= self.rolled_out(version)
+                && self.times.begun + at <= arrived
+        })
+    }
+
     /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
     fn order_holds(&mut self) {
         let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
@@ -275,8 +313,11 @@ impl ReceiverJudge<'_> {
             let number = arrival.number.filter(|number| seen.insert(*number))?;
             let newest = newest.entry(&arrival.topic).or_insert(number);
             *newest = number.max(*newest);
-            (number < *newest && !self.changed_hands(number, arrival.at))
-                .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
+            let (_, topic) = arrival.topic.split_once('/')?;
+            (number < *newest
+                && !self.changed_hands(number, arrival.at)
+                && !self.changed_binding(topic, number, arrival.at))
+            .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
         });
         if let Some(first) = late.next() {
             let more = late.count();
@@ -297,8 +338,10 @@ impl ReceiverJudge<'_> {
             let newest = arrived.last();
             let there = retained.get(&format!("{}/{topic}", self.receiver)).copied();
             // Only replicas that share a queue know of each other's values.
-            let is_unknown = self.has_two_journals()
-                && there.is_some_and(|old| self.changed_hands(old, Instant::now()));
+            let is_unknown = there.is_some_and(|old| {
+                self.has_two_journals() && self.changed_hands(old, Instant::now())
+                    || self.changed_binding(topic, old, self.arrived[&old])
+            });
             if there != newest && !is_unknown {
                 let seen = format!("{topic} retains {there:?}, but {newest:?} is the newest");
                 self.find("I08", seen);

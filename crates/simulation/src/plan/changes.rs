@@ -164,11 +164,11 @@ impl Draw {
             declared: self.one_in(2),
             back: self.one_in(2),
         };
-        let changes_id = self.one_in(2);
+        let (back, changes_id) = (renaming.back, self.one_in(2));
         let edit = self.pick(&[
             Edit::RenameBinding(renaming),
             Edit::RenameRoute(renaming),
-            Edit::RenameSession(renaming, changes_id),
+            Edit::RenameSession { back, changes_id },
             Edit::Move,
             Edit::Split,
             Edit::Widen,

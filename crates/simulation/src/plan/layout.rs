@@ -108,8 +108,13 @@ pub enum Edit {
     RenameBinding(Renaming),
     /// A route gets another name.
     RenameRoute(Renaming),
-    /// A session gets another name. If the flag is set, its client id changes with the name.
-    RenameSession(Renaming, bool),
+    /// A session gets another name. It needs no `renamed_from`.
+    RenameSession {
+        /// Whether it gets its former name again, if it has one.
+        back: bool,
+        /// Whether its client id changes with the name.
+        changes_id: bool,
+    },
     /// A route reads from another session to the same broker, which may be new.
     Move,
     /// A new route with the same bindings takes over some topics of a route.
@@ -243,12 +248,11 @@ impl Layout {
         next.version += 1;
         next.keeps_unused = !cleans_up;
         if cleans_up {
-            let routes = next.routes.iter_mut().flat_map(|route| {
+            let names = next.routes.iter_mut().flat_map(|route| {
                 let bindings = route.bindings.iter_mut().map(|binding| &mut binding.name);
                 bindings.chain([&mut route.name])
             });
-            let sessions = next.sessions.iter_mut().map(|session| &mut session.name);
-            for name in routes.chain(sessions) {
+            for name in names {
                 name.is_declared = false;
             }
         }
@@ -274,10 +278,11 @@ impl Layout {
                 binding.name.rename(how, version);
             }
             Edit::RenameRoute(how) => self.routes[index].name.rename(how, version),
-            Edit::RenameSession(how, changes_id) => {
+            Edit::RenameSession { back, changes_id } => {
                 let session = choose([route.source, route.bindings[binding].sink], choice)?;
                 let session = &mut self.sessions[session];
-                session.name.rename(how, version);
+                let declared = false;
+                session.name.rename(Renaming { declared, back }, version);
                 if changes_id {
                     session.client_id.clone_from(&session.name.now);
                 }
