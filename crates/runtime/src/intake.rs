@@ -19,7 +19,7 @@ use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use tracing::warn;
 
-use self::handover::{Handover, SourceHandovers};
+use self::handover::{HandoverPlan, SourceHandovers};
 use self::retained_order::RetainedOrder;
 use crate::binding::{self, RunningBinding};
 use crate::metrics::SourceMetrics;
@@ -73,6 +73,12 @@ struct RouteTable {
 }
 
 impl RouteTable {
+    /// Whether a message has to wait for other routes.
+    fn holds(&self, topic: &Topic) -> bool {
+        self.handovers.holds(topic)
+            || (self.handovers.holds_unrouted && bindings_for(self, topic).is_empty())
+    }
+
     /// All routes that get messages from the session.
     fn specs(&self) -> impl Iterator<Item = &RouteSpec> {
         let own = self.routes.iter().map(|(route, _)| route);
@@ -97,7 +103,7 @@ impl Router {
         &self,
         (name, source): (Option<&Name>, &Arc<dyn Source>),
         topology: &Topology,
-        handovers: &[Handover],
+        handovers: &HandoverPlan,
     ) {
         let routes = topology.routes.iter();
         let routes = routes
@@ -288,8 +294,7 @@ impl Intake {
                 {
                     let routes = self.router.routes();
                     // A source that is being emptied would lose the message.
-                    if !routes.handovers.holds(&delivery.message.topic) || stop.begun.is_cancelled()
-                    {
+                    if !routes.holds(&delivery.message.topic) || stop.begun.is_cancelled() {
                         break self.take(&routes, delivery, share, &mut order);
                     }
                 }

@@ -44,7 +44,7 @@ pub use control::{
     MessageFilter, MessageLocation, MessageState, OfflineRuntime, RedriveOptions, RedriveVerdict,
     Selection,
 };
-pub use intake::handover::{Handover, TopicSet};
+pub use intake::handover::{Handover, HandoverPlan, TopicSet};
 pub use intake::subscriptions_of;
 pub use response_topic::ResponseTopic;
 pub use runtime::{

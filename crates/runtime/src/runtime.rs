@@ -24,7 +24,7 @@ use crate::intake::IntakeStop;
 use crate::metrics::RuntimeMetrics;
 use crate::session::SinkSession;
 use crate::topology::SharedTopology;
-use crate::{Control, Handover, RouteSpec, StatusReader};
+use crate::{Control, HandoverPlan, RouteSpec, StatusReader};
 
 /// How long a stop waits until the store has written everything to disk.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
@@ -104,7 +104,7 @@ pub struct Runtime {
     intake_handles: BTreeMap<Name, IntakeHandle>,
     /// The intakes of sources without routes.
     retired: Vec<IntakeHandle>,
-    handovers: Vec<Handover>,
+    handovers: HandoverPlan,
     /// For each source and destination, the guard that ends its restorer.
     restorers: BTreeMap<(Name, Name), DropGuard>,
     intakes: JoinSet<Name>,
@@ -152,7 +152,7 @@ impl Runtime {
             destinations: BTreeMap::new(),
             intake_handles: BTreeMap::new(),
             retired: Vec::new(),
-            handovers: Vec::new(),
+            handovers: HandoverPlan::default(),
             restorers: BTreeMap::new(),
             intakes: JoinSet::new(),
             workers: JoinSet::new(),

@@ -2,11 +2,13 @@
 //!
 //! The routing of each session is recorded. A start, a reload and a new term of the lease all compare
 //! this record with the configuration. If a session has lost topics that another session now reads,
-//! the bindings of those routes are its *heirs*: they get what the broker still holds for it.
+//! the bindings of those routes are its *heirs*: they get what the broker still holds for it. A
+//! session that has no routes any more is *retired*.
 
 mod document;
 mod progress;
 mod record;
+mod source;
 mod term;
 
 use std::collections::BTreeSet;
@@ -14,76 +16,68 @@ use std::future::pending;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
-use bridge_core::{
-    BoxFuture, Clock, Name, Permit, Source, SourceState, StateStore, Timestamp, process_task,
-};
-use bridge_runtime::{ConditionType, Handover, Runtime, Symptom};
+use bridge_core::{BoxFuture, Clock, Name, Permit, Source, SourceState, StateStore, process_task};
+use bridge_runtime::{Handover, HandoverPlan, Runtime, TopicSet};
 use bridge_transport_kit::{
-    DesiredSubscriptions, Roles, Session, SessionInfo, SessionReader, SessionState, SessionUse,
+    DesiredSubscriptions, SessionInfo, SessionReader, SessionState, SessionUse, Side, SkippedBy,
 };
+use futures_util::future::{OptionFuture, join_all};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 use tokio_util::task::AbortOnDropHandle;
-use tracing::{info, warn};
+use tracing::warn;
 
 use self::document::SourceDocument;
-use self::progress::{HandoverProgress, HandoverStage, StepContext};
+use self::progress::StepContext;
 use self::record::{SourceRecord, SourcedRoute};
+use self::source::{READING, TrackedSource, log_left};
 use self::term::TermPermit;
 use crate::config::Config;
 use crate::sessions::{self, SessionSupport, Sessions};
 
-/// The document of the sessions that are not exclusive.
-const SOURCES: &str = "sources";
-/// The document of the exclusive sessions.
-const EXCLUSIVE_SOURCES: &str = "exclusive-sources";
 /// The time between two steps while heirs wait.
 const STEP: Duration = Duration::from_millis(20);
 /// The time between two steps otherwise.
 const SLOW_STEP: Duration = Duration::from_millis(500);
-const READING: Roles = Roles {
-    source: true,
-    destination: false,
-};
+/// How often a new holder of the lease tries to read the records, before it connects without them.
+const LEASE_ATTEMPTS: u32 = 15;
+/// How long a reload waits until a substitute has subscribed.
+const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The records of the source sessions, and their handovers.
 #[derive(Debug)]
 pub(crate) struct Handovers {
     clock: Arc<dyn Clock>,
-    state: Arc<dyn StateStore>,
+    /// The records of the sessions that are not exclusive.
     document: SourceDocument,
-    /// The name of this replica, if others share `state`.
+    /// The name of this replica, if others share `document`.
     replica: Option<String>,
     lease: Option<LeaseRecords>,
-    routes: Vec<SourcedRoute>,
+    routes: Vec<Arc<SourcedRoute>>,
     sources: Vec<TrackedSource>,
+    /// Retired readers that the runtime does not know yet.
+    started: Vec<(Name, Arc<dyn Source>)>,
     /// Connections that are closing. No connection starts meanwhile, because it may have the same
     /// client id.
     closing: JoinSet<()>,
     /// Connections have ended or are missing.
     needs_start: bool,
-    /// The records of the lease have arrived, and are not compared with the configuration yet.
-    is_outdated: bool,
     last_step: Instant,
 }
 
-/// The records of the exclusive sessions. Only the holder of the lease has them.
+/// The records of the exclusive sessions. Only the holder of the lease opens them.
 #[derive(Debug)]
 struct LeaseRecords {
-    state: Arc<dyn StateStore>,
+    document: SourceDocument,
     permit: Arc<TermPermit>,
     token: Option<u64>,
-    loading: JoinSet<(SourceDocument, Vec<SourceRecord>)>,
-    document: Option<SourceDocument>,
 }
 
+/// Records that have just been read.
 #[derive(Debug)]
-struct TrackedSource {
-    record: SourceRecord,
-    is_exclusive: bool,
-    /// The reader, if the session is retired.
-    retired: Option<Arc<dyn SessionReader>>,
-    progress: HandoverProgress,
+pub(crate) struct LoadedRecords {
+    records: Vec<SourceRecord>,
+    are_exclusive: bool,
 }
 
 impl Handovers {
@@ -95,36 +89,44 @@ impl Handovers {
         state: Arc<dyn StateStore>,
         lease: Option<(Arc<dyn Permit>, Arc<dyn StateStore>)>,
     ) -> Self {
-        let replica = config.shared_queue().and(config.lease.as_ref());
-        let replica = replica.map(|lease| lease.instance_id.as_str().to_owned());
-        let is_own = |record: &SourceRecord| {
-            replica.is_none()
-                || record.replica == replica
-                || has_client_id(config, record).is_some()
-        };
-        let opening = SourceDocument::open((state.clone(), SOURCES), clock.clone(), is_own);
-        let (document, records) = opening.await;
+        let replica = config.shared_queue().map(|queue| {
+            // Replicas on one machine have the same name by default, but never the same folder.
+            let folder = std::path::absolute(&config.data_dir);
+            format!(
+                "{} {}",
+                queue.instance_id,
+                folder.as_ref().unwrap_or(&config.data_dir).display()
+            )
+        });
         let mut handovers = Self {
             clock: clock.clone(),
-            state,
-            document,
+            document: SourceDocument::new((state, "sources"), clock.clone()),
             replica,
             lease: lease.map(|(permit, state)| LeaseRecords {
-                state,
+                document: SourceDocument::new((state, "exclusive-sources"), clock.clone()),
                 permit: Arc::new(TermPermit::new(permit)),
                 token: None,
-                loading: JoinSet::new(),
-                document: None,
             }),
             routes: Vec::new(),
-            sources: (records.into_iter().map(|it| TrackedSource::new(it, false))).collect(),
+            sources: Vec::new(),
+            started: Vec::new(),
             closing: JoinSet::new(),
             needs_start: false,
-            is_outdated: false,
             last_step: Instant::now(),
         };
-        handovers.compare(config);
-        handovers.saved().await;
+        if let Some(records) = handovers.document.read_now().await {
+            handovers.add(config, records, false);
+            handovers.saved().await;
+        } else {
+            // A database that is down comes back, and no message can be stored before that.
+            let attempts = if handovers.replica.is_some() {
+                u32::MAX
+            } else {
+                1
+            };
+            handovers.document.start_reading(attempts);
+            handovers.compare(config);
+        }
         handovers
     }
 
@@ -136,7 +138,7 @@ impl Handovers {
         sessions: &mut Sessions,
         runtime: &mut Runtime,
     ) -> BTreeSet<Name> {
-        self.compare(new);
+        let before = self.compare(new);
         self.saved().await;
         let mut needed = BTreeSet::new();
         for source in self.sources.iter_mut().filter(|it| it.is_needed()) {
@@ -158,77 +160,156 @@ impl Handovers {
         self.close_retired(old, sessions, runtime, is_stuck);
         self.free_client_ids(new, sessions);
         while self.closing.join_next().await.is_some() {}
+        let substitutes = before
+            .iter()
+            .map(|record| self.substitute(record, &before, (old, new), sessions));
+        for source in join_all(substitutes).await.into_iter().flatten() {
+            let reader = source
+                .retired
+                .iter()
+                .map(|it| (source.record.session.clone(), it.clone() as _));
+            self.started.extend(reader);
+            self.sources.push(source);
+        }
         needed
     }
 
-    /// Replaces the records by those of `config`.
-    fn compare(&mut self, config: &Config) {
-        // At a reload, a session without heirs ends its subscriptions by itself.
-        let is_start = self.routes.is_empty();
+    /// An ephemeral session that connects again with the same client id would miss the messages in
+    /// between. So a substitute with another client id subscribes first, and hands the topics back.
+    async fn substitute(
+        &self,
+        record: &SourceRecord,
+        before: &[SourceRecord],
+        (old, new): (&Config, &Config),
+        sessions: &Sessions,
+    ) -> Option<TrackedSource> {
+        let name = &record.session;
+        let mut next = self.sources.iter().map(|source| &source.record);
+        let next = next.find(|next| next.is_same(record) && !next.is_retired())?;
+        let session = new.sessions.get(&next.session)?;
+        let mut wanted = sessions::wanted(old.routes.iter(), name);
+        if record.expiry.is_some()
+            || sessions::keeps(old, new, name, Side::Reader)
+            || sessions.readers.get(name)?.state() == SourceState::Down
+            // Such a broker may allow only one client id.
+            || !session.info(READING).limits.is_empty()
+            // The substitute would receive what the session publishes.
+            || wanted.subscriptions.iter().any(|asked| asked.no_local)
+        {
+            return None;
+        }
+        let filters = wanted.filters().into_iter();
+        wanted.skipped = filters.map(|filter| (filter, SkippedBy::All)).collect();
+        wanted.always_replayed.clear();
+        let client_id = format!("{}-reload", record.client_id);
+        let usage = SessionUse {
+            roles: READING,
+            wanted,
+        };
+        let session = session.with_client_id(name, &client_id, None)?;
+        let reader =
+            session.start_reader(&usage, self.clock.clone(), None, SessionState::default())?;
+        let deadline = Instant::now() + SUBSTITUTE_TIMEOUT;
+        while !reader.is_answered() {
+            if Instant::now() >= deadline || reader.stats().connect_failures > 0 {
+                warn!(
+                    event = "substitute_failed",
+                    session = %name,
+                    client_id,
+                    "the broker does not accept a second client id: this ephemeral session misses \
+                     the messages that are published while it connects again"
+                );
+                return None;
+            }
+            sleep(STEP).await;
+        }
+        let others: Vec<_> = before.iter().filter(|it| *it != record).cloned().collect();
+        let mut source = TrackedSource::new(
+            SourceRecord {
+                client_id,
+                ..record.clone()
+            },
+            false,
+        );
+        source.change(None, &others, &self.routes);
+        source.retired = Some(reader);
+        source.hands_over().then_some(source)
+    }
+
+    /// Takes over the records of a document, and compares them with `config`.
+    fn add(&mut self, config: &Config, mut records: Vec<SourceRecord>, are_exclusive: bool) {
+        if let Some(lease) = self.lease.as_mut().filter(|_| are_exclusive) {
+            lease.document.open(&records);
+        } else {
+            records.retain(|record| {
+                self.replica.is_none()
+                    || record.replica == self.replica
+                    || has_client_id(config, record).is_some()
+            });
+            self.document.open(&records);
+        }
+        let is_replaced = |it: &TrackedSource| records.iter().any(|new| new.is_same(&it.record));
+        self.sources
+            .retain(|it| it.retired.is_some() || !is_replaced(it));
+        let (first, is_running) = (self.sources.len(), !self.routes.is_empty());
+        let added = records
+            .into_iter()
+            .map(|it| TrackedSource::new(it, are_exclusive));
+        self.sources.extend(added);
+        self.compare(config);
+        for source in self.sources.iter_mut().skip(first) {
+            // At a reload, such a session ends its subscriptions by itself.
+            if !source.is_needed() && source.record.expiry.is_some() {
+                log_left(&source.record, "no route takes its topics any more");
+            }
+            // Only exclusive sessions have waited for the records.
+            let has_waited = |name| are_exclusive && config.is_exclusive(name);
+            if is_running
+                && !source
+                    .heirs
+                    .iter()
+                    .all(|heir| has_waited(&heir.route.spec.source))
+            {
+                (source.record.caught_up, source.record.overtaken) = (true, true);
+            }
+        }
+    }
+
+    /// Replaces the records by those of `config`, and returns the old ones.
+    fn compare(&mut self, config: &Config) -> Vec<SourceRecord> {
         let sourced = config.routes.iter().map(|route| SourcedRoute {
-            route: route.clone(),
+            spec: route.clone(),
+            topics: TopicSet::of(route),
             source: reader_info(config, &route.source).unwrap_or_default(),
         });
-        self.routes = sourced.collect();
+        self.routes = sourced.map(Arc::new).collect();
         let present = config.sessions.keys();
         let present = present.filter_map(|name| SourceRecord::new(name, &self.routes));
         let mut present: Vec<_> = present.collect();
         let before: Vec<_> = self.sources.iter().map(|it| it.record.clone()).collect();
-        for source in &mut self.sources {
-            let old = &source.record;
+        for (source, old) in self.sources.iter_mut().zip(&before) {
             let is_claimed = |new: &SourceRecord| before.iter().any(|it| it.is_same(new));
             let found = present
                 .iter()
                 .position(|new| old.is_same(new) || (old.continues_as(new) && !is_claimed(new)));
-            let new = old.changed(found.map(|at| present.remove(at)), &before, &self.routes);
-            if old.expiry.is_some() && !old.is_same(&new) {
-                log_left(
-                    old,
-                    "the session has another address now, which may be another broker",
-                );
-            } else if old.expiry.is_some() && new.is_retired() && new.earlier.is_empty() && is_start
+            source.change(found.map(|at| present.remove(at)), &before, &self.routes);
+            if found.is_some() {
+                source.is_exclusive = config.is_exclusive(&source.record.session);
+            } else if source.hands_over() && config.reload.abandon_sessions.contains(&old.client_id)
             {
-                log_left(old, "no route takes its topics any more");
+                log_left(old, "its client id is in reload.abandon_sessions");
+                source.end_handover();
             }
-            if !new.earlier.is_empty() && old.earlier != new.earlier {
-                info!(
-                    event = "handover_started",
-                    session = %new.session,
-                    client_id = new.client_id,
-                    "another session takes topics of this one: the messages that the broker holds \
-                     for this session are still forwarded"
-                );
-            }
-            if !new.is_retired() {
-                source.is_exclusive = config.is_exclusive(&new.session);
-            }
-            // The heirs or their connections may be others now.
-            (source.record, source.progress) = (new, HandoverProgress::default());
         }
-        let is_active = self.is_active();
-        self.sources
-            .extend(present.into_iter().filter_map(|record| {
-                let is_exclusive = config.is_exclusive(&record.session);
-                (is_active || !is_exclusive).then(|| TrackedSource::new(record, is_exclusive))
-            }));
-        for source in &mut self.sources {
-            source.record.replica.clone_from(&self.replica);
-            if config
-                .reload
-                .abandon_sessions
-                .contains(&source.record.client_id)
-                && source.record.is_retired()
-                && !source.record.earlier.is_empty()
-            {
-                log_left(
-                    &source.record,
-                    "its client id is in reload.abandon_sessions",
-                );
-                source.record.earlier.clear();
+        for record in present {
+            let is_exclusive = config.is_exclusive(&record.session);
+            if !is_exclusive || self.active_lease().is_some() {
+                self.sources.push(TrackedSource::new(record, is_exclusive));
             }
         }
         self.last_step = Instant::now();
         self.save();
+        before
     }
 
     /// Whether the messages of a retired session cannot be read.
@@ -237,31 +318,37 @@ impl Handovers {
         records.any(|record| record.unreachable_since.is_some())
     }
 
-    /// Whether this replica holds the lease, and has its records.
-    fn is_active(&self) -> bool {
-        self.lease.as_ref().is_some_and(|it| it.document.is_some())
+    /// Whether the records are not known yet, because the shared store does not answer.
+    const fn waits_for_database(&self) -> bool {
+        self.replica.is_some() && !self.document.is_open()
+    }
+
+    /// The lease, if this replica holds it and has its records.
+    fn active_lease(&self) -> Option<&LeaseRecords> {
+        self.lease.as_ref().filter(|lease| lease.document.is_open())
     }
 
     fn save(&self) {
-        let lease = self.lease.as_ref().and_then(|it| it.document.as_ref());
+        let lease = self.active_lease();
         let records = |in_lease: bool| {
-            let sources = self
-                .sources
-                .iter()
-                .filter(|it| (it.is_exclusive && lease.is_some()) == in_lease && it.is_needed());
-            let records = sources.map(|source| source.record.clone());
+            let sources = self.sources.iter().filter(|it| it.is_needed());
+            let sources = sources.filter(|it| (it.is_exclusive && lease.is_some()) == in_lease);
+            let records = sources.map(|source| SourceRecord {
+                replica: self.replica.clone().filter(|_| !in_lease),
+                ..source.record.clone()
+            });
             records.filter(SourceRecord::outlasts_process).collect()
         };
         self.document.set(records(false));
-        if let Some(document) = lease {
-            document.set(records(true));
+        if let Some(lease) = lease {
+            lease.document.set(records(true));
         }
     }
 
     /// Waits a short time until the records are stored.
     pub(crate) async fn saved(&self) {
-        if let Some(document) = self.lease.as_ref().and_then(|it| it.document.as_ref()) {
-            document.saved().await;
+        if let Some(lease) = &self.lease {
+            lease.document.saved().await;
         }
         self.document.saved().await;
     }
@@ -269,128 +356,105 @@ impl Handovers {
     /// Starts the readers of retired sessions. Returns them with their names, for the runtime.
     pub(crate) fn start_retired(&mut self, config: &Config) -> Vec<(Name, Arc<dyn Source>)> {
         self.needs_start = false;
-        let mut started = Vec::new();
-        for at in 0..self.sources.len() {
-            let reader = self.sources.get(at).and_then(|source| {
-                let session = source.missing_session(config)?;
-                let usage = SessionUse {
-                    roles: READING,
-                    wanted: DesiredSubscriptions {
-                        keeps_others: true,
-                        ..DesiredSubscriptions::default()
-                    },
-                };
-                let (permit, state) = (
-                    self.permit(source.is_exclusive),
-                    self.state(source.is_exclusive),
-                );
-                session.start_reader(&usage, self.clock.clone(), permit, state)
-            });
-            if let Some((source, reader)) = self.sources.get_mut(at).zip(reader) {
-                started.push((source.record.session.clone(), reader.clone() as _));
-                source.retired = Some(reader);
-            }
+        let mut sources = std::mem::take(&mut self.sources);
+        for source in &mut sources {
+            let Some(session) = source.missing_session(config) else {
+                continue;
+            };
+            let usage = SessionUse {
+                roles: READING,
+                wanted: nothing(true),
+            };
+            let (permit, state) = (
+                self.permit(source.is_exclusive),
+                self.state(source.is_exclusive),
+            );
+            source.retired = session.start_reader(&usage, self.clock.clone(), permit, state);
+            let reader = source
+                .retired
+                .iter()
+                .map(|it| (source.record.session.clone(), it.clone() as _));
+            self.started.extend(reader);
         }
-        started
+        self.sources = sources;
+        std::mem::take(&mut self.started)
     }
 
     /// Gives the runtime the handovers, which it has to apply.
     pub(crate) fn route(&self, sessions: &Sessions, runtime: &mut Runtime) {
         let mut handovers = Vec::new();
         for source in &self.sources {
-            let Some(reader) = source.reader(sessions) else {
+            let Some(reader) = source.reader(&sessions.readers) else {
                 continue;
             };
-            handovers.extend(source.record.heirs(&self.routes).map(|heir| Handover {
+            handovers.extend(source.heirs.iter().map(|heir| Handover {
                 from: reader.clone(),
-                to: heir.binding,
-                topics: heir.of.feed.topics.clone(),
-                unless: heir.unless,
-                holds: source.holds(),
+                to: heir.binding.clone(),
+                topics: heir.topics.clone(),
+                unless: heir.unless.clone(),
+                holds: !source.record.overtaken,
             }));
         }
-        runtime.set_handovers(handovers);
+        runtime.set_handovers(HandoverPlan {
+            handovers,
+            is_incomplete: self.waits_for_database(),
+        });
     }
 
     /// Completes when [`Self::step`] has something to do. The future can be dropped at any time.
-    pub(crate) async fn due(&mut self) {
-        let handovers = self
-            .sources
-            .iter()
-            .filter(|it| !it.record.earlier.is_empty());
+    pub(crate) async fn due(&mut self) -> Option<LoadedRecords> {
+        let handovers = self.sources.iter().filter(|it| it.hands_over());
         let pause = handovers.map(|it| if it.record.overtaken { SLOW_STEP } else { STEP });
-        let next_step = pause.min().map(|pause| self.last_step + pause);
-        let timer = async {
-            match next_step {
-                Some(at) => sleep_until(at).await,
-                None => pending().await,
-            }
-        };
-        let mut loaded = None;
+        let timer = pause.min().map(|pause| sleep_until(self.last_step + pause));
         let term = async {
             let Some(lease) = &mut self.lease else {
                 return pending().await;
             };
             tokio::select! {
                 biased;
-                () = lease.permit.token_changed(lease.token) => {}
-                Some(Ok(result)) = lease.loading.join_next() => loaded = Some(result),
+                () = lease.permit.token_changed(lease.token) => None,
+                records = lease.document.records() => Some(LoadedRecords { records, are_exclusive: true }),
             }
         };
         tokio::select! {
             biased;
-            () = term => {}
-            Some(_) = self.closing.join_next() => {}
-            () = timer => {}
-        }
-        if let Some(((document, records), lease)) = loaded.zip(self.lease.as_mut()) {
-            lease.document = Some(document);
-            // A stale copy is left if the session has become exclusive while another replica was active.
-            self.sources.retain(|it| {
-                it.retired.is_some() || !records.iter().any(|record| record.is_same(&it.record))
-            });
-            let records = records.into_iter();
-            self.sources
-                .extend(records.map(|it| TrackedSource::new(it, true)));
-            self.is_outdated = true;
+            loaded = term => loaded,
+            records = self.document.records() => Some(LoadedRecords { records, are_exclusive: false }),
+            Some(_) = self.closing.join_next() => None,
+            Some(()) = OptionFuture::from(timer) => None,
         }
     }
 
-    /// Moves the handovers on. Returns whether the caller has to start the missing connections.
+    /// Moves the handovers on, with the result of [`Self::due`]. Returns whether the caller has to
+    /// start the missing connections.
     pub(crate) fn step(
         &mut self,
+        loaded: Option<LoadedRecords>,
         config: &Config,
         sessions: &mut Sessions,
         runtime: &mut Runtime,
     ) -> bool {
-        let mut has_changed = self.follow_lease(config);
+        let mut has_changed = loaded.is_some();
+        if let Some(loaded) = loaded {
+            self.add(config, loaded.records, loaded.are_exclusive);
+            self.needs_start = true;
+        }
+        has_changed |= self.follow_lease();
         let elapsed = std::mem::replace(&mut self.last_step, Instant::now()).elapsed();
-        let holding = self.sources.iter().filter(|source| source.holds());
-        let heirs = holding.flat_map(|source| source.record.heirs(&self.routes));
-        let held: Vec<_> = heirs.map(|heir| heir.route.source.clone()).collect();
-        let clock = self.clock.clone();
+        let holding = self.sources.iter().filter(|it| !it.record.overtaken);
+        let heirs = holding.flat_map(|source| &source.heirs);
         let spawn = |work: BoxFuture<'static, ()>| {
-            AbortOnDropHandle::new(tokio::spawn(process_task(clock.clone(), work)))
+            AbortOnDropHandle::new(tokio::spawn(process_task(self.clock.clone(), work)))
         };
-        let ongoing = self
-            .sources
-            .iter_mut()
-            .filter(|it| !it.record.earlier.is_empty());
-        for source in ongoing.filter(|_| !self.needs_start) {
-            let before = (source.record.clone(), source.progress.stage());
-            let reader = source.reader(sessions).cloned();
-            let context = StepContext {
-                routes: &self.routes,
-                readers: &sessions.readers,
-                reader: reader.as_ref(),
-                is_held: !source.record.is_retired() && held.contains(&source.record.session),
-                // After a pause of the process, the old session needs time too.
-                elapsed: elapsed.min(SLOW_STEP),
-                spawn: &spawn,
-            };
-            source.progress.step(&mut source.record, &context);
-            source.conclude(reader.as_deref(), clock.wall());
-            has_changed |= before != (source.record.clone(), source.progress.stage());
+        let context = StepContext {
+            readers: &sessions.readers,
+            held: &heirs.map(|heir| heir.route.spec.source.clone()).collect(),
+            // After a pause of the process, the old session needs time too.
+            elapsed: elapsed.min(SLOW_STEP),
+            spawn: &spawn,
+        };
+        for source in self.sources.iter_mut().filter(|it| it.hands_over()) {
+            has_changed |= !self.needs_start && source.step(&context, self.clock.wall());
         }
         if has_changed {
             self.close_retired(config, sessions, runtime, |_| false);
@@ -403,47 +467,30 @@ impl Handovers {
         self.needs_start && self.closing.is_empty()
     }
 
-    /// Loads the records at the beginning of a term, and drops them at its end. Returns whether the
-    /// records have changed.
-    fn follow_lease(&mut self, config: &Config) -> bool {
+    /// Reads the records at the beginning of a term, and drops them at its end. Returns whether it has
+    /// dropped them.
+    fn follow_lease(&mut self) -> bool {
         let Some(lease) = &mut self.lease else {
             return false;
         };
-        let token = lease.permit.token();
-        if std::mem::replace(&mut lease.token, token) != token {
-            lease.permit.admit(None);
-            lease.loading = JoinSet::new();
-            if token.is_some() {
-                let (place, clock) = ((lease.state.clone(), EXCLUSIVE_SOURCES), self.clock.clone());
-                let opening = SourceDocument::open(place, clock.clone(), |_| true);
-                lease.loading.spawn(process_task(clock, opening));
-            }
-            self.is_outdated = false;
-            let was_active = lease.document.take().is_some();
-            for source in &mut self.sources {
-                if was_active && source.is_exclusive {
-                    (source.record.feeds, source.record.earlier) = (Vec::new(), Vec::new());
-                }
-            }
-            return was_active;
-        }
-        if !std::mem::take(&mut self.is_outdated) {
+        let (token, was_active) = (lease.permit.token(), lease.document.is_open());
+        if std::mem::replace(&mut lease.token, token) == token {
             return false;
         }
-        self.compare(config);
-        for source in self.sources.iter_mut().filter(|it| it.is_exclusive) {
-            // Sessions that are not exclusive have not waited for the lease.
-            let heirs = source.record.heirs(&self.routes);
-            if heirs
-                .filter(|heir| !config.is_exclusive(&heir.route.source))
-                .count()
-                > 0
-            {
-                (source.record.caught_up, source.record.overtaken) = (true, true);
-            }
+        lease.permit.admit(None);
+        lease.document.close();
+        if token.is_some() {
+            lease.document.start_reading(LEASE_ATTEMPTS);
         }
-        self.needs_start = true;
-        true
+        for source in self
+            .sources
+            .iter_mut()
+            .filter(|it| was_active && it.is_exclusive)
+        {
+            source.record.feeds.clear();
+            source.end_handover();
+        }
+        was_active
     }
 
     /// Closes the readers of retired sessions that are empty, that routes read from again, or for
@@ -497,17 +544,10 @@ impl Handovers {
         }
         for source in &self.sources {
             if let Some(reader) = &source.retired {
-                drop(reader.resubscribe(DesiredSubscriptions {
-                    keeps_others: source.keeps_subscriptions(),
-                    ..DesiredSubscriptions::default()
-                }));
+                drop(reader.resubscribe(nothing(source.keeps_subscriptions())));
             }
         }
-        if let Some(lease) = self
-            .lease
-            .as_ref()
-            .filter(|_| self.is_active() && !self.needs_start && !self.is_outdated)
-        {
+        if let Some(lease) = self.active_lease().filter(|_| !self.needs_start) {
             lease.permit.admit(lease.token);
         }
         let symptoms = self.sources.iter().filter_map(TrackedSource::symptom);
@@ -523,12 +563,10 @@ impl SessionSupport for Handovers {
     }
 
     fn state(&self, is_exclusive: bool) -> SessionState {
-        let (service, lease) = (self.state.clone(), self.lease.as_ref());
+        let service = self.document.store().clone();
+        let lease = self.lease.as_ref().map(|it| it.document.store().clone());
         // Without a store of its own, the lease uses that of the service.
-        let lease = lease
-            .map(|it| it.state.clone())
-            .filter(|it| !Arc::ptr_eq(it, &service));
-        let (own, other) = match lease {
+        let (own, other) = match lease.filter(|it| !Arc::ptr_eq(it, &service)) {
             Some(lease) if is_exclusive => (lease, Some(service)),
             lease => (service, lease),
         };
@@ -537,20 +575,17 @@ impl SessionSupport for Handovers {
 
     fn wanted(&self, config: &Config, name: &Name) -> DesiredSubscriptions {
         let catching_up = self.sources.iter().filter(|it| !it.record.caught_up);
-        let heirs = catching_up.flat_map(|source| source.record.heirs(&self.routes));
-        let waiting: Vec<_> = heirs
-            .map(|heir| heir.route)
-            .filter(|it| it.source == *name)
-            .collect();
-        let routes = config.routes.iter();
-        let routes = routes.filter(|route| waiting.iter().all(|it| it.name != route.name));
-        let hands_over = self.sources.iter().any(|source| {
-            !source.record.is_retired()
-                && source.record.session == *name
-                && source.keeps_subscriptions()
-        });
+        let waiting = catching_up.flat_map(|source| &source.heirs);
+        let waiting = waiting.filter(|heir| heir.route.spec.source == *name);
+        let waiting: BTreeSet<_> = waiting.map(|heir| &heir.binding.route).collect();
+        let routes = config
+            .routes
+            .iter()
+            .filter(|it| !waiting.contains(&it.name));
+        let mut own = self.sources.iter().filter(|it| !it.record.is_retired());
+        let hands_over = own.any(|it| it.record.session == *name && it.keeps_subscriptions());
         DesiredSubscriptions {
-            keeps_others: hands_over || !waiting.is_empty(),
+            keeps_others: hands_over || !waiting.is_empty() || self.waits_for_database(),
             ..sessions::wanted(routes, name)
         }
     }
@@ -562,98 +597,11 @@ impl SessionSupport for Handovers {
     }
 }
 
-impl TrackedSource {
-    fn new(record: SourceRecord, is_exclusive: bool) -> Self {
-        Self {
-            record,
-            is_exclusive,
-            retired: None,
-            progress: HandoverProgress::default(),
-        }
-    }
-
-    const fn is_needed(&self) -> bool {
-        !self.record.is_retired() || !self.record.earlier.is_empty()
-    }
-
-    fn reader<'a>(&'a self, sessions: &'a Sessions) -> Option<&'a Arc<dyn SessionReader>> {
-        if self.record.is_retired() {
-            self.retired.as_ref()
-        } else {
-            sessions.readers.get(&self.record.session)
-        }
-    }
-
-    fn keeps_subscriptions(&self) -> bool {
-        !self.record.earlier.is_empty() && self.progress.stage() == HandoverStage::Subscribing
-    }
-
-    /// Whether the sessions of the heirs hold their messages.
-    const fn holds(&self) -> bool {
-        !self.record.overtaken
-    }
-
-    /// The settings for a retired session without a reader. Its own ones are best, but the login of
-    /// another session at the same broker may do.
-    fn missing_session(&self, config: &Config) -> Option<Arc<dyn Session>> {
-        let record = &self.record;
-        if !record.is_retired() || record.earlier.is_empty() || self.retired.is_some() {
-            return None;
-        }
-        let candidates = config.sessions.iter().filter_map(|(name, session)| {
-            let info = session.info(READING);
-            let is_other = (
-                info.reader_id.as_ref() != Some(&record.client_id),
-                *name != record.session,
-            );
-            record.is_at(&info.servers).then_some((is_other, session))
-        });
-        let (_, session) = candidates.min_by_key(|(is_other, _)| *is_other)?;
-        session.resuming(&record.session, &record.client_id, record.expiry?)
-    }
-
-    /// Ends the handover if it is complete, or if the broker has nothing any more.
-    fn conclude(&mut self, reader: Option<&dyn SessionReader>, now: Timestamp) {
-        let record = &mut self.record;
-        let is_down = reader.is_none_or(|reader| reader.state() == SourceState::Down);
-        let since = record.unreachable_since.unwrap_or(now.as_millis());
-        let is_left = is_down && record.overtaken && record.is_retired();
-        record.unreachable_since = is_left.then_some(since);
-        let waited = now.since(Timestamp::from_millis(since));
-        if self.progress.stage() == HandoverStage::Done {
-            info!(
-                event = "handover_finished",
-                session = %record.session,
-                client_id = record.client_id,
-                "the broker holds no more messages for the topics that another session has taken"
-            );
-        } else if is_left && waited >= record.expiry.unwrap_or_default() {
-            log_left(record, "it is not connected, and its session has expired");
-        } else {
-            return;
-        }
-        record.earlier.clear();
-        (record.caught_up, record.overtaken, record.unreachable_since) = (false, false, None);
-        self.progress = HandoverProgress::default();
-    }
-
-    fn symptom(&self) -> Option<Symptom> {
-        let record = &self.record;
-        let summary = format!(
-            "the broker {} may hold messages for the client id {} of the earlier session {}",
-            record.servers.join(", "),
-            record.client_id,
-            record.session
-        );
-        let outage = self.retired.as_ref().map(|reader| reader.outage());
-        let cause = match outage {
-            None => "no session of the file connects to this broker".to_owned(),
-            Some(None) => "the bridge is not connected with this client id".to_owned(),
-            Some(Some(outage)) => outage.reason.to_string(),
-        };
-        let since = Timestamp::from_millis(record.unreachable_since?);
-        let symptom = Symptom::new(ConditionType::SessionLeftBehind, summary);
-        Some(symptom.because(cause).since(since))
+/// The subscriptions of a retired session.
+fn nothing(keeps_others: bool) -> DesiredSubscriptions {
+    DesiredSubscriptions {
+        keeps_others,
+        ..DesiredSubscriptions::default()
     }
 }
 
@@ -691,15 +639,4 @@ fn loses_status(old: &Config, new: &Config, record: &SourceRecord) -> bool {
                 && record.is_at(&it.servers)
                 && it.reader_id.as_ref() != Some(&record.client_id)
         })
-}
-
-fn log_left(record: &SourceRecord, why: &str) {
-    warn!(
-        event = "session_left_at_broker",
-        session = %record.session,
-        client_id = record.client_id,
-        broker = record.servers.join(", "),
-        why,
-        "the bridge does not fetch the messages that this broker may still hold for this client id"
-    );
 }

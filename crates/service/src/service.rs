@@ -372,9 +372,9 @@ impl Service {
                     return Interruption::Failed(failure);
                 }
                 change = self.storage.changed() => change,
-                () = self.handovers.due() => {
+                loaded = self.handovers.due() => {
                     let config = self.observer.config();
-                    if self.handovers.step(&config, &mut self.sessions, &mut self.runtime)
+                    if self.handovers.step(loaded, &config, &mut self.sessions, &mut self.runtime)
                         && let Err(failure) = self.start_missing(&config)
                     {
                         return Interruption::Failed(failure);

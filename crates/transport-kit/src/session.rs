@@ -30,9 +30,14 @@ pub trait Session: Any + Send + Sync + fmt::Debug {
         state: SessionState,
     ) -> Option<Arc<dyn SessionReader>>;
 
-    /// A session with this server and login that resumes the persistent session of an earlier
-    /// configuration. Returns `None` if the protocol has no client ids.
-    fn resuming(&self, name: &Name, client_id: &str, expiry: Duration) -> Option<Arc<dyn Session>> {
+    /// A session with this server and login, but another name and client id. It is persistent if it
+    /// has an `expiry`. Returns `None` if the protocol has no client ids.
+    fn with_client_id(
+        &self,
+        name: &Name,
+        client_id: &str,
+        expiry: Option<Duration>,
+    ) -> Option<Arc<dyn Session>> {
         let _ = (name, client_id, expiry);
         None
     }

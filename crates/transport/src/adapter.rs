@@ -78,12 +78,19 @@ impl Session for SessionConfig {
         Some(Arc::new(reader))
     }
 
-    fn resuming(&self, name: &Name, client_id: &str, expiry: Duration) -> Option<Arc<dyn Session>> {
+    fn with_client_id(
+        &self,
+        name: &Name,
+        client_id: &str,
+        expiry: Option<Duration>,
+    ) -> Option<Arc<dyn Session>> {
         Some(Arc::new(Self {
             name: name.clone(),
             client_id: client_id.to_owned(),
             publisher_client_id: None,
-            kind: SessionKind::Persistent { expiry },
+            kind: expiry.map_or(SessionKind::Ephemeral, |expiry| SessionKind::Persistent {
+                expiry,
+            }),
             filters_file: None,
             // The status belongs to the client id of this session.
             status: self.status.clone().filter(|_| self.client_id == client_id),

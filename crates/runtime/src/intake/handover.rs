@@ -77,22 +77,35 @@ pub struct Handover {
     pub holds: bool,
 }
 
+/// All handovers of a bridge.
+#[derive(Debug, Clone, Default)]
+pub struct HandoverPlan {
+    /// The known handovers.
+    pub handovers: Vec<Handover>,
+    /// There may be more. So a message that no route takes waits, if its source would keep it.
+    pub is_incomplete: bool,
+}
+
 /// The handovers in which one source takes part, each with the route of its binding.
 #[derive(Debug, Default)]
 pub(crate) struct SourceHandovers {
     outgoing: Vec<(Handover, RouteSpec, Arc<RunningBinding>)>,
     held: Vec<(Handover, RouteSpec)>,
+    pub(super) holds_unrouted: bool,
 }
 
 impl SourceHandovers {
     /// `name` is the name by which routes read from `source`, if any do.
     pub(crate) fn new(
-        handovers: &[Handover],
+        plan: &HandoverPlan,
         topology: &Topology,
         (name, source): (Option<&Name>, &Arc<dyn Source>),
     ) -> Self {
-        let mut own = Self::default();
-        for handover in handovers {
+        let mut own = Self {
+            holds_unrouted: plan.is_incomplete && source.redelivers(),
+            ..Self::default()
+        };
+        for handover in &plan.handovers {
             let mut routes = topology.routes.iter();
             let route = routes.find(|route| route.name == handover.to.route);
             let Some((route, binding)) = route.zip(topology.bindings.get(&handover.to)) else {

@@ -1,7 +1,7 @@
 //! Starts and ends the intakes of source sessions.
 //!
 //! A *retired* source has no route any more. It is read until its broker has delivered what it holds
-//! for an earlier configuration, and its messages go where the [`Handover`]s say.
+//! for an earlier configuration, and its messages go where the [`HandoverPlan`] says.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::Runtime;
-use crate::Handover;
+use crate::HandoverPlan;
 use crate::intake::{Intake, IntakeStop, Router, UNSETTLED_KIB};
 use crate::pressure::SourcePressure;
 use crate::topology::Topology;
@@ -73,7 +73,7 @@ impl Runtime {
 
     /// Replaces the handovers. They take effect together with the next [`Runtime::change`], or with
     /// [`Runtime::apply_handovers`].
-    pub fn set_handovers(&mut self, handovers: Vec<Handover>) {
+    pub fn set_handovers(&mut self, handovers: HandoverPlan) {
         self.handovers = handovers;
     }
 

@@ -1,11 +1,13 @@
 //! Keeps the records of the source sessions in a document that other replicas may write too.
 
+use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Clock, StateStore, StoreError, process_task};
 use tokio::sync::watch;
-use tokio::time::timeout;
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
@@ -15,67 +17,142 @@ use super::record::SourceRecord;
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a change of subscriptions waits until it is recorded.
 const SAVE_TIMEOUT: Duration = Duration::from_secs(2);
-/// The delay before a failed write is repeated.
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+/// The delay before a failed call is repeated.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// A document, and the task that writes the records of this replica into it.
+/// A store, and the name of a document in it.
+type DocumentPlace = (Arc<dyn StateStore>, &'static str);
+
+/// A document with records. It is first read, and then written.
 #[derive(Debug)]
 pub(super) struct SourceDocument {
+    place: DocumentPlace,
+    clock: Arc<dyn Clock>,
+    reading: JoinSet<Vec<SourceRecord>>,
+    writer: Option<DocumentWriter>,
+}
+
+/// The task that writes the records of this replica.
+#[derive(Debug)]
+struct DocumentWriter {
     wanted: watch::Sender<Vec<SourceRecord>>,
     /// The records of the latest attempt to write.
     attempted: watch::Receiver<Vec<SourceRecord>>,
-    _writing: AbortOnDropHandle<()>,
+    _task: AbortOnDropHandle<()>,
 }
 
 impl SourceDocument {
-    /// Reads the document, and returns the records for which `is_own` holds. A document that cannot be
-    /// read counts as empty, because messages have to flow all the same.
-    pub(super) async fn open(
-        (store, name): (Arc<dyn StateStore>, &'static str),
-        clock: Arc<dyn Clock>,
-        is_own: impl Fn(&SourceRecord) -> bool,
-    ) -> (Self, Vec<SourceRecord>) {
-        let loaded = in_time(store.load(name)).await.map_err(|it| it.to_string());
-        let records = loaded.and_then(|text| parse(text.as_deref()).map_err(|it| it.to_string()));
-        let mut records = records.unwrap_or_else(|error| {
-            warn!(
-                event = "routing_forgotten",
-                document = name,
-                error,
-                "cannot read the record of the source sessions: if a route has moved to another \
-                 session, the messages that the broker holds for the old one are not forwarded"
-            );
-            Vec::new()
-        });
-        records.retain(is_own);
-        let (wanted, changes) = watch::channel(records.clone());
-        let (attempts, attempted) = watch::channel(records.clone());
-        let writing = keep_saved((store, name), changes, attempts);
-        let document = Self {
-            wanted,
-            attempted,
-            _writing: AbortOnDropHandle::new(tokio::spawn(process_task(clock, writing))),
-        };
-        (document, records)
+    pub(super) fn new(place: DocumentPlace, clock: Arc<dyn Clock>) -> Self {
+        Self {
+            place,
+            clock,
+            reading: JoinSet::new(),
+            writer: None,
+        }
     }
 
-    /// Replaces the records of this replica. They are written in the background.
+    pub(super) const fn store(&self) -> &Arc<dyn StateStore> {
+        &self.place.0
+    }
+
+    /// Reads the records with one attempt; `None` if the store has failed.
+    pub(super) async fn read_now(&self) -> Option<Vec<SourceRecord>> {
+        read(&self.place).await.ok()
+    }
+
+    /// Reads the records in the background. After `attempts` failures the document counts as empty,
+    /// because messages have to flow all the same.
+    pub(super) fn start_reading(&mut self, attempts: u32) {
+        let place = self.place.clone();
+        let reading = async move {
+            for attempt in 1.. {
+                match read(&place).await {
+                    Ok(records) => return records,
+                    Err(error) if attempt >= attempts => {
+                        log_forgotten(place.1, &error);
+                        break;
+                    }
+                    Err(_) => sleep(RETRY_DELAY).await,
+                }
+            }
+            Vec::new()
+        };
+        self.reading
+            .spawn(process_task(self.clock.clone(), reading));
+    }
+
+    /// The result of [`Self::start_reading`]. The future can be dropped at any time.
+    pub(super) async fn records(&mut self) -> Vec<SourceRecord> {
+        match self.reading.join_next().await {
+            Some(records) => records.unwrap_or_default(),
+            None => pending().await,
+        }
+    }
+
+    /// From now on this replica writes the document, which has these records of its own.
+    pub(super) fn open(&mut self, own: &[SourceRecord]) {
+        let (wanted, changes) = watch::channel(own.to_vec());
+        let (attempts, attempted) = watch::channel(own.to_vec());
+        let writing = process_task(
+            self.clock.clone(),
+            keep_saved(self.place.clone(), changes, attempts),
+        );
+        self.writer = Some(DocumentWriter {
+            wanted,
+            attempted,
+            _task: AbortOnDropHandle::new(tokio::spawn(writing)),
+        });
+    }
+
+    pub(super) const fn is_open(&self) -> bool {
+        self.writer.is_some()
+    }
+
+    /// Stops reading and writing.
+    pub(super) fn close(&mut self) {
+        (self.reading, self.writer) = (JoinSet::new(), None);
+    }
+
+    /// Replaces the records of this replica, if the document is open. They are written in the
+    /// background.
     pub(super) fn set(&self, records: Vec<SourceRecord>) {
-        if *self.wanted.borrow() != records {
-            self.wanted.send_replace(records);
+        if let Some(writer) = self
+            .writer
+            .as_ref()
+            .filter(|it| *it.wanted.borrow() != records)
+        {
+            writer.wanted.send_replace(records);
         }
     }
 
     /// Waits a short time until the records are written, or the store has failed.
     pub(super) async fn saved(&self) {
-        let (wanted, mut attempted) = (self.wanted.borrow().clone(), self.attempted.clone());
+        let Some(writer) = &self.writer else { return };
+        let (wanted, mut attempted) = (writer.wanted.borrow().clone(), writer.attempted.clone());
         // The task goes on trying, and logs a failure.
         let _ = timeout(SAVE_TIMEOUT, attempted.wait_for(|it| *it == wanted)).await;
     }
 }
 
+/// A damaged document counts as empty.
+async fn read((store, name): &DocumentPlace) -> Result<Vec<SourceRecord>, StoreError> {
+    let text = in_time(store.load(name)).await?;
+    let records = parse(text.as_deref()).inspect_err(|error| log_forgotten(name, error));
+    Ok(records.unwrap_or_default())
+}
+
+fn log_forgotten(document: &str, error: &dyn std::error::Error) {
+    warn!(
+        event = "routing_forgotten",
+        document,
+        %error,
+        "cannot read the record of the source sessions: if a route has moved to another session, \
+         the messages that the broker holds for the old one are not forwarded"
+    );
+}
+
 async fn keep_saved(
-    (store, name): (Arc<dyn StateStore>, &'static str),
+    (store, name): DocumentPlace,
     mut changes: watch::Receiver<Vec<SourceRecord>>,
     attempts: watch::Sender<Vec<SourceRecord>>,
 ) {

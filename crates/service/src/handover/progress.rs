@@ -10,7 +10,7 @@
 //! A broker drops messages if a session holds them for long (I31). Because of the first stage, the
 //! other two take only moments. Each wait also has a limit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,14 +22,14 @@ use tokio::time::sleep;
 use tokio_util::task::AbortOnDropHandle;
 use tracing::warn;
 
-use super::record::{Heir, SourceRecord, SourcedRoute};
+use super::record::{Heir, SourceRecord};
 
 /// How long the heirs wait for an old session that is not connected.
 const DOWN_LIMIT: Duration = Duration::from_secs(2);
 /// How long they hold messages for an old session that holds messages itself.
 const HELD_LIMIT: Duration = Duration::from_millis(500);
 /// How long they hold messages while the old session delivers.
-const HOLD_LIMIT: Duration = Duration::from_secs(10);
+const HOLD_LIMIT: Duration = Duration::from_secs(5);
 /// How long they hold messages while the old session waits for room, which they would need too.
 const STALLED_LIMIT: Duration = Duration::from_secs(60);
 /// How long they wait with their subscriptions while the old session delivers. That costs no message.
@@ -42,12 +42,9 @@ pub(super) type Readers = BTreeMap<Name, Arc<dyn SessionReader>>;
 
 /// What a step needs to know.
 pub(super) struct StepContext<'a> {
-    pub(super) routes: &'a [SourcedRoute],
     pub(super) readers: &'a Readers,
-    /// The reader of the old session, if the bridge has its settings.
-    pub(super) reader: Option<&'a Arc<dyn SessionReader>>,
-    /// The old session is also an heir, and holds messages.
-    pub(super) is_held: bool,
+    /// The sessions that hold messages as heirs.
+    pub(super) held: &'a BTreeSet<Name>,
     /// The time since the last step.
     pub(super) elapsed: Duration,
     pub(super) spawn: &'a dyn Fn(BoxFuture<'static, ()>) -> AbortOnDropHandle<()>,
@@ -81,20 +78,26 @@ impl HandoverProgress {
     }
 
     /// Moves on as far as possible. The caller applies a changed stage or record before the next step.
-    pub(super) fn step(&mut self, record: &mut SourceRecord, context: &StepContext<'_>) {
+    /// `reader` is that of the old session, if the bridge has its settings.
+    pub(super) fn step(
+        &mut self,
+        (record, heirs): (&mut SourceRecord, &[Heir]),
+        reader: Option<&Arc<dyn SessionReader>>,
+        context: &StepContext<'_>,
+    ) {
         let is_over = self.task.take_if(|task| task.is_finished()).is_some();
-        let Some(reader) = context.reader else {
+        let Some(reader) = reader else {
             (record.caught_up, record.overtaken) = (true, true);
             return;
         };
-        let heirs: Vec<_> = record.heirs(context.routes).collect();
         let is_confirmed = heirs.iter().all(|heir| is_granted(heir, context.readers));
         let is_waiting = heirs.iter().any(|heir| {
-            let reader = context.readers.get(&heir.route.source);
+            let reader = context.readers.get(&heir.route.spec.source);
             reader.is_some_and(|reader| reader.state() != SourceState::Down)
         });
         if is_waiting {
-            let limit = self.limit(record, &**reader, context.is_held);
+            let is_held = !record.is_retired() && context.held.contains(&record.session);
+            let limit = self.limit(record, &**reader, is_held);
             self.waited += context.elapsed.div_duration_f64(limit);
         }
         let await_backlog = || {
@@ -111,7 +114,7 @@ impl HandoverProgress {
             }
             HandoverStage::Subscribing if is_confirmed => self.stage = HandoverStage::Draining,
             HandoverStage::Draining if is_over && record.overtaken => {
-                self.task = Some((context.spawn)(restore(&heirs, context.readers).boxed()));
+                self.task = Some((context.spawn)(restore(heirs, context.readers).boxed()));
                 self.stage = HandoverStage::Restoring;
             }
             HandoverStage::Draining | HandoverStage::Restoring if is_over => {
@@ -140,19 +143,20 @@ impl HandoverProgress {
     ) -> Duration {
         let received = reader.stats().received;
         let is_stalled = std::mem::replace(&mut self.received, received) == received;
+        let is_draining = self.stage == HandoverStage::Draining;
         match (reader.state(), record.caught_up) {
             (SourceState::Down, _) => DOWN_LIMIT,
             (_, false) if is_stalled => Duration::MAX,
             (_, false) => CATCH_UP_LIMIT,
             (_, true) if is_held => HELD_LIMIT,
-            (_, true) if is_stalled && self.stage == HandoverStage::Draining => STALLED_LIMIT,
+            (_, true) if is_stalled && is_draining && reader.is_answered() => STALLED_LIMIT,
             (_, true) => HOLD_LIMIT,
         }
     }
 }
 
-fn is_granted(heir: &Heir<'_>, readers: &Readers) -> bool {
-    readers.get(&heir.route.source).is_some_and(|reader| {
+fn is_granted(heir: &Heir, readers: &Readers) -> bool {
+    readers.get(&heir.route.spec.source).is_some_and(|reader| {
         let refused = TopicSet {
             filters: reader
                 .refused()
@@ -161,18 +165,22 @@ fn is_granted(heir: &Heir<'_>, readers: &Readers) -> bool {
                 .collect(),
             except: Vec::new(),
         };
-        reader.is_answered() && !refused.overlaps(&TopicSet::of(heir.route))
+        reader.is_answered() && !refused.overlaps(&heir.route.topics)
     })
 }
 
 /// Fetches the retained values for the heirs, because older ones have arrived late (I08).
-fn restore(heirs: &[Heir<'_>], readers: &Readers) -> impl Future<Output = ()> + use<> {
+fn restore(heirs: &[Heir], readers: &Readers) -> impl Future<Output = ()> + use<> {
     let mut by_route = BTreeMap::new();
     for heir in heirs {
-        let reader = readers.get(&heir.route.source);
-        if let Some(reader) = reader.filter(|_| heir.route.retained_replays != ReplayPolicy::Skip) {
-            let new = || (reader.clone(), TopicSet::of(heir.route), Vec::new());
-            let (_, _, bindings) = by_route.entry(heir.route.name.clone()).or_insert_with(new);
+        let reader = readers.get(&heir.route.spec.source);
+        if let Some(reader) =
+            reader.filter(|_| heir.route.spec.retained_replays != ReplayPolicy::Skip)
+        {
+            let new = || (reader.clone(), heir.route.topics.clone(), Vec::new());
+            let (_, _, bindings) = by_route
+                .entry(heir.route.spec.name.clone())
+                .or_insert_with(new);
             bindings.push(heir.binding.clone());
         }
     }

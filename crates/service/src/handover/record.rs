@@ -1,5 +1,6 @@
 //! What is recorded about each source session, and which bindings inherit its earlier topics. No I/O.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{BindingKey, Name, TopicFilter};
@@ -60,30 +61,31 @@ struct StoredTopics {
 /// A route of the present configuration, with the facts about its source session.
 #[derive(Debug)]
 pub(super) struct SourcedRoute {
-    pub(super) route: RouteSpec,
+    pub(super) spec: RouteSpec,
+    pub(super) topics: TopicSet,
     pub(super) source: SessionInfo,
 }
 
 /// A binding that now gets topics of an earlier feed from another session.
 #[derive(Debug)]
-pub(super) struct Heir<'a> {
-    pub(super) of: &'a EarlierFeed,
+pub(super) struct Heir {
     pub(super) binding: BindingKey,
-    pub(super) route: &'a RouteSpec,
+    pub(super) route: Arc<SourcedRoute>,
+    /// The topics of the earlier feed.
+    pub(super) topics: TopicSet,
     /// The topics that the binding already had.
     pub(super) unless: Vec<TopicSet>,
-    is_at_same_broker: bool,
 }
 
 impl SourceRecord {
     /// The record of a session with these routes; `None` if its protocol has no client ids.
-    pub(super) fn new(session: &Name, routes: &[SourcedRoute]) -> Option<Self> {
-        let own = routes.iter().filter(|it| it.route.source == *session);
+    pub(super) fn new(session: &Name, routes: &[Arc<SourcedRoute>]) -> Option<Self> {
+        let own = routes.iter().filter(|it| it.spec.source == *session);
         let info = &own.clone().next()?.source;
-        let feeds = own.flat_map(|SourcedRoute { route, .. }| {
-            route.keys().map(|binding| Feed {
+        let feeds = own.flat_map(|route| {
+            route.spec.keys().map(|binding| Feed {
                 binding,
-                topics: TopicSet::of(route),
+                topics: route.topics.clone(),
             })
         });
         Some(Self {
@@ -120,17 +122,17 @@ impl SourceRecord {
 
     /// Whether the broker may hold messages for the session after a restart.
     pub(super) const fn outlasts_process(&self) -> bool {
-        self.expiry.is_some() || !self.earlier.is_empty()
+        self.expiry.is_some() || !(self.earlier.is_empty() || self.is_retired())
     }
 
-    /// The record after a change. `present` is the session in the new configuration, if routes read
+    /// The record after a change, and its heirs. `present` is the session in the new configuration, if routes read
     /// from it there, and `before` has all records from before the change.
     pub(super) fn changed(
         &self,
         present: Option<Self>,
         before: &[Self],
-        routes: &[SourcedRoute],
-    ) -> Self {
+        routes: &[Arc<SourcedRoute>],
+    ) -> (Self, Vec<Heir>) {
         let mut next = present.unwrap_or_else(|| Self {
             feeds: Vec::new(),
             ..self.clone()
@@ -151,65 +153,67 @@ impl SourceRecord {
             }
         });
         let mut earlier: Vec<_> = self.earlier.iter().cloned().chain(lost).collect();
-        earlier.retain(|earlier| next.heirs_of(earlier, routes).next().is_some());
+        let mut heirs = Vec::new();
+        earlier.retain(|earlier| {
+            let before = heirs.len();
+            heirs.extend(
+                routes
+                    .iter()
+                    .flat_map(|route| next.heirs_in(route, earlier)),
+            );
+            heirs.len() > before
+        });
         let goes_on = earlier.iter().any(|it| self.earlier.contains(it));
         next.earlier = earlier;
         next.overtaken = goes_on && self.overtaken;
         next.unreachable_since = self.unreachable_since.filter(|_| goes_on);
-        next.caught_up =
-            !next.earlier.is_empty() && ((goes_on && self.caught_up) || !next.serves_heirs(routes));
-        next
+        next.caught_up = (goes_on && self.caught_up) || !next.serves(&heirs);
+        (next, heirs)
     }
 
-    /// The bindings that get the messages which the broker holds for the earlier routing.
-    pub(super) fn heirs<'a>(
-        &'a self,
-        routes: &'a [SourcedRoute],
-    ) -> impl Iterator<Item = Heir<'a>> {
-        let earlier = self.earlier.iter();
-        earlier.flat_map(|earlier| self.heirs_of(earlier, routes))
-    }
-
-    /// An heir is the same binding, or any binding that is new to these topics of the same broker.
-    fn heirs_of<'a>(
-        &'a self,
-        of: &'a EarlierFeed,
-        routes: &'a [SourcedRoute],
-    ) -> impl Iterator<Item = Heir<'a>> {
-        let others = routes.iter().filter(|SourcedRoute { route, .. }| {
-            (self.is_retired() || route.source != self.session)
-                && TopicSet::of(route).overlaps(&of.feed.topics)
-        });
-        others.flat_map(move |SourcedRoute { route, source }| {
-            let is_at_same_broker = self.is_at(&source.servers);
-            route.keys().filter_map(move |binding| {
-                let had = of.others.iter().filter(|other| other.binding == binding);
-                let unless: Vec<_> = had.map(|other| other.topics.clone()).collect();
-                let topics = [&of.feed.topics, &TopicSet::of(route)];
-                let had_all = |had: &TopicSet| topics.iter().any(|topics| had.covers(topics));
-                let is_new = is_at_same_broker && !unless.iter().any(had_all);
-                (binding == of.feed.binding || is_new).then_some(Heir {
-                    of,
-                    binding,
-                    route,
-                    unless,
-                    is_at_same_broker,
-                })
+    /// The bindings of `route` that get the messages which the broker holds for `earlier`: the same
+    /// binding, and any binding that is new to these topics of the same broker.
+    fn heirs_in(&self, route: &Arc<SourcedRoute>, earlier: &EarlierFeed) -> Vec<Heir> {
+        let topics = &earlier.feed.topics;
+        let is_own = !self.is_retired() && route.spec.source == self.session;
+        if is_own || !route.topics.overlaps(topics) {
+            return Vec::new();
+        }
+        let heir = |binding: BindingKey| {
+            let had = earlier
+                .others
+                .iter()
+                .filter(|other| other.binding == binding);
+            let unless: Vec<_> = had.map(|other| other.topics.clone()).collect();
+            let had_all = |had: &TopicSet| had.covers(topics) || had.covers(&route.topics);
+            let is_new = self.is_at(&route.source.servers) && !unless.iter().any(had_all);
+            (binding == earlier.feed.binding || is_new).then(|| Heir {
+                binding,
+                route: route.clone(),
+                topics: topics.clone(),
+                unless,
             })
-        })
+        };
+        route.spec.keys().filter_map(heir).collect()
     }
 
     /// Whether the earlier subscriptions bring the heirs all their messages, so that the heirs can
     /// wait with their own.
-    fn serves_heirs(&self, routes: &[SourcedRoute]) -> bool {
-        let is_served = |heir: Heir<'_>| {
-            let topics = TopicSet::of(heir.route);
+    fn serves(&self, heirs: &[Heir]) -> bool {
+        let is_served = |Heir { route, .. }: &Heir| {
             let mut earlier = self.earlier.iter();
-            heir.is_at_same_broker
-                && heir.of.others.is_empty()
-                && earlier.any(|earlier| earlier.feed.topics.covers(&topics))
+            self.is_at(&route.source.servers)
+                && earlier.any(|earlier| earlier.feed.topics.covers(&route.topics))
         };
-        self.expiry.is_some() && self.heirs(routes).all(is_served)
+        self.expiry.is_some()
+            && self.earlier.iter().all(|earlier| earlier.others.is_empty())
+            && heirs.iter().all(is_served)
+    }
+
+    /// Ends the handover.
+    pub(super) fn forget_earlier(&mut self) {
+        self.earlier.clear();
+        (self.caught_up, self.overtaken, self.unreachable_since) = (false, false, None);
     }
 }
 

@@ -22,7 +22,7 @@ use bridge_transport_kit::SessionState;
 use tokio::time::timeout;
 use tracing::warn;
 
-use crate::SessionConfig;
+use crate::{SessionConfig, SessionKind};
 
 /// How long a subscription waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -76,13 +76,16 @@ impl KnownFilters {
         self.cache().is_current = false;
     }
 
-    /// Reads the record, unless it is current. If this fails, the known filters stay as they are.
+    /// Reads the record, unless it is current. If the store fails, the next call tries again.
     pub(super) async fn load(&self) {
         if self.cache().is_current {
             return;
         }
         let loaded = self.read(&*self.state.own, STORE_TIMEOUT).await;
-        self.cache().is_current = true;
+        let is_damaged = |error: &io::Error| error.kind() != io::ErrorKind::Other;
+        // An ephemeral session rarely has a record, and must not wait for the store again.
+        let is_final = self.config.kind == SessionKind::Ephemeral;
+        self.cache().is_current = is_final || loaded.as_ref().err().is_none_or(is_damaged);
         match loaded {
             Ok(by_broker) if by_broker.is_empty() => self.adopt().await,
             Ok(by_broker) => {
@@ -192,11 +195,17 @@ impl KnownFilters {
     }
 
     async fn write(&self, store: &(dyn StateStore + 'static), changes: &FiltersByBroker) -> bool {
+        let is_current = self.cache().is_current;
         let update = store.update(&self.document, |text| {
             // A damaged document was reported when it was read.
             let all = text.and_then(|text| serde_json::from_str(text).ok());
             let mut all: FiltersByBroker = all.unwrap_or_default();
-            all.extend(changes.clone());
+            for (broker, filters) in changes {
+                let saved = all.entry(broker.clone()).or_default();
+                // Filters that could not be read stay, so that a later connection ends them.
+                saved.retain(|_, _| !is_current);
+                saved.extend(filters.clone());
+            }
             all.retain(|_, filters| !filters.is_empty());
             let text = (!all.is_empty()).then(|| serde_json::json!(all).to_string());
             (text, ())

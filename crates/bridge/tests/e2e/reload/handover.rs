@@ -127,6 +127,8 @@ impl Plant {
     /// when all have arrived, with the number of repeats.
     async fn change(&mut self, by: By, backlog: u64, layout: Layout<'_>) -> u64 {
         let repeats = self.collector.tally().duplicates();
+        let disorder = self.collector.tally().out_of_order_in_topic();
+        let old_file = fs::read_to_string(self.installation.config_path()).unwrap();
         let reloads = self.logged("config_reloaded");
         match by {
             By::Reload | By::Kill => self.bridge.pause(),
@@ -159,6 +161,17 @@ impl Plant {
         self.sent = live.await.unwrap();
         self.check(&format!("{by:?} to {layout:?} with {}", self.common))
             .await;
+        // Order is kept per binding (I08), and before a reload the old binding may have a queue.
+        let splits = old_file.contains("part:") != layout.1.iter().any(|(name, _)| *name == "part");
+        if !(splits && by == By::Reload) {
+            let disorder = self.collector.tally().out_of_order_in_topic() - disorder;
+            assert_eq!(
+                disorder,
+                0,
+                "{by:?} to {layout:?}\n{}",
+                self.bridge.stderr()
+            );
+        }
         self.collector.tally().duplicates() - repeats
     }
 
@@ -170,18 +183,12 @@ impl Plant {
         .await;
     }
 
-    /// Nothing is missing, each topic is in order and has its newest value, and new messages arrive once.
+    /// Nothing is missing, each topic has its newest value, and new messages arrive once.
     async fn check(&mut self, what: &str) {
         // These are behind all repeats.
         self.send(TOPICS).await;
         self.collector.until(self.sent, TIMEOUT).await;
         let before = self.collector.tally();
-        assert_eq!(
-            before.out_of_order_in_topic(),
-            0,
-            "{what}\n{}",
-            self.bridge.stderr()
-        );
         self.send(5 * TOPICS).await;
         self.collector.until(self.sent, TIMEOUT).await;
         assert_eq!(
@@ -238,7 +245,7 @@ fn yaml(
     yaml.push_str("routes:\n");
     for (name, from) in routes {
         // On MQTT 3.1.1, live messages arrive without the retain flag.
-        let out = "{ out: { session: cloud, retain: always } }";
+        let out = "{ out: { session: cloud, retain: always, on_removed: drain } }";
         writeln!(yaml, "  {name}: {{ from: {{ {from} }}, bindings: {out} }}").unwrap();
     }
     yaml
@@ -368,6 +375,7 @@ async fn i33_a_session_that_only_publishes_from_now_on_first_delivers_its_backlo
     plant.bridge.relaunch();
     plant.until_logged(FINISHED, 1).await;
     plant.check("a only publishes").await;
+    assert_eq!(plant.collector.tally().out_of_order_in_topic(), 0);
     let mut client = RawClient::connect(plant.source.port(), "back")
         .await
         .unwrap();
@@ -375,6 +383,53 @@ async fn i33_a_session_that_only_publishes_from_now_on_first_delivers_its_backlo
     publish(plant.destination.port(), [RawPublish::new("back", "x")]).await;
     assert_eq!(client.recv(TIMEOUT).await.unwrap().topic, "back");
     assert!(!plant.source.log().contains("Client a already connected"));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_an_ephemeral_session_that_connects_again_with_its_client_id_misses_nothing() {
+    let ephemeral = "client_id: a, session_mode: ephemeral";
+    for protocol in ["protocol: 5", "protocol: 3.1.1"] {
+        // On a slow line, many messages are published during a reconnect.
+        let source = large_broker().await;
+        let proxy = Proxy::start(source.port()).await;
+        proxy.delay(Duration::from_millis(10));
+        let layout: Layout<'_> = (&[("a", ephemeral)], &[ON_A]);
+        let mut plant = Plant::start_at(source, proxy.url(), (protocol, ""), layout).await;
+        plant
+            .change(By::Reload, 0, (&[("b", ephemeral)], &[ON_B]))
+            .await;
+        plant
+            .change(By::Reload, 0, (&[("b", "client_id: a")], &[ON_B]))
+            .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_has_moved() {
+    let mut server = Postgres::start().await;
+    let layout: Layout<'_> = (&[A], &[ON_A, OTHER_ON_A]);
+    let top = shared_queue(&server);
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", &top, layout).await;
+    plant.stop().await;
+    server.stop().await;
+    plant.send(500).await;
+    plant.write((&[A, B], &[ON_B, OTHER_ON_A]));
+    plant.bridge.relaunch();
+    wait_until("both sessions connect", TIMEOUT, || {
+        let log = plant.source.log();
+        log.matches(" as a (").count() == 2 && log.contains(" as b (")
+    })
+    .await;
+    server.restart().await;
+    plant.collector.until(plant.sent, TIMEOUT).await;
+    plant.until_logged(FINISHED, 1).await;
+    plant.check("the database is back").await;
+}
+
+fn shared_queue(server: &Postgres) -> String {
+    let (url, password) = (server.url(), server.password_file());
+    let login = format!("url: \"{url}\", password_file: \"{}\"", password.display());
+    format!("store: {{ postgres: {{ {login} }} }}")
 }
 
 async fn replicas_replace_one_another(top: &str) {
@@ -395,9 +450,7 @@ async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by
 async fn case_109_a_replica_with_an_empty_data_folder_knows_the_subscriptions_by_the_shared_queue()
 {
     let server = Postgres::start().await;
-    let (url, password) = (server.url(), server.password_file());
-    let login = format!("url: \"{url}\", password_file: \"{}\"", password.display());
-    replicas_replace_one_another(&format!("store: {{ postgres: {{ {login} }} }}")).await;
+    replicas_replace_one_another(&shared_queue(&server)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
