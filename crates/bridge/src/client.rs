@@ -10,5 +10,5 @@ pub(crate) mod local;
 pub(crate) mod remote;
 mod token;
 
-pub(crate) use admin::AdminClient;
+pub(crate) use admin::{AdminClient, block_on};
 pub(crate) use error::ClientError;

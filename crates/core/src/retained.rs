@@ -50,8 +50,9 @@ pub enum RetainedError {
     Interrupted,
     /// The broker or the bridge had no room for all values.
     #[error(
-        "only {values} values arrived, and others were dropped; with Mosquitto, raise \
-         max_queued_messages above the number of retained values, and try again"
+        "only {values} values arrived, and the bridge or the broker had no room for the others; \
+         wait until the bindings have caught up, or raise the broker's queue limit (in Mosquitto: \
+         max_queued_messages) above the number of retained values, and try again"
     )]
     Incomplete {
         /// How many values arrived.

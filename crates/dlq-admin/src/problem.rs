@@ -236,6 +236,13 @@ impl From<ControlError> for Problem {
             ControlError::OnStandby | ControlError::NotResynced(_) => {
                 Self::new(ProblemKind::NotResynced, error.to_string())
             }
+            ControlError::QueueInUse => Self::new(ProblemKind::BeingSent, error.to_string()),
+            ControlError::NotRecorded(why) => {
+                // The error may contain paths of this machine, so the answer does not repeat it.
+                error!(event = "call_store_failed", error = %why, "the store failed on a call");
+                let detail = "the store has not saved this, so it does not last beyond a restart; see the log";
+                Self::new(ProblemKind::StoreUnavailable, detail)
+            }
             ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
             ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())
                 .retry_after(Duration::from_secs(5)),

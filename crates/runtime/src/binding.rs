@@ -7,7 +7,7 @@ mod operator;
 mod settings;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use bridge_core::{
     BindingKey, Clock, Name, Placement, PutTarget, Seq, Sink, Store, StoreFuture, StoreUsage,
@@ -15,6 +15,7 @@ use bridge_core::{
 };
 use futures_util::future::FutureExt;
 use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 
 pub(crate) use self::operator::{InjectError, inject};
@@ -25,7 +26,11 @@ use crate::settlement::SettlementToken;
 
 /// A binding: one destination of a route.
 pub(crate) struct RunningBinding {
-    pub(crate) key: BindingKey,
+    /// Changes with a rename.
+    key: RwLock<BindingKey>,
+    pub(crate) first_key: BindingKey,
+    /// Cancelled when the worker has ended.
+    pub(crate) ended: CancellationToken,
     pub(crate) store: Arc<dyn Store>,
     pub(crate) clock: Arc<dyn Clock>,
     /// Wakes the worker when there may be something to do.
@@ -52,7 +57,7 @@ pub(crate) struct SinkHandle {
 
 impl fmt::Debug for RunningBinding {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Binding({})", self.key)
+        write!(f, "Binding({})", self.key())
     }
 }
 
@@ -70,7 +75,9 @@ impl RunningBinding {
         let mut time = AgeTracker::new(ClockReading::of(&*clock));
         time.inherit(clock.jumps());
         Self {
-            key: config.key.clone(),
+            key: RwLock::new(config.key.clone()),
+            first_key: config.key.clone(),
+            ended: CancellationToken::new(),
             lane: Mutex::new(Lane::new(config, share, time, &usage)),
             sink_slots: Mutex::new(SinkSlots {
                 now: Some(sink_handle),
@@ -81,6 +88,13 @@ impl RunningBinding {
             wake,
             puts: Mutex::default(),
         }
+    }
+
+    pub(crate) fn key(&self) -> BindingKey {
+        self.key
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
     }
 
     pub(crate) fn lock(&self) -> MutexGuard<'_, Lane> {
@@ -103,7 +117,7 @@ impl RunningBinding {
     }
 
     pub(crate) fn usage(&self) -> StoreUsage {
-        self.store.usage(&self.key)
+        self.store.usage(&self.key())
     }
 
     pub(crate) fn status(&self) -> LaneStatus {
@@ -130,7 +144,7 @@ impl RunningBinding {
         message: Arc<StoredMessage>,
         placement: Placement,
     ) {
-        let binding = self.key.clone();
+        let binding = self.key();
         let to = vec![PutTarget { binding, placement }];
         self.track_put(handle, self.store.put(message, to));
     }
@@ -162,7 +176,7 @@ pub(crate) fn dispatch(
         let (handle, is_stored) = lane.arrive(message, token, &|| binding.usage());
         if is_stored {
             destinations.push(PutTarget {
-                binding: binding.key.clone(),
+                binding: binding.key(),
                 placement: Placement::Queue,
             });
             parts.push((binding.clone(), handle));

@@ -15,6 +15,7 @@ mod offline;
 mod outcome;
 mod recent;
 mod reconnect;
+mod record;
 mod resync;
 mod scan;
 mod waiting;
@@ -46,12 +47,14 @@ use self::job::JobTable;
 pub use self::job::{JobId, JobKind, JobObserver, JobStall, JobState, JobStatus};
 pub use self::list::{ListCursor, ListPage, MatchCount};
 use self::moves::MoveTracker;
+pub(crate) use self::offline::DisconnectedSink;
 pub use self::offline::OfflineRuntime;
 pub use self::outcome::{EntryOutcome, EntryResult, RedriveVerdict};
 use crate::metrics::RuntimeMetrics;
+use crate::queues::BindingQueues;
 use crate::tap::Taps;
 use crate::topology::SharedTopology;
-use crate::{StatusReader, TapFilter, TapReceiver};
+use crate::{Recorder, StatusReader, TapFilter, TapReceiver};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
@@ -92,6 +95,12 @@ pub enum ControlError {
     /// The configuration has no such binding.
     #[error("there is no such binding")]
     NoSuchBinding,
+    /// A binding has the queue, or still sends it.
+    #[error("this queue has a binding; remove the binding first, and let its drain end")]
+    QueueInUse,
+    /// The record of the applied configuration could not be written.
+    #[error("this is not saved, and would not last beyond a restart: {0}")]
+    NotRecorded(StoreError),
     /// Another replica serves the route.
     #[error("this replica is on standby for the route; send the request to the active one")]
     OnStandby,
@@ -128,7 +137,11 @@ pub enum ControlError {
 #[derive(Debug)]
 pub(crate) struct ControlShared {
     topology: SharedTopology,
-    store: Arc<dyn Store>,
+    /// The queues by the names of their bindings.
+    pub(crate) store: Arc<dyn Store>,
+    /// The queues by the names under which they are stored.
+    stored: Arc<dyn Store>,
+    recorder: OnceLock<Arc<Recorder>>,
     clock: Arc<dyn Clock>,
     metrics: RuntimeMetrics,
     /// Records what became of each message.
@@ -161,13 +174,19 @@ pub(crate) struct ControlShared {
 impl ControlShared {
     pub(crate) fn new(
         topology: SharedTopology,
-        store: Arc<dyn Store>,
+        stored: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
         metrics: RuntimeMetrics,
         trail: Trail,
         delivering: bool,
     ) -> Arc<Self> {
+        let store: Arc<dyn Store> = Arc::new(BindingQueues {
+            store: stored.clone(),
+            names: topology.names.clone(),
+        });
         Arc::new(Self {
+            stored,
+            recorder: OnceLock::new(),
             status: StatusReader::new(
                 topology.clone(),
                 store.clone(),

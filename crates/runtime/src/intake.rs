@@ -130,10 +130,10 @@ impl Router {
     }
 }
 
-/// Sorts bindings by their keys. Several bindings are always locked in this order, so that two
+/// Sorts bindings by the keys that they began with. Several bindings are always locked in this order, so that two
 /// threads cannot wait for each other.
 pub(crate) fn in_one_order(bindings: &mut [Arc<RunningBinding>]) {
-    bindings.sort_by(|a, b| a.key.cmp(&b.key));
+    bindings.sort_by_key(|binding| binding.first_key.clone());
 }
 
 fn bindings_for(table: &RouteTable, topic: &Topic) -> Vec<Arc<RunningBinding>> {
@@ -155,13 +155,13 @@ fn keep_receivers(
     bindings: &mut Vec<Arc<RunningBinding>>,
 ) -> bool {
     if let Some(requested) = &replay.bindings {
-        bindings.retain(|binding| requested.contains(&binding.key));
+        bindings.retain(|binding| requested.contains(&binding.key()));
         return bindings.is_empty();
     }
     let before = bindings.len();
     for route in routes.specs() {
         if route.retained_replays == ReplayPolicy::Skip {
-            bindings.retain(|binding| binding.key.route != route.name);
+            bindings.retain(|binding| binding.key().route != route.name);
         }
     }
     bindings.len() < before

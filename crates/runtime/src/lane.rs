@@ -279,6 +279,10 @@ impl Lane {
         }
     }
 
+    pub(crate) const fn session(&self) -> &SessionShare {
+        &self.session
+    }
+
     /// Starts again with new settings, after [`Lane::has_ended`]. Messages in the store are read
     /// again, and messages that are only in memory stay.
     pub(crate) fn restart(

@@ -11,6 +11,7 @@
 //! ```
 
 mod ages;
+mod applied;
 mod binding;
 mod condition;
 mod control;
@@ -20,6 +21,7 @@ mod mapping;
 mod metrics;
 mod poison;
 mod pressure;
+mod queues;
 mod refusal_log;
 mod refusals;
 mod response_topic;
@@ -34,6 +36,7 @@ mod tap;
 mod topology;
 mod worker;
 
+pub use applied::{AppliedBinding, AppliedConfig, Recorder};
 pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};
 pub use condition::{Condition, ConditionType, Severity, Symptom};
 pub use control::{
@@ -46,6 +49,7 @@ pub use control::{
 };
 pub use intake::handover::{Handover, HandoverPlan, TopicSet};
 pub use intake::subscriptions_of;
+pub use queues::{QueueNames, merge_pages};
 pub use response_topic::ResponseTopic;
 pub use runtime::{
     Annotate, Runtime, RuntimeFailure, RuntimeParts, RuntimeStartError, ShutdownReport,

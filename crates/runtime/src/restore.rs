@@ -115,7 +115,7 @@ impl Restorer {
                 && spec.retain != RetainPolicy::Never
             {
                 filters.extend(filters_of(route));
-                bindings.push(binding.key.clone());
+                bindings.push(binding.key());
             }
         }
         let (source, _) = topology.sources.get(&self.source)?;

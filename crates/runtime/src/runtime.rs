@@ -137,7 +137,7 @@ impl Runtime {
         let metrics = RuntimeMetrics::register(&parts.registry)?;
         let control = ControlShared::new(
             SharedTopology::default(),
-            parts.store.clone(),
+            parts.store,
             parts.clock.clone(),
             metrics,
             parts.trail,
@@ -145,8 +145,8 @@ impl Runtime {
         );
         let mut runtime = Self {
             overview: control.status.clone(),
+            store: control.store.clone(),
             control,
-            store: parts.store,
             backoff: parts.backoff,
             annotate: parts.annotate,
             destinations: BTreeMap::new(),
@@ -167,6 +167,11 @@ impl Runtime {
     /// The control for operators.
     pub fn control(&self) -> Control {
         Control::of(&self.control)
+    }
+
+    /// The queues by the names of their bindings, for reading.
+    pub fn store(&self) -> Arc<dyn Store> {
+        self.store.clone()
     }
 
     /// The status of the runtime.

@@ -97,6 +97,11 @@ impl SinkSessionState {
 }
 
 impl SessionShare {
+    /// Another share of the same session.
+    pub(crate) fn join(&self, wake: Arc<Notify>) -> Self {
+        self.session.join(wake)
+    }
+
     /// Reserves a place for one message. Returns `None` if this binding may not send now; it is
     /// woken when that may have changed. Otherwise returns whether the message is sent alone.
     pub(crate) fn begin(&mut self, now: Duration) -> Option<bool> {

@@ -43,6 +43,9 @@ pub struct RouteSection {
     /// order: the name of a header (in MQTT 5: a user property), or a JSON pointer into the payload,
     /// such as `/order/id`; the trail records this value.
     trail_key: Option<String>,
+    /// The former name of this route; its bindings take over the waiting messages and the dead
+    /// letters; only needed if the bridge cannot recognise the rename.
+    pub renamed_from: Option<String>,
     /// Where the messages go.
     pub bindings: Sections,
 }
@@ -130,10 +133,12 @@ pub struct BindingSection {
     /// What happens to a message that has expired while it waited.
     #[schemars(extend("default" = "drop"))]
     pub on_expired: OnExpired,
-    /// What happens to waiting messages when the binding is removed from this file while the bridge
-    /// runs.
+    /// What happens to waiting messages when the binding is removed from this file.
     #[schemars(extend("default" = "keep"))]
     pub on_removed: OnRemoved,
+    /// The former name of this binding, or `route/binding`; the binding takes over the waiting
+    /// messages and the dead letters; only needed if the bridge cannot recognise the rename.
+    pub renamed_from: Option<String>,
     /// How waiting messages are sent after an outage, for a destination that cannot accept all of
     /// them at once.
     pub catch_up: CatchUp,

@@ -12,7 +12,7 @@ use bridge_core::{
 };
 use bridge_trail::TrailKey;
 use schemars::JsonSchema;
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 
 use crate::response_topic::ResponseTopic;
 
@@ -119,7 +119,7 @@ pub struct BindingSpec {
 }
 
 /// How waiting messages are sent after an outage.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 pub struct CatchUp {
     /// How many messages per second are sent of those that have waited for more than a few seconds;
     /// no limit if left out.
@@ -131,7 +131,7 @@ pub struct CatchUp {
 }
 
 /// Which messages are sent first while the queue is long.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum CatchUpOrder {
     /// New messages are sent after the waiting ones.
@@ -157,7 +157,7 @@ pub enum DeliveryMode {
 }
 
 /// How a binding sets the retain flag.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub enum RetainPolicy {
     /// As the message arrived.
     #[default]
@@ -180,7 +180,7 @@ impl RetainPolicy {
 }
 
 /// How many messages may wait in a binding's queue, and what happens if it is full (I13).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct QueueBounds {
     /// How many messages may wait.
     #[schemars(range(min = 1, max = 1_000_000_000), extend("default" = 1_000_000))]
@@ -224,7 +224,7 @@ const fn have_room(max_entries: u64, max_bytes: u64, kept: &Quantity, size: u64)
 
 /// How messages are deferred that are refused as not authorized (I10), and how many (I13). If there
 /// is no room, a message becomes a dead letter at once.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeferralSpec {
     /// How long a message may be deferred, counted from the first refusal. The first attempt after
     /// this time is the last one.
@@ -246,7 +246,7 @@ impl DeferralSpec {
 }
 
 /// How many dead letters a binding keeps, and what happens if there is no room for more (I13).
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeadLetterBounds {
     /// The highest number of dead letters.
     pub max_entries: u64,
@@ -264,7 +264,7 @@ impl DeadLetterBounds {
 }
 
 /// What happens to a new dead letter if there is no room.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnDeadLettersFull {
     /// The new one is dropped and counted. The first ones are kept, because they usually show the
@@ -276,7 +276,7 @@ pub enum OnDeadLettersFull {
 }
 
 /// What happens to a new message if the queue is full.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnFull {
     /// Nothing more is received from the source until there is room.
@@ -289,7 +289,7 @@ pub enum OnFull {
 }
 
 /// Whether messages of QoS 0 outlast an outage of the destination.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Qos0Policy {
     /// It waits like every other message.
@@ -300,7 +300,7 @@ pub enum Qos0Policy {
 }
 
 /// What happens to a message whose expiry interval ends while it waits (I08).
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnExpired {
     /// It is dropped and counted.
@@ -310,8 +310,8 @@ pub enum OnExpired {
     DeadLetter,
 }
 
-/// What happens to the waiting messages of a binding that is removed while the bridge runs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
+/// What happens to the waiting messages of a binding that is removed from the configuration.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum OnRemoved {
     /// They stay on disk, and are sent if the binding returns.

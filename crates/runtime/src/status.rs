@@ -81,7 +81,7 @@ pub struct BindingStatus {
     /// Messages that were given up and wait until they can be stored as dead letters.
     pub held_dead_letters: u64,
     /// Whether an operator has paused the binding. Messages that are being sent still settle.
-    /// Nothing more is sent until the binding is resumed or the bridge restarts.
+    /// Nothing more is sent until the binding is resumed.
     pub paused: bool,
     /// When the latest message came from the source, since the start.
     pub last_received: Option<Timestamp>,
@@ -190,7 +190,13 @@ impl StatusReader {
         let bindings: Vec<_> = topology
             .in_order()
             .map(|(route, spec, binding)| {
-                (route, spec, &binding.key, binding.usage(), binding.status())
+                (
+                    route,
+                    spec,
+                    binding.key(),
+                    binding.usage(),
+                    binding.status(),
+                )
             })
             .collect();
         let queued_bytes: u64 = bindings
@@ -218,7 +224,7 @@ impl StatusReader {
             trend.update(&lane, usage.queue, reads, is_throttled, now.monotonic);
             let link = status.sinks.get(&spec.sink);
             let facts = BindingFacts {
-                key,
+                key: &key,
                 route,
                 spec,
                 lane: &lane,
@@ -226,12 +232,12 @@ impl StatusReader {
                 trend,
                 link: link.map(|link| (*link, outages.get(&spec.sink))),
                 throttled_by,
-                is_sent_here: self.store.sends(key),
+                is_sent_here: self.store.sends(&key),
                 session_silent_for: memory
                     .answers
                     .get(&spec.sink)
                     .map_or(Duration::ZERO, |answers| answers.lasts(now.monotonic)),
-                may_send: self.store.may_send(key),
+                may_send: self.store.may_send(&key),
                 // Queues that grow together share the disk as they have so far.
                 free_bytes: service.free_bytes.map_or(u64::MAX, |free| {
                     free / queued_bytes
@@ -274,12 +280,17 @@ impl StatusReader {
         status
     }
 
+    /// The messages that the store has for a binding, also under its former names.
+    pub fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        self.store.usage(binding)
+    }
+
     /// Counts messages that bindings have got from other replicas, minus those that other replicas
     /// have taken.
     pub fn carry_over(&self, messages: &BTreeMap<BindingKey, i64>) {
-        let topology = self.topology.current();
+        let (topology, names) = (self.topology.current(), self.topology.names.current());
         for (key, more) in messages {
-            if let Some(binding) = topology.bindings.get(key) {
+            if let Some(binding) = topology.bindings.get(names.owner(key)) {
                 binding.config().metrics.add_carried_over(*more);
             }
         }

@@ -7,6 +7,7 @@ use bridge_core::{BindingKey, Name, Sink, Source};
 use tokio::sync::Semaphore;
 
 use crate::binding::RunningBinding;
+use crate::queues::SharedNames;
 use crate::{BindingSpec, RouteSpec};
 
 /// The routes, sessions and bindings at one moment.
@@ -41,32 +42,33 @@ impl Topology {
     pub(crate) fn sending(&self, key: &BindingKey) -> Option<&Arc<RunningBinding>> {
         let mut removed = self.removed.iter().filter(|binding| !binding.has_ended());
         let configured = self.bindings.get(key);
-        configured.or_else(|| removed.find(|binding| binding.key == *key))
+        configured.or_else(|| removed.find(|binding| binding.key() == *key))
     }
 }
 
 /// The current [`Topology`], shared by all readers.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SharedTopology(Arc<RwLock<Arc<Topology>>>);
+pub(crate) struct SharedTopology {
+    current: Arc<RwLock<Arc<Topology>>>,
+    /// The former names of the bindings.
+    pub(crate) names: SharedNames,
+}
 
 impl SharedTopology {
-    pub(crate) fn new(topology: Topology) -> Self {
-        Self(Arc::new(RwLock::new(Arc::new(topology))))
-    }
-
     pub(crate) fn current(&self) -> Arc<Topology> {
-        self.0
+        self.current
             .read()
             .unwrap_or_else(PoisonError::into_inner)
             .clone()
     }
 
-    /// The binding with this key, if it is in the configuration.
+    /// The binding that has or had this key, if it is in the configuration.
     pub(crate) fn binding(&self, key: &BindingKey) -> Option<Arc<RunningBinding>> {
-        self.current().bindings.get(key).cloned()
+        let names = self.names.current();
+        self.current().bindings.get(names.present(key)).cloned()
     }
 
     pub(crate) fn set(&self, topology: Topology) {
-        *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(topology);
+        *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(topology);
     }
 }

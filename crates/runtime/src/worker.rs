@@ -193,7 +193,7 @@ impl BindingWorker<'_> {
             }
         }
         // Another replica may own the stored messages now.
-        let owns_store = binding.store.may_send(&binding.key);
+        let owns_store = binding.store.may_send(&binding.key());
         let mut is_connected = true;
         loop {
             if is_connected {
@@ -213,7 +213,7 @@ impl BindingWorker<'_> {
                 Some(LaneEffect::Put(handle, message, to)) => binding.put(handle, message, to),
                 Some(LaneEffect::DeadLetter(handle, seq, info)) => {
                     let moved = binding.store.apply(Move::DeadLetter {
-                        binding: binding.key.clone(),
+                        binding: binding.key(),
                         seq,
                         info,
                     });
@@ -226,7 +226,7 @@ impl BindingWorker<'_> {
                 }
                 Some(LaneEffect::Defer(id @ (_, seq), info)) => {
                     let moved = binding.store.apply(Move::Defer {
-                        binding: binding.key.clone(),
+                        binding: binding.key(),
                         seq,
                         info,
                     });
@@ -234,13 +234,13 @@ impl BindingWorker<'_> {
                 }
                 Some(LaneEffect::Read(view, after, limit)) => {
                     self.track(
-                        binding.store.read(&binding.key, view, after, limit),
+                        binding.store.read(&binding.key(), view, after, limit),
                         Completion::Read,
                     );
                 }
-                Some(LaneEffect::Resume) => binding.store.resume(&binding.key),
+                Some(LaneEffect::Resume) => binding.store.resume(&binding.key()),
                 Some(LaneEffect::Settle { done, retained }) => {
-                    binding.store.settle(&binding.key, &done);
+                    binding.store.settle(&binding.key(), &done);
                     if retained {
                         // The flush begins only when a message waits for it.
                         let store = binding.store.clone();
@@ -271,7 +271,7 @@ impl BindingWorker<'_> {
     /// Publishes a message. Returns `false` if there is no connection: then nothing more is offered
     /// until the link changes.
     fn offer(&mut self, lane: &mut Lane, handle: EntryHandle, mut outgoing: Outgoing) -> bool {
-        let RunningBinding { store, key, .. } = self.binding;
+        let (store, key) = (&self.binding.store, &self.binding.key());
         if outgoing.message.retain {
             let newer =
                 |topic: &Topic, message: &StoredMessage| store.has_newer(key, topic, message);
@@ -298,7 +298,7 @@ impl BindingWorker<'_> {
         (topic, received): (Topic, Timestamp),
         token: Option<SettlementToken>,
     ) {
-        let RunningBinding { store, key, .. } = self.binding;
+        let (store, key) = (&self.binding.store, &self.binding.key());
         let shared = store.retained(key, &topic, received);
         self.store.flush.take_if(|flush| flush.peek().is_some());
         match (token, shared, &self.store.flush) {

@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use bridge_config::types::{FilePath, Sections, duration, or_off};
 use bridge_config::{Cursor, References, Schema};
-use bridge_core::Name;
+use bridge_core::{BindingKey, Name};
 use bridge_dlq_admin::{AdminOptions, AdminSection, MonitorSection};
 use bridge_lease::{InvalidOwner, LeaseConfig, LeaseLocation, LeaseOwner, LeaseSection};
 use bridge_runtime::{RouteSection, RouteSpec};
@@ -51,6 +51,8 @@ pub struct Config {
     pub lease: Option<LeaseConfig>,
     /// The routes, in the order of the file.
     pub routes: Vec<RouteSpec>,
+    /// The former name of each binding for which the file gives one.
+    pub renamed_from: BTreeMap<BindingKey, BindingKey>,
     /// The settings of the admin API; `None` if it is off.
     pub admin: Option<AdminOptions>,
     /// The address of the listener for probes and metrics; `None` if it is off.
@@ -295,6 +297,7 @@ pub(crate) fn read(
         data_dir: &data_dir,
         has_shared_store: shared_queue.is_some(),
     });
+    let renamed_from = routes.former_names();
     let routes = routes::connect(routes, &sessions);
 
     let identities = sessions
@@ -337,6 +340,7 @@ pub(crate) fn read(
         identities,
         lease,
         routes,
+        renamed_from,
         admin,
         monitor,
         drain_timeout: fields.drain_timeout,

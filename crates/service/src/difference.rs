@@ -5,9 +5,10 @@ use std::fmt;
 
 use bridge_core::{BindingKey, Name};
 use bridge_dlq_admin::{PlannedBinding, PlannedSession, ReloadPlan};
-use bridge_runtime::{BindingSpec, OnRemoved, RouteSpec};
+use bridge_runtime::{AppliedBinding, AppliedConfig, BindingSpec, OnRemoved, RouteSpec};
 use bridge_transport_kit::Side;
 
+use crate::applied;
 use crate::config::Config;
 use crate::sessions::{keeps, roles, wanted};
 
@@ -43,6 +44,8 @@ pub(crate) enum BindingChange {
     Added,
     /// The changed fields of the binding or of its route.
     Changed(Vec<&'static str>),
+    /// It takes over the queue of this binding.
+    Renamed(BindingKey),
     Removed(OnRemoved),
 }
 
@@ -62,6 +65,7 @@ impl BindingChange {
         match self {
             Self::Added => "added",
             Self::Changed(_) => "changed",
+            Self::Renamed(_) => "renamed",
             Self::Removed(_) => "removed",
         }
     }
@@ -73,7 +77,7 @@ impl BindingChange {
             Self::Removed(OnRemoved::Keep) => Some("keep"),
             Self::Removed(OnRemoved::Drain) => Some("drain"),
             Self::Removed(OnRemoved::DeadLetter) => Some("dead_letter"),
-            Self::Added | Self::Changed(_) => None,
+            Self::Added | Self::Changed(_) | Self::Renamed(_) => None,
         }
     }
 }
@@ -116,6 +120,57 @@ impl ConfigDiff {
             sessions: sessions(old, new),
             bindings: bindings(old, new),
         }
+    }
+
+    /// What a start with `new` changes: from the file `old`, and from the record `applied`. The record
+    /// knows less about each binding than a file, but it is what the bridge has last run.
+    pub fn since(applied: &AppliedConfig, old: &Config, new: &Config) -> Self {
+        let difference = Self::between(old, new);
+        if applied.bindings.is_empty() {
+            let applied = applied.reconcile(&applied::wanted(old), &|_| false);
+            return difference.with_renames(&applied, new);
+        }
+        difference.with_record(applied, new)
+    }
+
+    fn with_record(mut self, applied: &AppliedConfig, new: &Config) -> Self {
+        let wanted = applied::wanted(new);
+        for name in applied.sessions.keys().chain(wanted.sessions.keys()) {
+            let change = match (applied.sessions.get(name), wanted.sessions.get(name)) {
+                (None, _) => SessionChange::Connects,
+                (_, None) => SessionChange::Closes,
+                (old, new) if old != new => SessionChange::Reconnects,
+                _ if filters(applied, name) != filters(&wanted, name) => SessionChange::Subscribes,
+                _ => continue,
+            };
+            if let Ok(name) = Name::parse(name) {
+                self.sessions.entry(name).or_insert(change);
+            }
+        }
+        for key in applied.bindings.keys().chain(wanted.bindings.keys()) {
+            let old = applied.bindings.get(key).filter(|old| !old.is_removed);
+            let change = match (old, wanted.bindings.get(key)) {
+                (Some(old), Some(new)) => BindingChange::Changed(recorded_fields(old, new)),
+                (Some(old), None) => BindingChange::Removed(old.on_removed()),
+                (None, Some(_)) => BindingChange::Added,
+                (None, None) => continue,
+            };
+            if let (Ok(key), false) = (key.parse(), change == BindingChange::Changed(Vec::new())) {
+                self.bindings.entry(key).or_insert(change);
+            }
+        }
+        self.with_renames(applied, new)
+    }
+
+    /// Shows each binding that takes over a queue as renamed, and not as added or removed.
+    pub(crate) fn with_renames(mut self, applied: &AppliedConfig, new: &Config) -> Self {
+        for (old, new) in applied.renames(&applied::wanted(new)) {
+            if let (Ok(old), Ok(new)) = (old.parse(), new.parse()) {
+                self.bindings.remove(&old);
+                self.bindings.insert(new, BindingChange::Renamed(old));
+            }
+        }
+        self
     }
 
     /// Like [`Self::between`], but a secret that no longer comes from its variable or its file counts
@@ -177,6 +232,11 @@ impl ConfigDiff {
     /// The differences as text and as fields for programs. `waiting` returns how many messages wait
     /// at a binding.
     pub fn planned(&self, waiting: &dyn Fn(&BindingKey) -> u64) -> ReloadPlan {
+        let waiting = |key: &BindingKey| match self.bindings.get(key) {
+            // After the reload, both names stand for the same messages.
+            Some(BindingChange::Renamed(former)) => waiting(former),
+            _ => waiting(key),
+        };
         let settings = self.settings.iter();
         let settings = settings.map(|field| format!("{field}: changes"));
         let sessions = self.sessions.iter();
@@ -211,7 +271,11 @@ impl ConfigDiff {
                     change: change.as_str().to_owned(),
                     fields: match change {
                         BindingChange::Changed(fields) => texts(fields),
-                        BindingChange::Added | BindingChange::Removed(_) => Vec::new(),
+                        _ => Vec::new(),
+                    },
+                    renamed_from: match change {
+                        BindingChange::Renamed(former) => Some(former.to_string()),
+                        _ => None,
                     },
                     on_removed: change.on_removed().map(str::to_owned),
                     waiting: waiting(key),
@@ -238,6 +302,7 @@ impl fmt::Display for BindingChange {
         f.write_str(match self {
             Self::Added => "is new",
             Self::Changed(fields) => return write!(f, "changes ({})", fields.join(", ")),
+            Self::Renamed(former) => return write!(f, "takes over the queue of {former}"),
             Self::Removed(OnRemoved::Keep) => {
                 "is removed; its waiting messages stay on disk until it is added again"
             }
@@ -252,6 +317,23 @@ impl fmt::Display for BindingChange {
 fn changed(fields: &[(&'static str, bool)]) -> Vec<&'static str> {
     let changed = fields.iter().filter(|(_, changed)| *changed);
     changed.map(|(field, _)| *field).collect()
+}
+
+/// The topic filters of the routes that read from a session.
+fn filters<'a>(applied: &'a AppliedConfig, session: &str) -> BTreeSet<&'a String> {
+    let bindings = applied.bindings.values();
+    let bindings = bindings.filter(|it| !it.is_removed && it.source == session);
+    bindings.flat_map(|binding| &binding.filters).collect()
+}
+
+fn recorded_fields(old: &AppliedBinding, new: &AppliedBinding) -> Vec<&'static str> {
+    changed(&[
+        ("from.session", old.source != new.source),
+        ("from.topics", old.filters != new.filters),
+        ("session", old.destination != new.destination),
+        ("topic", old.topic != new.topic),
+        ("on_removed", old.on_removed() != new.on_removed()),
+    ])
 }
 
 fn is_used(config: &Config, session: &Name) -> bool {

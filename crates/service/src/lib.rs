@@ -9,6 +9,7 @@
 #![doc = include_str!("../examples/embed.rs")]
 //! ```
 
+mod applied;
 mod checkpoints;
 mod clock;
 mod config;
@@ -30,6 +31,7 @@ mod sessions;
 mod storage;
 mod symptoms;
 
+pub use applied::state_of;
 pub use bridge_config::References;
 pub use bridge_transport::Mqtt;
 #[cfg(feature = "http")]

@@ -10,7 +10,7 @@ use bridge_dlq_admin::{
     BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
     SessionSummary,
 };
-use bridge_runtime::{ConditionType, RuntimeStatus, ServiceFacts, StatusReader, Symptom};
+use bridge_runtime::{ConditionType, Recorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom};
 use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
 use prometheus::proto::MetricFamily;
 
@@ -32,6 +32,7 @@ pub struct Observer {
     metrics: prometheus::Registry,
     clock: Arc<dyn Clock>,
     storage: Arc<dyn OpenStore>,
+    recorder: Arc<Recorder>,
     lease: Option<Arc<Lease>>,
     file: Option<ConfigFile>,
     log: Option<Arc<dyn Log>>,
@@ -94,7 +95,7 @@ impl Observer {
         environment: &Environment,
         overview: StatusReader,
         metrics: prometheus::Registry,
-        (storage, lease): (Arc<dyn OpenStore>, Option<Arc<Lease>>),
+        (storage, recorder, lease): (Arc<dyn OpenStore>, Arc<Recorder>, Option<Arc<Lease>>),
         (config, sessions): (&Config, &Sessions),
         clock: Arc<dyn Clock>,
     ) -> Arc<Self> {
@@ -102,6 +103,7 @@ impl Observer {
             overview,
             metrics,
             storage,
+            recorder,
             lease,
             file: environment.file.clone(),
             log: environment.log.clone(),
@@ -225,9 +227,8 @@ impl Observer {
 
     /// The differences, with the number of messages that wait at each binding.
     pub(crate) fn planned(&self, difference: &ConfigDiff) -> ReloadPlan {
-        let store = self.storage.store();
         difference.planned(&|binding| {
-            let usage = store.usage(binding);
+            let usage = self.overview.usage(binding);
             usage.queue.entries + usage.deferred.entries
         })
     }
@@ -298,9 +299,11 @@ impl ManagedBridge for Observer {
             let old = self.config();
             let new = file.parse(text, old.clone()).await?;
             let unchecked = new.references.missing_in(&old.references);
+            let applied = self.recorder.applied().await;
+            let difference = ConfigDiff::without_guesses(&old, &new).with_renames(&applied, &new);
             Ok(ReloadPlan {
                 unchecked: unchecked.map(str::to_owned).collect(),
-                ..self.planned(&ConfigDiff::without_guesses(&old, &new))
+                ..self.planned(&difference)
             })
         })
     }

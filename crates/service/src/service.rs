@@ -1,21 +1,25 @@
 //! Puts the bridge together: the store, the sessions, the routes and the listeners of one
 //! configuration.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, Store};
+use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store};
 use bridge_dlq_admin::{Admin, Auditor, Monitor};
-use bridge_runtime::{Control, Runtime, RuntimeParts, ShutdownReport};
+use bridge_queue::StateFolder;
+use bridge_runtime::{AppliedConfig, Control, Recorder, Runtime, RuntimeParts, ShutdownReport};
 use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
+use futures_util::future::OptionFuture;
 use tokio::runtime::Handle;
 use tokio::task::spawn_blocking;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
 
+use crate::applied;
 use crate::checkpoints::CheckpointTask;
 use crate::clock::{ClockRecorder, TrackedClock};
 use crate::config::Config;
@@ -26,7 +30,7 @@ use crate::handover::Handovers;
 use crate::lease::Lease;
 use crate::listener::ListenerTask;
 use crate::observer::Observer;
-use crate::sessions::Sessions;
+use crate::sessions::{SessionSupport as _, Sessions};
 use crate::storage::{OpenStore, StoreChange, StoreContext, TRAIL};
 
 /// The shortest and the longest delay before the next try, for a message that was refused for now
@@ -42,6 +46,8 @@ const MONITOR_GRACE: Duration = Duration::from_secs(2);
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long a start waits for a shared store to say which bindings are paused.
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
+/// How often the record of the applied configuration is read for the changes of other replicas.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 /// How long received messages may settle when another replica has taken over the queue.
 const QUEUE_LOST_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -68,6 +74,12 @@ pub struct Service {
     runtime: Runtime,
     observer: Arc<Observer>,
     storage: Arc<dyn OpenStore>,
+    recorder: Arc<Recorder>,
+    /// The record, reconciled with the configuration in use.
+    applied: Arc<AppliedConfig>,
+    refresh_at: Instant,
+    /// The store has more messages, and the bindings do not know this yet.
+    has_new_messages: bool,
     lease: Option<Arc<Lease>>,
     listeners: Vec<ListenerTask>,
     checkpoints: Option<CheckpointTask>,
@@ -133,7 +145,7 @@ impl Service {
             Some(address) => Some(handle.spawn(Monitor::bind(address)).await??),
             None => None,
         };
-        let recorder = match tracked.map(|clock| (clock, config.data_dir.clone())) {
+        let clock_recorder = match tracked.map(|clock| (clock, config.data_dir.clone())) {
             Some((clock, folder)) => {
                 Some(spawn_blocking(move || ClockRecorder::start(clock, &folder)).await??)
             }
@@ -147,37 +159,29 @@ impl Service {
             None => None,
         };
         let (trail, trail_keeper) = open_trail(config, &*storage, &clock).await?;
-        if let Some(lease) = &lease {
-            lease.start();
-        }
-        // Without the admin API, this replica would not learn that a binding is resumed.
-        let paused = match admin {
-            Some(_) => paused(&*storage).await,
-            None => Vec::new(),
-        };
-
-        let state = storage
-            .state()
-            .unwrap_or_else(|| Arc::new(bridge_queue::StateFolder::of_data_dir(&config.data_dir)));
+        let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
+        let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
+        let own_store = storage.replicas().is_none().then(|| storage.store());
+        let recorder = Arc::new(Recorder::new(state.clone(), own_store));
         let of_lease = lease.as_ref().map(|lease| {
-            let permit = storage.exclusive_permit().unwrap_or_else(|| lease.start());
+            let own_permit = lease.start();
+            let permit = storage.exclusive_permit().unwrap_or(own_permit);
             (permit, lease.state().unwrap_or_else(|| state.clone()))
         });
-        let mut handovers = Handovers::open(config, &clock, state.clone(), of_lease).await;
-
-        let mut sessions = Sessions::default();
-        let retired = handovers.start_retired(config);
-        sessions.start_missing(
-            config,
-            &clock,
-            &handovers,
-            storage.publish_permit().as_ref(),
+        // Without the admin API, nobody could resume a binding.
+        let shared_pauses = OptionFuture::from(admin.is_some().then(|| paused(&*storage)));
+        let (applied, handovers, shared_pauses) = tokio::join!(
+            recorder.apply(applied::wanted(config)),
+            Handovers::open(config, &clock, state.clone(), of_lease),
+            shared_pauses
         );
+
+        // A start is a change from no routes.
         let metrics = prometheus::Registry::new();
-        let mut runtime = Runtime::start(RuntimeParts {
-            routes: config.routes.clone(),
-            sources: sessions.sources(),
-            sinks: sessions.sinks(),
+        let runtime = Runtime::start(RuntimeParts {
+            routes: Vec::new(),
+            sources: BTreeMap::new(),
+            sinks: BTreeMap::new(),
             store: storage.store(),
             clock: clock.clone(),
             registry: metrics.clone(),
@@ -185,27 +189,21 @@ impl Service {
             trail,
             annotate: environment.traces.as_ref().map(|traces| traces.annotate()),
         })?;
-        handovers.route(&sessions, &mut runtime);
-        runtime.apply_handovers();
-        for (name, source) in &retired {
-            runtime.add_retired(name, source);
-        }
+        let control = runtime.control();
+        control.record_with(recorder.clone());
+        control.use_queues(&applied);
         if let Some(peers) = storage.peers() {
-            runtime.control().search_peers(peers);
+            control.search_peers(peers);
         }
-        for binding in &paused {
-            // The configuration may not have it any more.
-            let _ = runtime.control().pause(binding);
-        }
+        let sessions = Sessions::default();
         let traces = environment.traces.as_ref();
         let traces = traces
             .map(|traces| traces.start(&config.bridge_id, &runtime.control(), &metrics, &handle));
-        storage.begin();
         let observer = Observer::new(
             &environment,
             runtime.overview(),
             metrics,
-            (storage.clone(), lease.clone()),
+            (storage.clone(), recorder.clone(), lease.clone()),
             (config, &sessions),
             clock.clone(),
         );
@@ -226,11 +224,26 @@ impl Service {
             runtime,
             observer,
             storage,
+            recorder,
+            applied,
+            refresh_at: Instant::now() + REFRESH_INTERVAL,
+            has_new_messages: false,
             lease,
             listeners: Vec::new(),
             traces,
-            files: (recorder, trail_keeper),
+            files: (clock_recorder, trail_keeper),
         };
+        service.start_missing(config)?;
+        let recorded = service.applied.paused();
+        for binding in shared_pauses
+            .into_iter()
+            .flat_map(|all| [all, recorded.clone()])
+            .flatten()
+        {
+            // The configuration may not have it any more.
+            let _ = control.pause(&binding);
+        }
+        service.storage.begin();
         service.listen(config, admin, monitor)?;
         if !service.environment.checks_conditions {
             service.watch_conditions();
@@ -292,7 +305,7 @@ impl Service {
 
     /// The queues, for reading. Change them only through [`Service::control`].
     pub fn store(&self) -> Arc<dyn Store> {
-        self.storage.store()
+        self.runtime.store()
     }
 
     pub(crate) fn auditor(&self) -> Auditor {
@@ -318,7 +331,8 @@ impl Service {
     /// A route names a session that the configuration does not have.
     pub async fn reload(&mut self, config: Config) -> Result<ConfigDiff, ServiceError> {
         let current = self.observer.config();
-        let difference = ConfigDiff::between(&current, &config);
+        let applied = self.recorder.applied().await;
+        let difference = ConfigDiff::between(&current, &config).with_renames(&applied, &config);
         if difference.is_empty() {
             // A value may have moved into a variable, which `plan` may read from now on.
             self.observer.set_config(&config, &self.sessions);
@@ -328,6 +342,7 @@ impl Service {
         if is_same || !difference.restart.is_empty() {
             return Ok(difference);
         }
+        let applied = self.recorder.apply(applied::wanted(&config)).await;
         if let Some(lease) = &self.lease {
             lease.reconfigure(&config);
         }
@@ -340,6 +355,8 @@ impl Service {
             .close_changed(configs, &needed, &mut self.runtime)
             .await;
         self.storage.reconfigure(&config);
+        self.control().use_queues(&applied);
+        self.applied = applied;
         self.start_missing(&config)?;
         self.sessions.subscribed(&config, &self.handovers).await;
         Ok(difference)
@@ -358,6 +375,7 @@ impl Service {
         for (name, source) in &retired {
             self.runtime.add_retired(name, source);
         }
+        self.resume_removals(config);
         self.observer.set_config(config, &self.sessions);
         self.handovers.subscribe(config, &self.sessions);
         Ok(())
@@ -366,12 +384,16 @@ impl Service {
     /// Waits until the service cannot go on, and returns why. The future can be dropped at any time.
     pub async fn interrupted(&mut self) -> Interruption {
         loop {
-            let change = tokio::select! {
+            tokio::select! {
+                biased;
                 failure = self.runtime.failed() => return Interruption::Failed(failure.into()),
                 failure = ListenerTask::failed(&mut self.listeners) => {
                     return Interruption::Failed(failure);
                 }
-                change = self.storage.changed() => change,
+                change = self.storage.changed() => match change {
+                    StoreChange::Lost => return Interruption::QueueLost,
+                    StoreChange::MoreMessages => self.has_new_messages = true,
+                },
                 loaded = self.handovers.due() => {
                     let config = self.observer.config();
                     if self.handovers.step(loaded, &config, &mut self.sessions, &mut self.runtime)
@@ -381,13 +403,37 @@ impl Service {
                     }
                     continue;
                 }
-            };
-            if change == StoreChange::Lost {
-                return Interruption::QueueLost;
+                () = sleep_until(self.refresh_at), if !self.has_new_messages => {}
+                () = async {}, if self.has_new_messages => {}
             }
+            self.refresh().await;
+        }
+    }
+
+    /// Reconciles the configuration with the record again: another replica may have stored messages
+    /// under other names, or may have left the messages of a removed binding.
+    async fn refresh(&mut self) {
+        self.applied = match self.recorder.refresh().await {
+            Ok(applied) => applied,
+            // A store that fails is a condition of its own.
+            Err(_) => self.recorder.applied().await,
+        };
+        self.refresh_at = Instant::now() + REFRESH_INTERVAL;
+        self.control().use_queues(&self.applied);
+        if std::mem::take(&mut self.has_new_messages) {
             self.storage
                 .notify_new_messages(&|| self.runtime.read_again());
         }
+        self.resume_removals(&self.observer.config());
+    }
+
+    fn resume_removals(&mut self, config: &Config) {
+        self.runtime.resume_removals(&self.applied, &mut |name| {
+            let permit = self.handovers.permit(config.is_exclusive(name));
+            let permit = permit.or_else(|| self.storage.publish_permit());
+            self.sessions
+                .start_leaving((config, name), &self.clock, permit)
+        });
     }
 
     /// Stops in this order: `/readyz` answers 503, the bridge accepts no new messages, received

@@ -137,6 +137,28 @@ impl Sessions {
         }
     }
 
+    /// Starts the connection that a removed binding needs for its waiting messages. `None` if the
+    /// configuration does not have the session, or if an earlier connection has not closed yet.
+    pub(crate) fn start_leaving(
+        &mut self,
+        (config, name): (&Config, &Name),
+        clock: &Arc<dyn Clock>,
+        permit: Option<Arc<dyn Permit>>,
+    ) -> Option<Arc<dyn Sink>> {
+        let earlier = self.leaving.get(name);
+        let is_open = earlier.is_some_and(|(writer, _)| Arc::strong_count(writer) > 1);
+        let session = config.sessions.get(name).filter(|_| !is_open)?;
+        let mut usage = session_use(config, name);
+        usage.roles.destination = true;
+        let info = session.info(usage.roles);
+        let reader = self.readers.get(name).filter(|_| info.has_one_connection());
+        let writer = reader.and_then(|reader| reader.writer(permit.clone()));
+        let writer = writer.unwrap_or_else(|| session.start_writer(&usage, clock.clone(), permit));
+        self.leaving
+            .insert(name.clone(), (writer.clone(), info.writer_id));
+        Some(writer)
+    }
+
     /// Waits a short time until the brokers have answered the subscriptions.
     pub(crate) async fn subscribed(&self, config: &Config, support: &(dyn SessionSupport + Sync)) {
         let readers = self.readers.iter();

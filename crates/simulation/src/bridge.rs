@@ -431,6 +431,7 @@ impl Bridge {
         Config {
             bridge_id: name("bridge"),
             data_dir: DATA_DIR.into(),
+            renamed_from: std::collections::BTreeMap::new(),
             store,
             journal: JournalSettings {
                 segment_size: self.journal.segment_bytes,

@@ -97,7 +97,7 @@ impl AdminClient {
 }
 
 /// Runs the requests of one command on this thread.
-pub(super) fn block_on<T>(requests: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
+pub(crate) fn block_on<T>(requests: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     let mut runtime = tokio::runtime::Builder::new_current_thread();
     runtime
         .enable_all()

@@ -8,8 +8,8 @@ use std::time::Duration;
 use anyhow::Context as _;
 use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, OfflineApi};
-use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore};
-use bridge_runtime::{OfflineRuntime, Trail};
+use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore, StateFolder};
+use bridge_runtime::{OfflineRuntime, Recorder, Trail};
 use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
 use bridge_trail::TrailFolder;
 
@@ -185,6 +185,13 @@ impl LocalServer<'_> {
             self.clock.clone(),
             trail.clone(),
         )?;
+        let folder = || Arc::new(StateFolder::of_data_dir(self.folder)) as _;
+        let state = self.config.map_or_else(folder, bridge_service::state_of);
+        let recorder = Arc::new(Recorder::new(state, None));
+        let applied = recorder.refresh().await;
+        let applied = applied.context("cannot read the former names of the bindings")?;
+        at_rest.control().use_queues(&applied);
+        at_rest.control().record_with(recorder);
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
             at_rest.control().search_peers(messages);
         }

@@ -1,20 +1,22 @@
 //! `mqtt-bridge plan`: shows what a reload would change.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
+use anyhow::Context as _;
 use bridge_config::{ConfigErrors, SourceFile};
 use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
 use bridge_queue::{BindingInfo, JournalSnapshot};
-use bridge_service::ConfigDiff;
+use bridge_runtime::Recorder;
+use bridge_service::{Config, ConfigDiff};
 use clap::Args;
 
 use super::reload;
 use crate::args::RemoteArgs;
-use crate::client::{ClientError, remote};
+use crate::client::{ClientError, block_on, remote};
 use crate::exit;
 use crate::output;
 use crate::registry::registry;
@@ -29,7 +31,8 @@ pub(crate) struct PlanArgs {
     remote: RemoteArgs,
 }
 
-/// Asks the running bridge. If none answers, compares the new file with the configuration file.
+/// Asks the running bridge. If none answers, compares the new file with the configuration file,
+/// and with what the bridge has last applied.
 pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
     let connection = &args.remote.connection;
     let path = args
@@ -58,12 +61,16 @@ pub(super) fn run(args: &PlanArgs) -> anyhow::Result<ExitCode> {
                 return Err(error);
             };
             output::eprint(format!(
-                "no running bridge was reached ({}); comparing with {} instead\n",
+                "no running bridge was reached ({}); comparing with {} and with what was last applied\n",
                 output::escape(&format!("{error:#}")),
                 current.display()
             ))?;
-            match compare(new, &current) {
-                Ok(plan) => plan,
+            let files = registry().load(&current).and_then(|(old, _)| {
+                // Relative paths in both files start at the folder of the old file.
+                Ok((old, registry().load_for(new, &current)?.0))
+            });
+            match files {
+                Ok((old, new)) => compare(&old, &new)?,
                 Err(errors) => return report_invalid(&errors),
             }
         }
@@ -96,10 +103,11 @@ fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCod
     Ok(exit::status(false))
 }
 
-/// The difference between two files. Relative paths in both files start at the folder of the old
-/// file.
-fn compare(new: SourceFile, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
-    let ((old, _), (new, _)) = (registry().load(old)?, registry().load_for(new, old)?);
+/// What a start with `new` changes.
+fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
+    let recorder = Recorder::new(bridge_service::state_of(old), None);
+    let applied = block_on(async { Ok(recorder.refresh().await?) });
+    let applied = applied.context("cannot read what the bridge has last applied")?;
     // If there is no data folder yet, no messages wait.
     let waiting = JournalSnapshot::of(&old.data_dir).map(|snapshot| {
         let bindings = snapshot.inspection().bindings.into_iter();
@@ -107,6 +115,14 @@ fn compare(new: SourceFile, old: &Path) -> Result<ReloadPlan, ConfigErrors> {
     });
     let waiting: BTreeMap<BindingKey, BindingInfo> = waiting.unwrap_or_default();
     let count = |info: &BindingInfo| info.queue.quantity.entries + info.deferred.quantity.entries;
-    let difference = ConfigDiff::between(&old, &new);
-    Ok(difference.planned(&|key| waiting.get(key).map_or(0, count)))
+    let names = applied.queue_names();
+    let difference = ConfigDiff::since(&applied, old, new);
+    Ok(difference.planned(&|key| {
+        names
+            .of(key)
+            .iter()
+            .filter_map(|name| waiting.get(name))
+            .map(count)
+            .sum()
+    }))
 }

@@ -1,5 +1,7 @@
 //! Templates for texts that are not topics, such as the value of a header.
 
+use std::fmt;
+
 use super::{InvalidTemplate, RenderError, TemplateContext, TemplatePart, TemplateProblem, parse};
 
 /// A template for any text. It has the placeholders of a [`TopicTemplate`](super::TopicTemplate),
@@ -77,6 +79,25 @@ impl TextTemplate {
     }
 }
 
+impl fmt::Display for TextTemplate {
+    /// A text that [`TextTemplate::parse`] turns into the same template.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        use TemplatePart::{Levels, Literal, Route, Session};
+        self.0.iter().try_for_each(|part| match part {
+            TextPart::Common(Literal(text)) => {
+                f.write_str(&text.replace('{', "{{").replace('}', "}}"))
+            }
+            TextPart::Common(Levels { from, to }) => {
+                let to = to.map(|to| to.to_string()).unwrap_or_default();
+                write!(f, "{{topic[{from}..{to}]}}")
+            }
+            TextPart::Common(Session) => f.write_str("{session}"),
+            TextPart::Common(Route) => f.write_str("{route}"),
+            TextPart::Header(name) => write!(f, "{{header[{name}]}}"),
+        })
+    }
+}
+
 fn placeholder(inner: &str) -> Result<TextPart, TemplateProblem> {
     match inner
         .strip_prefix("header[")
@@ -90,6 +111,13 @@ fn placeholder(inner: &str) -> Result<TextPart, TemplateProblem> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_template_is_shown_as_a_text_that_means_the_same() {
+        let text = "{{a}} {topic}{topic[1]}{topic[..2]}{session}{route}{header[x]}";
+        let template = TextTemplate::parse(text).unwrap();
+        assert_eq!(TextTemplate::parse(&template.to_string()), Ok(template));
+    }
 
     #[test]
     fn a_text_may_contain_wildcards_levels_and_headers() {

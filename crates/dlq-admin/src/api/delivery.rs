@@ -21,8 +21,8 @@ use crate::types::{
     ResyncResponse,
 };
 
-/// Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the
-/// bridge stops. If replicas share their queue, it holds in all of them, and only a resume ends it.
+/// Pause a binding: new messages wait in its queue. Only a resume ends the pause, not a restart.
+/// If replicas share their queue, it holds in all of them.
 #[utoipa::path(
     post, path = "/api/v1/bindings/{route}/{binding}/pause", tag = "delivery",
     operation_id = "pause",
@@ -79,7 +79,12 @@ async fn set(
     let (shared, binding) = (app.clone(), key.clone());
     let changed = app.spawn_change(async move {
         let mut act = record.begin().await?;
-        let changed = replicas::pause(&shared, &binding, paused).map_err(|error| {
+        let changed = async {
+            let changed = replicas::pause(&shared, &binding, paused)?;
+            let recorded = shared.control.record_pause(&binding, paused).await;
+            recorded.map(|()| changed)
+        };
+        let changed = changed.await.map_err(|error| {
             act.ended(&error);
             Problem::from(error)
         })?;

@@ -60,8 +60,12 @@ async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(),
         return Ok(());
     };
     let news = app.others.news().clone();
+    // During a rollout, the replicas may have different names for a binding.
+    let names = app.control.queue_names();
     for (binding, paused) in &news {
-        replicas.pause(binding, *paused).await?;
+        for name in names.of(binding) {
+            replicas.pause(name, *paused).await?;
+        }
     }
     let conditions: Vec<ConditionView> = status.conditions.iter().map(Into::into).collect();
     let shown =
@@ -71,7 +75,12 @@ async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(),
     newer.retain(|binding, paused| news.get(binding) != Some(paused));
     for binding in &status.bindings {
         if !newer.contains_key(&binding.key) {
-            follow(app, &binding.key, met.paused.contains(&binding.key));
+            let mut names = names.of(&binding.key).iter();
+            follow(
+                app,
+                &binding.key,
+                names.any(|name| met.paused.contains(name)),
+            );
         }
     }
     drop(newer);

@@ -45,8 +45,11 @@ pub struct PlannedBinding {
     pub route: String,
     /// Its name.
     pub binding: String,
-    /// `added`, `changed` or `removed`.
+    /// `added`, `changed`, `renamed` or `removed`.
     pub change: String,
+    /// The former name of a renamed binding, as `route/binding`.
+    #[serde(default)]
+    pub renamed_from: Option<String>,
     /// The fields of the binding or of its route that are different.
     pub fields: Vec<String>,
     /// What happens to the waiting messages of a removed binding: `keep`, `drain` or `dead_letter`.

@@ -79,7 +79,7 @@ impl RunningBinding {
         let handle = lane.add(message, token, Some(info.clone()));
         let placement = Placement::DeadLetter(info);
         let to = PutTarget {
-            binding: self.key.clone(),
+            binding: self.key(),
             placement,
         };
         put(message, vec![to], &[(self.clone(), handle)]);
@@ -112,7 +112,7 @@ pub(crate) fn inject(
         let handle = lane.add(message, token, None);
         parts.push((binding.clone(), handle));
         destinations.push(PutTarget {
-            binding: binding.key.clone(),
+            binding: binding.key(),
             placement: Placement::Queue,
         });
     }

@@ -35,6 +35,7 @@ impl RunningBinding {
     pub(crate) fn end(&self) {
         let mut outlets = self.outlets();
         (outlets.now, outlets.next) = (None, None);
+        self.ended.cancel();
     }
 
     /// Applies new settings, at once or as soon as no message is being sent. Returns `false` if the
@@ -52,7 +53,9 @@ impl RunningBinding {
         };
         let same = outlets.next.is_none()
             && Arc::ptr_eq(&now.sink, &sink_handle.sink)
+            && lane.config().key == config.key
             && lane.config().spec.topic == config.spec.topic;
+        *self.key.write().unwrap_or_else(PoisonError::into_inner) = config.key.clone();
         let was_removed = lane.lifecycle().mark_configured();
         if same && !was_removed {
             lane.reconfigure(config.clone());
@@ -66,11 +69,17 @@ impl RunningBinding {
     }
 
     /// Lets the binding read its queue again from the beginning.
-    pub(crate) fn read_again(&self, sink_handle: SinkHandle, share: SessionShare) {
+    pub(crate) fn read_again(&self) {
+        let mut lane = self.lane();
+        let mut outlets = self.outlets();
         // New settings that wait to take effect do this too.
-        if self.outlets().next.is_none() {
-            self.set_sink(sink_handle, share);
+        if let (Some(sink_handle), None) = (outlets.now.clone(), &outlets.next) {
+            let share = lane.session().join(self.wake.clone());
+            lane.lifecycle().set_restarting(true);
+            outlets.next = Some((lane.config().clone(), share, sink_handle));
         }
+        drop((outlets, lane));
+        self.wake.notify_one();
     }
 
     /// Lets a removed binding, which still sends its waiting messages, use another session.
@@ -86,15 +95,16 @@ impl RunningBinding {
         self.wake.notify_one();
     }
 
-    /// The binding was removed from the configuration, so nothing more arrives.
-    pub(crate) fn remove(&self) {
+    /// The binding was removed from the configuration, so nothing more arrives. `then` says what
+    /// happens to its waiting messages.
+    pub(crate) fn remove(&self, then: OnRemoved) {
         let mut lane = self.lane();
-        let (then, usage) = (lane.config().spec.on_removed, self.usage());
+        let usage = self.usage();
         lane.lifecycle().mark_removed(then);
         drop(lane);
         info!(
             event = "binding_removed",
-            binding = %self.key,
+            binding = %self.key(),
             queued = usage.queue.entries,
             deferred = usage.deferred.entries,
             on_removed = ?then,
@@ -114,7 +124,17 @@ impl RunningBinding {
         let mut lane = self.lane();
         let mut outlets = self.outlets();
         if let Some((config, share, sink_handle)) = outlets.next.take().filter(|_| !stopping) {
-            lane.restart(config, share, &self.usage());
+            let (before, usage) = (lane.config().clone(), self.usage());
+            lane.restart(config.clone(), share, &usage);
+            if before.key != config.key {
+                // The ledger of the new name begins with all messages that have not ended (I24).
+                before.metrics.forget();
+                config.metrics.set_carried_over(&usage);
+                let in_memory = i64::try_from(lane.in_memory().count());
+                config
+                    .metrics
+                    .add_carried_over(in_memory.unwrap_or_default());
+            }
             outlets.now = Some(sink_handle);
             return true;
         }

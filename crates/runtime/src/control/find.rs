@@ -447,10 +447,10 @@ impl ControlShared {
         let topology = self.topology.current();
         let bindings = topology.bindings.values().chain(&topology.removed);
         let mut bindings: Vec<_> = bindings.collect();
-        bindings.retain(|binding| filter.which.matches_binding(&binding.key));
-        bindings.sort_by_key(|binding| &binding.key);
+        bindings.retain(|binding| filter.which.matches_binding(&binding.key()));
+        bindings.sort_by_key(|binding| binding.key());
         for binding in bindings {
-            let key = &binding.key;
+            let key = &binding.key();
             let mut messages: Vec<_> = binding.lock().in_memory().collect();
             if let SearchProgress::After(WaitingPosition::Memory(reached, id)) = from {
                 messages.retain(|(stored, _)| (key, stored.id) > (reached, *id));

@@ -116,7 +116,7 @@ impl Control {
             let deadline = Instant::now() + wait.unwrap_or_default();
             let mut told = Vec::with_capacity(bindings.len());
             for (binding, watched) in bindings.iter().zip(watched) {
-                let key = &binding.key;
+                let key = &binding.key();
                 let verdict = shared.verdict(key, watched, deadline).await;
                 told.push((key.clone(), verdict));
             }
@@ -134,8 +134,8 @@ impl Control {
     /// its retry budget allows, and then leaves them with the source. Returns whether the binding
     /// was running before.
     ///
-    /// A pause ends with [`Control::resume`], or with the process: after a restart every binding
-    /// runs.
+    /// A pause ends with [`Control::resume`], or with the process unless
+    /// [`Control::record_pause`] is called too.
     ///
     /// # Errors
     ///

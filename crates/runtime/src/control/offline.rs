@@ -37,7 +37,7 @@ pub struct OfflineRuntime {
 
 /// A destination that never has a connection.
 #[derive(Debug)]
-struct DisconnectedSink;
+pub(crate) struct DisconnectedSink;
 
 impl Sink for DisconnectedSink {
     fn publish(&self, _: Outgoing) -> BoxFuture<'_, Result<AnswerFuture, AdmissionError>> {
@@ -73,6 +73,10 @@ impl OfflineRuntime {
         // These counters are never exported. They end with this process.
         let metrics = RuntimeMetrics::register(&Registry::new())?;
         let (mut workers, stop_workers) = (JoinSet::new(), CancellationToken::new());
+        let topology = SharedTopology::default();
+        let (all, time) = (metrics.clone(), clock.clone());
+        let shared = ControlShared::new(topology.clone(), store, time, all, found_in, false);
+        let store = shared.store.clone();
         let mut bindings = BTreeMap::new();
         for route in routes {
             for spec in &route.bindings {
@@ -100,17 +104,17 @@ impl OfflineRuntime {
                 let binding =
                     RunningBinding::new(Arc::new(config), sink_handle, share, wake, store, clock);
                 let binding = Arc::new(binding);
-                bindings.insert(binding.key.clone(), binding.clone());
+                bindings.insert(binding.key(), binding.clone());
                 workers.spawn(worker::run(binding, stop_workers.clone()));
             }
         }
-        let topology = SharedTopology::new(Topology {
+        topology.set(Topology {
             routes: routes.to_vec(),
             bindings,
             ..Topology::default()
         });
         Ok(Self {
-            shared: ControlShared::new(topology, store.clone(), clock, metrics, found_in, false),
+            shared,
             workers,
             stop_workers,
             store,

@@ -130,7 +130,7 @@ impl SourceHandovers {
     /// Adds the bindings that get a message under the earlier routing.
     pub(super) fn add_bindings(&self, topic: &Topic, bindings: &mut Vec<Arc<RunningBinding>>) {
         for (handover, route, binding) in &self.outgoing {
-            if handover.moves(route, topic) && bindings.iter().all(|it| it.key != binding.key) {
+            if handover.moves(route, topic) && bindings.iter().all(|it| !Arc::ptr_eq(it, binding)) {
                 bindings.push(binding.clone());
             }
         }

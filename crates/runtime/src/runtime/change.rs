@@ -12,10 +12,12 @@ use tokio::sync::Notify;
 
 use super::{Runtime, RuntimeStartError};
 use crate::binding::RunningBinding;
+use crate::control::DisconnectedSink;
 use crate::lane::LaneConfig;
 use crate::restore::Restorer;
+use crate::session::SinkSession;
 use crate::topology::Topology;
-use crate::{BindingSpec, RouteSpec, worker};
+use crate::{AppliedConfig, BindingSpec, DeliveryMode, OnRemoved, RouteSpec, worker};
 
 /// The source sessions.
 type Sources = BTreeMap<Name, Arc<dyn Source>>;
@@ -49,42 +51,40 @@ impl Runtime {
             self.destinations
                 .insert(name.clone(), session.unwrap_or_default());
         }
-        let mut topology = Topology {
-            removed: before.removed.clone(),
-            ..Topology::default()
-        };
+        let mut topology = Topology::default();
+        // The running bindings by their present names. Of two that are merged, one goes on.
+        let names = self.overview.topology.names.current();
+        let running = before.removed.iter().filter(|binding| !binding.has_ended());
+        let mut running: Vec<_> = running.chain(before.bindings.values()).collect();
+        running.sort_by_key(|binding| *names.present(&binding.key()) == binding.key());
+        let running: BTreeMap<_, _> = (running.into_iter())
+            .map(|binding| (names.present(&binding.key()).clone(), binding))
+            .collect();
         for route in &routes {
-            for spec in &route.bindings {
+            for (key, spec) in route.keys().zip(&route.bindings) {
                 if let Some(sink) = sinks.get(&spec.sink) {
-                    let config = self.config(route, spec, sources);
-                    let binding = self.binding(&before, &Arc::new(config), sink);
-                    topology.bindings.insert(binding.key.clone(), binding);
+                    let source = sources.get(&route.source);
+                    let config = LaneConfig {
+                        mode: route.mode,
+                        redelivers: source.is_none_or(|source| source.redelivers()),
+                        trail: self.control.trail.with_key(route.trail_key.clone()),
+                        ..self.config(key, spec)
+                    };
+                    let known = running.get(&config.key).copied();
+                    let binding = self.binding(known, &Arc::new(config), sink);
+                    topology.bindings.insert(binding.key(), binding);
                 }
             }
         }
         topology.routes = routes;
         self.route_sources(&mut topology, sources);
-        // These bindings get no more messages.
-        for (key, binding) in &before.bindings {
-            if !topology.bindings.contains_key(key) {
-                binding.remove();
-                topology.removed.push(binding.clone());
-            }
-        }
-        let bindings = &topology.bindings;
-        topology
-            .removed
-            .retain(|removed| !removed.has_ended() && !bindings.contains_key(&removed.key));
+        topology.removed = self.remove_bindings(&before, &topology.bindings);
         self.move_removed_bindings(&topology.removed, &sinks);
         for (name, session) in before_this {
             if let Some(sink) = before.sinks.get(&name)
                 && !sinks.contains_key(&name)
             {
-                let sink = sink.clone();
-                self.closing.spawn(async move {
-                    session.unused().await;
-                    sink.close().await;
-                });
+                self.close_when_unused(session, sink.clone());
             }
         }
         topology.sinks = sinks;
@@ -104,29 +104,105 @@ impl Runtime {
     /// now. Every binding reads its queue again, as after a restart.
     pub fn read_again(&self) {
         let topology = self.overview.topology.current();
-        for binding in topology.bindings.values() {
-            let name = &binding.config().spec.sink;
-            if let Some((session, sink)) = self.destinations.get(name).zip(topology.sinks.get(name))
-            {
-                let share = session.join(binding.wake.clone());
-                binding.read_again(session.sink_handle(sink), share);
-            }
+        let draining = topology.removed.iter();
+        for binding in topology.bindings.values().chain(draining) {
+            binding.read_again();
         }
     }
 
-    fn config(&self, route: &RouteSpec, spec: &BindingSpec, sources: &Sources) -> LaneConfig {
-        let key = BindingKey::new(route.name.clone(), spec.name.clone());
+    /// Lets the removed bindings of `applied` finish with their waiting messages, after a restart or
+    /// a takeover. `connect` is asked for a destination that no configured binding uses; it is closed
+    /// here when the last of these bindings has ended.
+    pub fn resume_removals(
+        &mut self,
+        applied: &AppliedConfig,
+        connect: &mut dyn FnMut(&Name) -> Option<Arc<dyn Sink>>,
+    ) {
+        let mut topology = Topology::clone(&self.overview.topology.current());
+        let (mut opened, count) = (BTreeMap::new(), topology.removed.len());
+        for (key, spec) in applied.removals() {
+            let usage = self.store.usage(&key);
+            if usage.queue.entries + usage.deferred.entries == 0 || topology.sending(&key).is_some()
+            {
+                continue;
+            }
+            let configured = self
+                .destinations
+                .get(&spec.sink)
+                .zip(topology.sinks.get(&spec.sink));
+            let destination = match (spec.on_removed, configured) {
+                (OnRemoved::Drain, Some((session, sink))) => Some((session.clone(), sink.clone())),
+                (OnRemoved::Drain, None) => {
+                    let open = || Some((Arc::default(), connect(&spec.sink)?));
+                    opened.entry(spec.sink.clone()).or_insert_with(open).clone()
+                }
+                _ => Some((Arc::default(), Arc::new(DisconnectedSink) as _)),
+            };
+            if let Some((session, sink)) = destination {
+                let binding = self.start_binding(self.config(key, &spec), &session, &sink);
+                binding.remove(spec.on_removed);
+                topology.removed.push(binding);
+            }
+        }
+        for (session, sink) in opened.into_values().flatten() {
+            self.close_when_unused(session, sink);
+        }
+        if topology.removed.len() > count {
+            topology.removed.retain(|binding| !binding.has_ended());
+            self.overview.topology.set(topology);
+        }
+    }
 
-        let source = sources.get(&route.source);
+    fn close_when_unused(&mut self, session: Arc<SinkSession>, sink: Arc<dyn Sink>) {
+        self.closing.spawn(async move {
+            session.unused().await;
+            sink.close().await;
+        });
+    }
+
+    /// Tells the bindings that are not in `configured` that they get no more messages. Returns all
+    /// removed bindings that have not ended.
+    fn remove_bindings(
+        &mut self,
+        before: &Topology,
+        configured: &BTreeMap<BindingKey, Arc<RunningBinding>>,
+    ) -> Vec<Arc<RunningBinding>> {
+        let names = self.overview.topology.names.current();
+        let earlier = before.removed.iter().map(|binding| (binding, true));
+        let mut removed = Vec::new();
+        for (binding, was_removed) in earlier.chain(before.bindings.values().map(|it| (it, false)))
+        {
+            match configured.get(names.present(&binding.key())) {
+                _ if binding.has_ended() => continue,
+                Some(present) if Arc::ptr_eq(present, binding) => continue,
+                Some(heir) => {
+                    // Another binding has its queue now, and gets the messages that it still stores.
+                    binding.remove(OnRemoved::Keep);
+                    let (ended, heir) = (binding.ended.clone(), heir.clone());
+                    self.closing.spawn(async move {
+                        ended.cancelled().await;
+                        heir.read_again();
+                    });
+                }
+                None if was_removed => {}
+                None => binding.remove(binding.config().spec.on_removed),
+            }
+            removed.push(binding.clone());
+        }
+        removed
+    }
+
+    /// The settings of a binding that gets no messages from a source.
+    fn config(&self, key: BindingKey, spec: &BindingSpec) -> LaneConfig {
         LaneConfig {
             metrics: self.overview.metrics.binding(&key),
             key,
             spec: spec.clone(),
-            mode: route.mode,
+            mode: DeliveryMode::StoreAndForward,
             backoff: self.backoff,
-            redelivers: source.is_none_or(|source| source.redelivers()),
+            redelivers: true,
             random: rand::random,
-            trail: self.control.trail.with_key(route.trail_key.clone()),
+            trail: self.control.trail.clone(),
             taps: self.control.taps.clone(),
             annotate: self.annotate,
         }
@@ -135,16 +211,15 @@ impl Runtime {
     /// The existing binding with new settings, or a new binding.
     fn binding(
         &mut self,
-        before: &Topology,
+        known: Option<&Arc<RunningBinding>>,
         config: &Arc<LaneConfig>,
         sink: &Arc<dyn Sink>,
     ) -> Arc<RunningBinding> {
         let session = self
             .destinations
             .entry(config.spec.sink.clone())
-            .or_default();
-        let removed = || before.removed.iter().find(|known| known.key == config.key);
-        let known = before.bindings.get(&config.key).or_else(removed);
+            .or_default()
+            .clone();
         let known = known.filter(|known| {
             let share = session.join(known.wake.clone());
             known.apply_settings(config, session.sink_handle(sink), share)
@@ -152,14 +227,23 @@ impl Runtime {
         if let Some(known) = known {
             return known.clone();
         }
-        let wake = Arc::new(Notify::new());
-        let (sink_handle, share) = (session.sink_handle(sink), session.join(wake.clone()));
-        let (store, clock) = (self.store.clone(), self.overview.clock.clone());
         // A removed binding with this key may just have deleted the metrics.
         let config = LaneConfig {
             metrics: self.overview.metrics.binding(&config.key),
             ..(**config).clone()
         };
+        self.start_binding(config, &session, sink)
+    }
+
+    fn start_binding(
+        &mut self,
+        config: LaneConfig,
+        session: &Arc<SinkSession>,
+        sink: &Arc<dyn Sink>,
+    ) -> Arc<RunningBinding> {
+        let wake = Arc::new(Notify::new());
+        let (sink_handle, share) = (session.sink_handle(sink), session.join(wake.clone()));
+        let (store, clock) = (self.store.clone(), self.overview.clock.clone());
         let binding = RunningBinding::new(
             Arc::new(config),
             sink_handle,

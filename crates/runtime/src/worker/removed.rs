@@ -32,7 +32,7 @@ pub(super) async fn dead_letter_all(binding: &RunningBinding) {
                 Err(failure) => {
                     error!(
                         event = "removed_binding_kept",
-                        binding = %binding.key,
+                        binding = %binding.key(),
                         error = %failure,
                         moved,
                         "the store failed while the messages of a removed binding became dead \
@@ -45,7 +45,7 @@ pub(super) async fn dead_letter_all(binding: &RunningBinding) {
     }
     info!(
         event = "removed_binding_dead_lettered",
-        binding = %binding.key,
+        binding = %binding.key(),
         moved,
         "the waiting messages of a removed binding are dead letters now"
     );
@@ -59,7 +59,7 @@ async fn dead_letter_page(
 ) -> Result<(usize, Option<Seq>), StoreError> {
     let page = binding
         .store
-        .read(&binding.key, view, after, PAGE_LIMIT)
+        .read(&binding.key(), view, after, PAGE_LIMIT)
         .await?;
     let last = page.last().map(|entry| entry.seq);
     let now = binding.clock.wall();
@@ -73,7 +73,7 @@ async fn dead_letter_page(
             attempts: refused.map_or(0, |info| info.attempts),
         };
         binding.store.apply(Move::DeadLetter {
-            binding: binding.key.clone(),
+            binding: binding.key(),
             seq: *seq,
             info,
         })

@@ -43,6 +43,9 @@ struct PendingRoute<'a> {
     direction: RouteDirection,
     /// Whether the file has `no_local: true`.
     no_local: bool,
+    is_way_back: bool,
+    /// The former name of the route, with its field.
+    renamed_from: Option<(Name, Cursor<'a>)>,
 }
 
 /// Reads the routes, and notes in `sessions` how the valid ones use each session.
@@ -154,6 +157,34 @@ pub(super) fn connect(
 }
 
 impl PendingRoutes<'_> {
+    /// Checks the fields `renamed_from`, and returns the former name of each binding that has one.
+    pub(super) fn former_names(&self) -> BTreeMap<BindingKey, BindingKey> {
+        let mut taken = BTreeMap::new();
+        for route in &self.routes {
+            for (key, section) in route.spec.keys().zip(&route.bindings) {
+                let Some((former, field)) = route.former_name(&key, section) else {
+                    continue;
+                };
+                if self.binding(&former).is_some() {
+                    let remedy =
+                        "remove `renamed_from`; to use the name again, first apply the rename";
+                    field.error(
+                        format_args!("the file still has the binding `{former}`"),
+                        remedy,
+                    );
+                } else if let Some(other) = taken.insert(former.clone(), key) {
+                    let message =
+                        format_args!("`{other}` already takes over the queue of `{former}`");
+                    field.error(message, "remove one `renamed_from`");
+                }
+            }
+        }
+        taken
+            .into_iter()
+            .map(|(former, key)| (key, former))
+            .collect()
+    }
+
     fn binding(&self, key: &BindingKey) -> Option<(&RouteSpec, &BindingSpec, &Cursor<'_>)> {
         let route = self.routes.iter().find(|r| r.spec.name == key.route)?;
         let mut bindings = route.spec.bindings.iter().zip(&route.bindings);
@@ -194,7 +225,30 @@ impl PendingRoutes<'_> {
     }
 }
 
-impl PendingRoute<'_> {
+impl<'a> PendingRoute<'a> {
+    /// The former name of a binding of this route, with the field that gives it.
+    fn former_name(
+        &self,
+        key: &BindingKey,
+        section: &Cursor<'a>,
+    ) -> Option<(BindingKey, Cursor<'a>)> {
+        let (route, field) = (self.renamed_from.as_ref(), section.at("renamed_from"));
+        // A way back has the section of the other direction, and always the same name.
+        if !field.exists() || self.is_way_back {
+            let (route, field) = route?.clone();
+            return Some((BindingKey::new(route, key.binding.clone()), field));
+        }
+        let text = field.peek();
+        let former = match text.split_once('/') {
+            Some((route, binding)) => BindingKey::new(field.name(route)?, field.name(binding)?),
+            None => BindingKey::new(
+                route.map_or(&key.route, |it| &it.0).clone(),
+                field.name(&text)?,
+            ),
+        };
+        Some((former, field))
+    }
+
     /// Reports a binding of this route that does not get the `topics` of a match, because of a No
     /// Local that the route has not asked for.
     fn report_missed(&self, publisher: &Self, topic_match: &TopicMatch, topics: &TopicShape) {
@@ -324,6 +378,10 @@ fn way_back<'a>(
         bindings: vec![section.clone()],
         direction: RouteDirection::Forward,
         no_local: forward.no_local,
+        is_way_back: true,
+        renamed_from: forward.renamed_from.as_ref().and_then(|(name, field)| {
+            Some((field.name(&format!("{name}-{BACK}"))?, field.clone()))
+        }),
     })
 }
 
@@ -401,6 +459,11 @@ fn read_route<'a>(
         bindings,
         direction: fields.direction,
         no_local: from.no_local,
+        is_way_back: false,
+        renamed_from: fields.renamed_from.and_then(|name| {
+            let field = section.at("renamed_from");
+            Some((field.name(&name)?, field))
+        }),
     })
 }
 

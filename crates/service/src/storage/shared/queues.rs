@@ -9,6 +9,7 @@ use bridge_core::{
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
+use bridge_runtime::merge_pages;
 use futures_util::future::try_join_all;
 
 /// The queues of this process.
@@ -57,17 +58,6 @@ impl ReplicaQueues {
             queue.entries + deferred.entries > 0
         })
     }
-}
-
-/// The entries of two pages in their order. Behind the end of the shorter page, its store may have
-/// more, so the rest comes with the next page.
-fn merged(pages: Vec<Vec<StoredEntry>>) -> Vec<StoredEntry> {
-    let ends = pages.iter().filter_map(|page| Some(page.last()?.seq));
-    let end = ends.min();
-    let entries = pages.into_iter().flatten();
-    let mut all: Vec<_> = entries.filter(|entry| Some(entry.seq) <= end).collect();
-    all.sort_unstable_by_key(|entry| entry.seq);
-    all
 }
 
 impl Store for ReplicaQueues {
@@ -136,7 +126,12 @@ impl Store for ReplicaQueues {
             (Some(page), true) => page,
             (Some(page), false) => {
                 pages.push(page);
-                Box::pin(async move { Ok(merged(try_join_all(pages).await?)) })
+                Box::pin(async move {
+                    Ok(merge_pages(
+                        try_join_all(pages).await?,
+                        ReadFrom::After(after),
+                    ))
+                })
             }
         }
     }

@@ -1,0 +1,286 @@
+//! The record of the bindings that were applied, and its reconciliation with a configuration. A
+//! start, a reload and a takeover all use [`AppliedConfig::reconcile`] (decision 37).
+//!
+//! The record has no secrets. It is JSON, and a reader ignores the fields that it does not know, so
+//! that replicas of different versions can share it.
+
+mod recorder;
+mod removal;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use bridge_core::{BindingKey, Name, TopicFilter};
+use serde::{Deserialize, Serialize};
+
+pub use self::recorder::Recorder;
+pub(crate) use self::removal::RemovalSettings;
+use crate::queues::QueueNames;
+use crate::{BindingSpec, OnRemoved, RouteSpec};
+
+/// The sessions and bindings of a configuration, and what is left of earlier ones.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AppliedConfig {
+    /// The URLs of each session that a route uses.
+    pub sessions: BTreeMap<String, Vec<String>>,
+    /// The bindings by `route/binding`, also the removed ones.
+    pub bindings: BTreeMap<String, AppliedBinding>,
+}
+
+/// One binding of an [`AppliedConfig`].
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AppliedBinding {
+    /// The session that its route reads from.
+    pub source: String,
+    /// The topic filters of its route.
+    pub filters: Vec<String>,
+    /// The session that it publishes to.
+    pub destination: String,
+    /// The template of its topic; `None` if this may be a secret.
+    pub topic: Option<String>,
+    /// The configuration does not have the binding any more.
+    pub is_removed: bool,
+    /// An operator has paused it. A store that replicas share keeps the pauses by itself.
+    is_paused: bool,
+    /// The names under which the store has its messages. New messages get the first one.
+    queues: Vec<String>,
+    /// `None` if its messages are kept when it is removed.
+    removal: Option<RemovalSettings>,
+    /// The former name that the configuration gives.
+    #[serde(skip)]
+    renamed_from: Option<String>,
+}
+
+impl AppliedConfig {
+    /// The name of the record in a [`StateStore`](bridge_core::StateStore).
+    pub const DOCUMENT: &str = "applied.json";
+
+    /// Adds a binding of a configuration. `has_secret` says that its topic or its parameters may
+    /// contain a secret.
+    pub fn add(
+        &mut self,
+        (route, spec): (&RouteSpec, &BindingSpec),
+        renamed_from: Option<&BindingKey>,
+        has_secret: bool,
+    ) {
+        let filters = route.subscriptions.iter();
+        let binding = AppliedBinding {
+            source: route.source.to_string(),
+            filters: filters.map(|asked| asked.filter.to_string()).collect(),
+            destination: spec.sink.to_string(),
+            topic: (!has_secret).then(|| spec.topic.to_string()),
+            removal: RemovalSettings::of(spec, has_secret),
+            renamed_from: renamed_from.map(ToString::to_string),
+            ..AppliedBinding::default()
+        };
+        let key = BindingKey::new(route.name.clone(), spec.name.clone());
+        self.bindings.insert(key.to_string(), binding);
+    }
+
+    /// The record after a change to `wanted`. A binding keeps its queues, and gets those of its former
+    /// names. `is_empty` says that the store certainly has nothing under a name.
+    #[must_use]
+    pub fn reconcile(&self, wanted: &Self, is_empty: &dyn Fn(&str) -> bool) -> Self {
+        let (mut next, renames) = (wanted.clone(), self.renames(wanted));
+        for (key, old) in &self.bindings {
+            let present = renames.get(key).unwrap_or(key);
+            if let Some(binding) = next.bindings.get_mut(present) {
+                // The queue that already takes the new messages stays the first one.
+                let at = if present == key {
+                    0
+                } else {
+                    binding.queues.len()
+                };
+                binding.queues.splice(at..at, old.queues.iter().cloned());
+                binding.is_paused |= old.is_paused;
+            } else if !old.is_removed || !old.queues.iter().all(|name| is_empty(name)) {
+                let removed = AppliedBinding {
+                    is_removed: true,
+                    is_paused: false,
+                    ..old.clone()
+                };
+                next.bindings.insert(key.clone(), removed);
+            }
+        }
+        // An older version of the bridge has recorded nothing.
+        for (old, new) in renames {
+            if !next.has_queue(&old) && !self.bindings.contains_key(&old) {
+                next.bindings.entry(new).or_default().queues.push(old);
+            }
+        }
+        for key in wanted.bindings.keys() {
+            next.choose_queue(key, is_empty);
+        }
+        next
+    }
+
+    /// Chooses the name under which the new messages of a binding are stored: its own one, unless
+    /// another binding still has messages under this name.
+    fn choose_queue(&mut self, key: &str, is_empty: &dyn Fn(&str) -> bool) {
+        let Some(own) = self.bindings.get(key).map(|it| it.queues.clone()) else {
+            return;
+        };
+        if own.first().is_some_and(|first| first == key) {
+            return;
+        }
+        let is_free = |name: &String| {
+            let is_unused = !self.has_queue(name) || is_empty(name);
+            own.contains(name) || (is_unused && (name == key || !self.bindings.contains_key(name)))
+        };
+        // The end of a long name gives way to the number.
+        let (route, binding) = key.split_once('/').unwrap_or_default();
+        let numbered = (2_u32..).map(|number| format!("{route}/{binding:.48}-{number}"));
+        let name = std::iter::once(key.to_owned())
+            .chain(numbered)
+            .find(is_free);
+        let name = name.unwrap_or_default();
+        for (other, binding) in &mut self.bindings {
+            binding.queues.retain(|queue| *queue != name);
+            if other == key {
+                binding.queues.insert(0, name.clone());
+            }
+        }
+    }
+
+    fn has_queue(&self, name: &str) -> bool {
+        let mut queues = self.bindings.values().flat_map(|it| &it.queues);
+        queues.any(|queue| queue == name)
+    }
+
+    /// The new name of each binding that `wanted` has renamed.
+    pub fn renames(&self, wanted: &Self) -> BTreeMap<String, String> {
+        let is_gone = |key: &String| !wanted.bindings.contains_key(key);
+        let mut renames = BTreeMap::new();
+        for (key, binding) in &wanted.bindings {
+            let named = binding.renamed_from.iter().filter(|old| is_gone(old));
+            let is_open = |old: &&String| self.bindings.contains_key(*old) || !self.has_queue(old);
+            renames.extend(named.filter(is_open).map(|old| (old.clone(), key.clone())));
+        }
+        let is_new = |key: &&String| !self.bindings.contains_key(*key);
+        // A former name returns with a rollback, and at a replica that still has the old file.
+        for (key, old) in self.bindings.iter().filter(|(key, _)| is_gone(key)) {
+            let mut former = old.queues.iter().filter(is_new);
+            if let Some(name) = former.find(|name| !is_gone(name)) {
+                renames.entry(key.clone()).or_insert_with(|| name.clone());
+            }
+        }
+        // The strictest comparison comes first, so that similar bindings can be renamed together.
+        for likeness in [Likeness::SameFilters, Likeness::Overlapping] {
+            let taken: BTreeSet<_> = renames.values().collect();
+            let old = self.bindings.iter();
+            let old = old.filter(|(key, _)| is_gone(key) && !renames.contains_key(*key));
+            let new = wanted.bindings.iter();
+            let new: Vec<_> = new
+                .filter(|(key, _)| is_new(key) && !taken.contains(key))
+                .collect();
+            let mut pairs = Vec::new();
+            for (old_key, old) in old {
+                let alike = new
+                    .iter()
+                    .filter(|(_, new)| self.is_like(old, (wanted, new), likeness));
+                pairs.extend(alike.map(|(new_key, _)| (old_key, *new_key)));
+            }
+            let is_only = |(old, new): &&(&String, &String)| {
+                let sharing = pairs.iter().filter(|pair| pair.0 == *old || pair.1 == *new);
+                sharing.count() == 1
+            };
+            let found = pairs.iter().filter(is_only);
+            renames.extend(found.map(|&(old, new)| (old.clone(), new.clone())));
+        }
+        renames
+    }
+
+    /// Whether `new` takes messages that `old` took, and sends them to the same place.
+    fn is_like(
+        &self,
+        old: &AppliedBinding,
+        (wanted, new): (&Self, &AppliedBinding),
+        likeness: Likeness,
+    ) -> bool {
+        let is_same_session = |old: &String, new: &String| {
+            let is_renamed = !wanted.sessions.contains_key(old) && !self.sessions.contains_key(new);
+            old == new || (is_renamed && self.sessions.get(old) == wanted.sessions.get(new))
+        };
+        let overlap = |old: &String| {
+            let old = TopicFilter::parse(old).ok();
+            let mut new = new.filters.iter().filter_map(|new| new.parse().ok());
+            old.is_some_and(|old| new.any(|new| old.overlaps(&new)))
+        };
+        (old.topic.is_some() && old.topic == new.topic)
+            && is_same_session(&old.destination, &new.destination)
+            && match likeness {
+                Likeness::SameFilters => {
+                    old.filters == new.filters && is_same_session(&old.source, &new.source)
+                }
+                Likeness::Overlapping => old.filters.iter().any(overlap),
+            }
+    }
+
+    /// Lets the binding `to` take over the queues of `from`, which the configuration does not have.
+    pub(crate) fn move_queues(&mut self, from: &BindingKey, to: &BindingKey) {
+        let (from, to) = (from.to_string(), to.to_string());
+        let moved = match self.bindings.get(&from) {
+            Some(binding) if binding.is_removed => binding.queues.clone(),
+            None if !self.has_queue(&from) => vec![from.clone()],
+            _ => return,
+        };
+        if let Some(binding) = self.bindings.get_mut(&to) {
+            binding.queues.extend(moved);
+            self.bindings.remove(&from);
+        }
+    }
+
+    pub(crate) fn set_paused(&mut self, key: &BindingKey, is_paused: bool) {
+        if let Some(binding) = self.bindings.get_mut(&key.to_string()) {
+            binding.is_paused = is_paused;
+        }
+    }
+
+    /// The bindings that an operator has paused.
+    pub fn paused(&self) -> Vec<BindingKey> {
+        let paused = self.keyed().filter(|(_, binding)| binding.is_paused);
+        paused.map(|(key, _)| key).collect()
+    }
+
+    /// The removed bindings whose messages are to be sent or to become dead letters.
+    pub(crate) fn removals(&self) -> impl Iterator<Item = (BindingKey, BindingSpec)> {
+        let removed = self.keyed().filter(|(_, binding)| binding.is_removed);
+        removed.filter_map(|(key, binding)| {
+            let destination = Name::parse(&binding.destination).ok()?;
+            let spec = binding.removal.as_ref()?.spec(&key, destination)?;
+            Some((key, spec))
+        })
+    }
+
+    /// The names under which the store has the messages of each binding.
+    pub fn queue_names(&self) -> QueueNames {
+        let parsed = |names: &[String]| names.iter().filter_map(|name| name.parse().ok()).collect();
+        QueueNames::new(self.keyed().map(|(key, it)| (key, parsed(&it.queues))))
+    }
+
+    fn keyed(&self) -> impl Iterator<Item = (BindingKey, &AppliedBinding)> {
+        let bindings = self.bindings.iter();
+        bindings.filter_map(|(key, binding)| Some((key.parse().ok()?, binding)))
+    }
+}
+
+impl AppliedBinding {
+    /// What happens to its waiting messages when it is removed.
+    pub fn on_removed(&self) -> OnRemoved {
+        let removal = self.removal.as_ref();
+        removal.map_or(OnRemoved::Keep, |removal| removal.on_removed)
+    }
+}
+
+/// How the routes of two bindings have to agree.
+#[derive(Debug, Clone, Copy)]
+enum Likeness {
+    /// They read the same filters from the same session.
+    SameFilters,
+    /// Their filters overlap.
+    Overlapping,
+}
+
+#[cfg(test)]
+mod tests;

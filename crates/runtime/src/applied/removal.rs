@@ -1,0 +1,110 @@
+//! The settings that a removed binding needs after a restart, to finish with its waiting messages.
+
+use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
+
+use bridge_core::{BindingKey, Envelope, Name, QoS, TextTemplate, TopicTemplate};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, OnExpired, OnRemoved, QueueBounds,
+    RetainPolicy,
+};
+
+/// The fields of a [`BindingSpec`], without secrets.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct RemovalSettings {
+    pub(super) on_removed: OnRemoved,
+    /// `None` if they may contain a secret. Then the binding cannot send after a restart.
+    templates: Option<Templates>,
+    qos: Option<u8>,
+    retain: RetainPolicy,
+    max_in_flight: NonZeroU16,
+    queue: QueueBounds,
+    deferral: DeferralSpec,
+    dead_letters: DeadLetterBounds,
+    max_attempts: NonZeroU32,
+    on_expired: OnExpired,
+    catch_up: CatchUp,
+    max_hops: Option<NonZeroU8>,
+    id_header: Option<String>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct Templates {
+    topic: String,
+    headers: Vec<(String, String)>,
+    parameters: Vec<(String, String)>,
+}
+
+impl RemovalSettings {
+    /// `None` if the messages are only kept.
+    pub(super) fn of(spec: &BindingSpec, has_secret: bool) -> Option<Self> {
+        let Envelope {
+            id_header,
+            headers,
+            parameters,
+        } = &spec.envelope;
+        let texts = |templates: &[(String, TextTemplate)]| {
+            let text = |(name, value): &(String, TextTemplate)| (name.clone(), value.to_string());
+            templates.iter().map(text).collect()
+        };
+        // Any literal text in a header may be a secret.
+        let has_literal = headers.iter().any(|(_, value)| value.masked("") != *value);
+        (spec.on_removed != OnRemoved::Keep).then(|| Self {
+            on_removed: spec.on_removed,
+            templates: (!has_secret && !has_literal).then(|| Templates {
+                topic: spec.topic.to_string(),
+                headers: texts(headers),
+                parameters: texts(parameters),
+            }),
+            qos: spec.qos.map(|qos| qos as u8),
+            retain: spec.retain,
+            max_in_flight: spec.max_in_flight,
+            queue: spec.queue,
+            deferral: spec.deferral,
+            dead_letters: spec.dead_letters,
+            max_attempts: spec.max_attempts,
+            on_expired: spec.on_expired,
+            catch_up: spec.catch_up,
+            max_hops: spec.max_hops,
+            id_header: id_header.clone(),
+        })
+    }
+
+    /// The settings of the binding `key`; `None` if it has to send and cannot.
+    pub(super) fn spec(&self, key: &BindingKey, sink: Name) -> Option<BindingSpec> {
+        let (topic, headers, parameters) = match &self.templates {
+            Some(it) => (it.topic.as_str(), &it.headers[..], &it.parameters[..]),
+            None if self.on_removed == OnRemoved::Drain => return None,
+            None => ("{topic}", &[][..], &[][..]),
+        };
+        let parsed = |texts: &[(String, String)]| -> Option<_> {
+            let parse = |(name, text): &(String, String)| {
+                Some((name.clone(), TextTemplate::parse(text).ok()?))
+            };
+            texts.iter().map(parse).collect()
+        };
+        Some(BindingSpec {
+            name: key.binding.clone(),
+            sink,
+            topic: TopicTemplate::parse(topic).ok()?,
+            qos: self.qos.and_then(QoS::from_u8),
+            retain: self.retain,
+            max_in_flight: self.max_in_flight,
+            queue: self.queue,
+            deferral: self.deferral,
+            dead_letters: self.dead_letters,
+            max_attempts: self.max_attempts,
+            on_expired: self.on_expired,
+            on_removed: self.on_removed,
+            catch_up: self.catch_up,
+            max_hops: self.max_hops,
+            envelope: Envelope {
+                id_header: self.id_header.clone(),
+                headers: parsed(headers)?,
+                parameters: parsed(parameters)?,
+            },
+            response_topics: [].into(),
+        })
+    }
+}

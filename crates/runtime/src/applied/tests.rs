@@ -1,0 +1,142 @@
+use super::*;
+
+/// A configuration from words such as `route/binding:source:filter,filter:destination<former/name`.
+/// The URL of a session is its first letter.
+fn config(text: &str) -> AppliedConfig {
+    let mut config = AppliedConfig::default();
+    for word in text.split_whitespace() {
+        let (word, former) = word
+            .split_once('<')
+            .map_or((word, None), |(a, b)| (a, Some(b)));
+        let [key, source, filters, destination] = word.split(':').collect::<Vec<_>>()[..] else {
+            panic!("{word}");
+        };
+        for session in [source, destination] {
+            config
+                .sessions
+                .insert(session.to_owned(), vec![session[..1].to_owned()]);
+        }
+        let binding = AppliedBinding {
+            source: source.to_owned(),
+            filters: filters.split(',').map(str::to_owned).collect(),
+            destination: destination.to_owned(),
+            topic: Some("{topic}".to_owned()),
+            renamed_from: former.map(str::to_owned),
+            ..AppliedBinding::default()
+        };
+        config.bindings.insert(key.to_owned(), binding);
+    }
+    config
+}
+
+fn apply(files: &[&str], is_empty: bool) -> AppliedConfig {
+    files
+        .iter()
+        .fold(AppliedConfig::default(), |applied, file| {
+            let next = applied.reconcile(&config(file), &|_| is_empty);
+            let again = next.reconcile(&config(file), &|_| false);
+            assert_eq!(again, next, "the same file again changes nothing");
+            next
+        })
+}
+
+/// The queues of each binding; a removed one is in brackets.
+fn shown(applied: &AppliedConfig) -> String {
+    let bindings = applied
+        .bindings
+        .iter()
+        .map(|(key, it)| match it.queues.join("+") {
+            queues if it.is_removed => format!("({key}={queues})"),
+            queues => format!("{key}={queues}"),
+        });
+    bindings.collect::<Vec<_>>().join(" ")
+}
+
+fn queues(files: &[&str]) -> String {
+    shown(&apply(files, false))
+}
+
+const OLD: &str = "r/a:plant:s/#:cloud";
+
+#[test]
+fn case_104_a_queue_follows_an_unambiguous_rename() {
+    for (new, expected) in [
+        ("r/b:plant:s/#:cloud", "r/b=r/b+r/a"),
+        ("q/a:plant:s/#:cloud", "q/a=q/a+r/a"),
+        ("q/b:plant2:s/#:cloud2", "q/b=q/b+r/a"),
+        ("q/a:other:s/+/t:cloud", "q/a=q/a+r/a"),
+        ("r/b:plant:s/#:cloud r/c:plant:s/#:x", "r/b=r/b+r/a r/c=r/c"),
+        (
+            "p/a:plant:s/#:cloud q/a:plant:#:cloud",
+            "p/a=p/a+r/a q/a=q/a",
+        ),
+    ] {
+        assert_eq!(queues(&[OLD, new]), expected, "{new}");
+    }
+}
+
+#[test]
+fn a_queue_does_not_follow_to_another_destination_or_one_of_two_candidates() {
+    for (new, expected) in [
+        ("r/b:plant:s/#:x", "(r/a=r/a) r/b=r/b"),
+        ("q/a:plant:t/#:cloud", "q/a=q/a (r/a=r/a)"),
+        (
+            "p/a:plant:s/1:cloud q/a:plant:s/2:cloud",
+            "p/a=p/a q/a=q/a (r/a=r/a)",
+        ),
+        // The second session of a broker may be another tenant.
+        (
+            "r/b:plant:s/#:cloud2 z/z:plant:z:cloud",
+            "(r/a=r/a) r/b=r/b z/z=z/z",
+        ),
+    ] {
+        assert_eq!(queues(&[OLD, new]), expected, "{new}");
+    }
+}
+
+#[test]
+fn renamed_from_works_at_once_later_and_without_a_record() {
+    let (plain, named) = ("r/b:plant:t:x", "r/b:plant:t:x<r/a");
+    for files in [&[OLD, named][..], &[OLD, plain, named], &[named]] {
+        assert_eq!(queues(files), "r/b=r/b+r/a", "{files:?}");
+    }
+    assert_eq!(queues(&[OLD, named, plain]), "r/b=r/b+r/a");
+}
+
+#[test]
+fn the_old_and_the_new_file_can_take_turns() {
+    let new = "r/b:plant:t:x<r/a";
+    assert_eq!(queues(&[OLD, new, OLD]), "r/a=r/a+r/b");
+    assert_eq!(queues(&[OLD, new, OLD, new]), "r/b=r/b+r/a");
+}
+
+#[test]
+fn a_new_binding_with_a_former_name_does_not_get_the_old_messages() {
+    let files = [
+        OLD,
+        "r/b:plant:s/#:cloud",
+        "r/a:plant:s/#:x r/b:plant:s/#:cloud",
+    ];
+    assert_eq!(queues(&files), "r/a=r/a-2 r/b=r/b+r/a");
+    assert_eq!(shown(&apply(&files, true)), "r/a=r/a r/b=r/b");
+}
+
+#[test]
+fn a_removed_binding_is_forgotten_when_it_is_empty_and_a_pause_follows_a_rename() {
+    let other = "z/z:plant:z:x";
+    assert_eq!(queues(&[OLD, other, other]), "(r/a=r/a) z/z=z/z");
+    assert_eq!(shown(&apply(&[OLD, other, other], true)), "z/z=z/z");
+    let mut applied = apply(&[OLD], false);
+    applied.set_paused(&"r/a".parse().unwrap(), true);
+    let renamed = applied.reconcile(&config("r/b:plant:s/#:cloud"), &|_| false);
+    assert_eq!(renamed.paused(), ["r/b".parse().unwrap()]);
+}
+
+#[test]
+fn only_a_queue_without_a_binding_can_be_moved() {
+    let mut applied = apply(&[OLD, "y/y:plant:y:x z/z:plant:z:x"], false);
+    for from in ["r/a", "y/y", "r/a", "un/known"] {
+        applied.move_queues(&from.parse().unwrap(), &"z/z".parse().unwrap());
+    }
+    assert_eq!(shown(&applied), "y/y=y/y z/z=z/z+r/a+un/known");
+}

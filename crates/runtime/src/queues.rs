@@ -1,0 +1,254 @@
+//! Lets a queue follow its binding. Nothing is copied: a binding also reads the queues of its former
+//! names, merged in the order of arrival (decision 37).
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use bridge_core::{
+    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
+    Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
+};
+use futures_util::future::{join_all, try_join_all};
+
+/// The names under which the store has the messages of each binding. It only contains the bindings
+/// that have other names than their own.
+#[derive(Debug, PartialEq, Eq, Default)]
+pub struct QueueNames {
+    /// New messages get the first name.
+    of_binding: BTreeMap<BindingKey, Vec<BindingKey>>,
+    owners: BTreeMap<BindingKey, BindingKey>,
+}
+
+/// The current [`QueueNames`], shared by all readers.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct SharedNames(Arc<RwLock<Arc<QueueNames>>>);
+
+/// A store as the bindings see it.
+#[derive(Debug)]
+pub(crate) struct BindingQueues {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) names: SharedNames,
+}
+
+// === impl QueueNames ===
+
+impl QueueNames {
+    pub(crate) fn new(all: impl Iterator<Item = (BindingKey, Vec<BindingKey>)>) -> Self {
+        let mut names = Self::default();
+        for (key, queues) in all.filter(|(key, queues)| queues.iter().any(|name| name != key)) {
+            let owned = queues.iter().map(|name| (name.clone(), key.clone()));
+            names.owners.extend(owned);
+            names.of_binding.insert(key, queues);
+        }
+        names
+    }
+
+    /// The binding that has the messages that are stored under `name`.
+    pub fn owner<'a>(&'a self, name: &'a BindingKey) -> &'a BindingKey {
+        self.owners.get(name).unwrap_or(name)
+    }
+
+    /// The present name of a binding that may have been renamed.
+    pub fn present<'a>(&'a self, key: &'a BindingKey) -> &'a BindingKey {
+        if self.of_binding.contains_key(key) {
+            key
+        } else {
+            self.owner(key)
+        }
+    }
+
+    /// The names under which the messages of a binding are stored. `key` may be a former name.
+    pub fn of<'a>(&'a self, key: &'a BindingKey) -> &'a [BindingKey] {
+        let names = self.of_binding.get(self.present(key));
+        names.map_or(slice::from_ref(key), Vec::as_slice)
+    }
+}
+
+impl SharedNames {
+    pub(crate) fn current(&self) -> Arc<QueueNames> {
+        self.0
+            .read()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone()
+    }
+
+    /// Returns the names before the change.
+    pub(crate) fn replace(&self, names: Arc<QueueNames>) -> Arc<QueueNames> {
+        let mut current = self.0.write().unwrap_or_else(PoisonError::into_inner);
+        std::mem::replace(&mut *current, names)
+    }
+}
+
+/// Merges pages of entries that were read in the same direction. Behind the end of the shortest
+/// page, its queue may have more, so the rest comes with the next page.
+pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEntry> {
+    let position = |entry: &StoredEntry| match from {
+        ReadFrom::After(_) => entry.seq.get(),
+        ReadFrom::Before(_) => u64::MAX - entry.seq.get(),
+    };
+    let end = pages
+        .iter()
+        .filter_map(|page| page.last().map(position))
+        .min();
+    let entries = pages.into_iter().flatten();
+    let mut all: Vec<_> = entries
+        .filter(|entry| Some(position(entry)) <= end)
+        .collect();
+    all.sort_unstable_by_key(position);
+    // One record may have stored a message under several of the names.
+    all.dedup_by_key(|entry| entry.seq);
+    all
+}
+
+// === impl BindingQueues ===
+
+impl BindingQueues {
+    fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {
+        self.names.current().of(binding).iter().any(test)
+    }
+
+    fn each<T>(&self, binding: &BindingKey, call: impl FnMut(&BindingKey) -> T) -> Vec<T> {
+        self.names.current().of(binding).iter().map(call).collect()
+    }
+
+    fn read_merged(
+        &self,
+        binding: &BindingKey,
+        (from, limit): (ReadFrom, ReadLimit),
+        read: impl FnMut(&BindingKey) -> StoreFuture<Vec<StoredEntry>>,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        match <[_; 1]>::try_from(self.each(binding, read)) {
+            Ok([page]) => page,
+            Err(pages) => Box::pin(async move {
+                let mut all = merge_pages(try_join_all(pages).await?, from);
+                all.truncate(limit.entries.max(1));
+                Ok(all)
+            }),
+        }
+    }
+}
+
+impl Store for BindingQueues {
+    fn durability(&self) -> Durability {
+        self.store.durability()
+    }
+
+    fn put(&self, message: Arc<StoredMessage>, mut to: Vec<PutTarget>) -> StoreFuture<Seq> {
+        let names = self.names.current();
+        for PutTarget { binding, .. } in &mut to {
+            if let Some(name) = names.of(binding).first().filter(|name| *name != binding) {
+                *binding = name.clone();
+            }
+        }
+        self.store.put(message, to)
+    }
+
+    fn resume(&self, binding: &BindingKey) {
+        self.each(binding, |name| self.store.resume(name));
+    }
+
+    fn settle(&self, binding: &BindingKey, done: &[Seq]) {
+        self.each(binding, |name| self.store.settle(name, done));
+    }
+
+    /// Only the queue that has the entry finds it.
+    fn apply(&self, mut change: Move) -> StoreFuture<MoveResult> {
+        let moves = self.each(&binding_of(&mut change).clone(), |name| {
+            *binding_of(&mut change) = name.clone();
+            self.store.apply(change.clone())
+        });
+        Box::pin(async move {
+            let results = join_all(moves).await.into_iter();
+            let best = results.min_by_key(|result| match result {
+                Ok(MoveResult::Done { .. }) => 0,
+                Err(_) => 1,
+                Ok(MoveResult::NotFound) => 2,
+            });
+            best.unwrap_or(Ok(MoveResult::NotFound))
+        })
+    }
+
+    fn read(
+        &self,
+        binding: &BindingKey,
+        view: View,
+        after: Option<Seq>,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        let read = |name: &BindingKey| self.store.read(name, view, after, limit);
+        self.read_merged(binding, (ReadFrom::After(after), limit), read)
+    }
+
+    fn read_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+        from: ReadFrom,
+        limit: ReadLimit,
+    ) -> StoreFuture<Vec<StoredEntry>> {
+        let read = |name: &BindingKey| self.store.read_dead_letters(name, which, from, limit);
+        self.read_merged(binding, (from, limit), read)
+    }
+
+    fn count_dead_letters(
+        &self,
+        binding: &BindingKey,
+        which: DeadLetterSelector,
+    ) -> StoreFuture<u64> {
+        let counts = self.each(binding, |name| self.store.count_dead_letters(name, which));
+        Box::pin(async { Ok(try_join_all(counts).await?.into_iter().sum()) })
+    }
+
+    fn usage(&self, binding: &BindingKey) -> StoreUsage {
+        let mut all = StoreUsage::default();
+        self.each(binding, |name| all += self.store.usage(name));
+        all
+    }
+
+    fn has_dead_letters(&self, binding: &BindingKey) -> bool {
+        self.any(binding, |name| self.store.has_dead_letters(name))
+    }
+
+    fn bindings(&self) -> Vec<BindingKey> {
+        let (names, stored) = (self.names.current(), self.store.bindings());
+        let owners: BTreeSet<_> = stored.iter().map(|name| names.owner(name)).collect();
+        owners.into_iter().cloned().collect()
+    }
+
+    fn may_send(&self, binding: &BindingKey) -> bool {
+        !self.any(binding, |name| !self.store.may_send(name))
+    }
+
+    fn sends(&self, binding: &BindingKey) -> bool {
+        !self.any(binding, |name| !self.store.sends(name))
+    }
+
+    /// A dead letter under any of the names may be redriven later.
+    fn retained(
+        &self,
+        binding: &BindingKey,
+        topic: &Topic,
+        received: Timestamp,
+    ) -> Option<StoreFuture<()>> {
+        let noted = self.each(binding, |name| self.store.retained(name, topic, received));
+        let noted: Vec<_> = noted.into_iter().flatten().collect();
+        (!noted.is_empty()).then(|| Box::pin(async { try_join_all(noted).await.map(drop) }) as _)
+    }
+
+    fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
+        self.any(binding, |name| self.store.has_newer(name, topic, message))
+    }
+
+    fn flush(&self) -> StoreFuture<()> {
+        self.store.flush()
+    }
+}
+
+const fn binding_of(change: &mut Move) -> &mut BindingKey {
+    let (Move::Defer { binding, .. }
+    | Move::DeadLetter { binding, .. }
+    | Move::Redrive { binding, .. }
+    | Move::Delete { binding, .. }) = change;
+    binding
+}
