@@ -163,6 +163,7 @@ groups:
         expr: >-
           (increase(bridge_journal_write_failures_total[10m]) > 0 unless max_over_time(bridge_journal_full[10m]) == 1)
           or bridge_journal_lost_records > 0 or bridge_journal_new_damage > 0
+          or (sum without (type, severity) (bridge_conditions{type="store_damaged"}) > 0 unless bridge_journal_full)
         labels: { severity: page }
         annotations:
           summary: "The disk of {{ $labels.instance }} has failed to write, or has damaged records"

@@ -402,6 +402,14 @@ tests:
     alert_rule_test:
       - { <<: *fails, eval_time: 0m }
 
+  - name: BridgeDiskFails for a database that went back in time
+    interval: 1m
+    input_series:
+      - { series: 'bridge_conditions{job="bridge", instance="a:9090", type="store_damaged", severity="warning"}', values: 1x5 0x5 }
+    alert_rule_test:
+      - { <<: *fails, eval_time: 0m }
+      - { alertname: BridgeDiskFails, eval_time: 8m }
+
   - name: BridgeDatabaseFails
     interval: 1m
     input_series:

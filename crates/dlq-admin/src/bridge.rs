@@ -19,6 +19,10 @@ pub trait ManagedBridge: Send + Sync + 'static {
     fn is_stopping(&self) -> bool {
         self.status().is_none()
     }
+    /// Whether the store of the queue and that of the lease have been usable at least once.
+    fn has_opened_stores(&self) -> bool {
+        true
+    }
     /// The current values of all metrics.
     fn metrics(&self) -> Vec<MetricFamily>;
     /// The parts of the bridge: its routes and its sessions.

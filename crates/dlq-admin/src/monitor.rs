@@ -41,6 +41,9 @@ const LIMITS: ServerLimits = ServerLimits {
 };
 /// If the threads that carry messages do not react for this time, they are stuck.
 const STUCK: Duration = Duration::from_secs(4);
+/// The last line of `/readyz` until the stores have been usable.
+const NOT_OPENED: &str =
+    "starting: the store of the queue or of the lease has not been opened yet\n";
 /// The answer to every other path.
 const PATHS: &str = "there are /livez, /readyz and /metrics\n";
 
@@ -175,7 +178,13 @@ async fn readyz(
         return (StatusCode::SERVICE_UNAVAILABLE, "stopping\n").into_response();
     };
     let role = bridge.lease().as_ref().map(LeaseStatus::role);
-    let (ready, text) = readiness(&status.conditions, level, role);
+    let (mut ready, mut text) = readiness(&status.conditions, level, role);
+    // Otherwise a rollout would replace healthy replicas with some that cannot log in. A later outage
+    // hits all replicas alike, so it does not count.
+    if level > Level::Live && !bridge.has_opened_stores() {
+        let rest = text.split_once('\n').map_or("", |(_, rest)| rest);
+        (ready, text) = (false, format!("not ready\n{rest}{NOT_OPENED}"));
+    }
     let code = if ready {
         StatusCode::OK
     } else {

@@ -56,6 +56,7 @@ struct KeeperStatus {
     role: Role,
     stats: LeaseStats,
     failure: Option<LeaseStoreError>,
+    has_answered: bool,
 }
 
 /// Acquires a lease as soon as it is free, renews it in time, and tells the sessions what they may
@@ -152,6 +153,11 @@ impl LeaseKeeper {
         self.status.borrow().failure.clone()
     }
 
+    /// Whether the store has granted the lease, or named its holder, at least once.
+    pub fn has_answered(&self) -> bool {
+        self.status.borrow().has_answered
+    }
+
     /// The counters.
     pub fn stats(&self) -> LeaseStats {
         self.status.borrow().stats
@@ -220,6 +226,7 @@ fn status_of(state: &LeaseState) -> KeeperStatus {
         role: state.role(),
         stats: state.stats(),
         failure: state.failure(),
+        has_answered: state.has_answered(),
     }
 }
 

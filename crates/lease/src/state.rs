@@ -66,6 +66,8 @@ pub(crate) struct LeaseState {
     holder: Option<CurrentHolder>,
     /// The error of the store at the latest request.
     failure: Option<LeaseStoreError>,
+    /// Whether the store has answered a request without an error of its own.
+    has_answered: bool,
     stats: LeaseStats,
 }
 
@@ -78,6 +80,7 @@ impl LeaseState {
             in_flight: None,
             holder: None,
             failure: None,
+            has_answered: false,
             stats: LeaseStats::default(),
         }
     }
@@ -140,6 +143,7 @@ impl LeaseState {
             | LeaseResponse::Renewed(Err(RenewError::Store(failure))) => Some(failure.clone()),
             _ => None,
         };
+        self.has_answered |= self.failure.is_none();
         match outcome {
             LeaseResponse::Acquired(result) => self.acquired(result, sent, now, spread),
             LeaseResponse::Renewed(result) => self.renewed(result, sent, now, spread),
@@ -216,6 +220,10 @@ impl LeaseState {
 
     pub(crate) fn failure(&self) -> Option<LeaseStoreError> {
         self.failure.clone()
+    }
+
+    pub(crate) const fn has_answered(&self) -> bool {
+        self.has_answered
     }
 
     /// When the next step is due, unless an answer arrives earlier.

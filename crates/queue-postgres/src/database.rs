@@ -42,7 +42,8 @@ pub struct QueueOwner {
 /// Why a transaction did not take place.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TransactionError<T = ()> {
-    /// Another process owns the queues now.
+    /// Another process owns the queues now, or the database has lost transactions of this owner.
+    /// Either way, the queues have to be opened again.
     NotOwner,
     /// Nothing was changed.
     Failed(StoreError),
@@ -67,6 +68,35 @@ impl<T> TransactionError<T> {
         match self {
             Self::NotOwner => StoreError::Closed,
             Self::Failed(error) | Self::InDoubt(error, _) => error,
+        }
+    }
+}
+
+/// Commits of this process that the database has lost, because it went back in time.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct LostCommits {
+    /// How often a loss was noticed since the start. The other fields describe the latest one.
+    pub times: u64,
+    /// How many messages the commits had stored. Some of them may have been delivered.
+    pub messages: u64,
+    /// The time of the last commit that the database still has.
+    pub from: Timestamp,
+    /// The time of the last lost commit.
+    pub until: Timestamp,
+}
+
+impl LostCommits {
+    /// Adds a loss that was noticed later. Each owner of a process notices the same loss.
+    pub(crate) fn and(self, later: Self) -> Self {
+        let times = self.times + later.times;
+        if later.from > self.until {
+            return Self { times, ..later };
+        }
+        Self {
+            times,
+            messages: self.messages + later.messages,
+            from: self.from.min(later.from),
+            until: self.until.max(later.until),
         }
     }
 }
@@ -241,6 +271,11 @@ pub trait QueueDatabase: Send + Sync + fmt::Debug + fmt::Display {
         &'a self,
         owner: &'a QueueOwner,
     ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError>>;
+
+    /// What the database has lost of the commits of this process.
+    fn lost_commits(&self) -> Option<LostCommits> {
+        None
+    }
 
     /// Gives the queues of the owner `from`, whose lease the caller holds, to `owner`.
     fn adopt<'a>(

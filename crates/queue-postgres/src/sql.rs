@@ -3,35 +3,42 @@
 mod changes;
 mod message;
 mod peers;
+mod progress;
 mod replicas;
+mod schema;
 mod trail;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, Once, PoisonError};
 use std::time::{Duration, SystemTime};
 
 use bridge_core::{
     BindingKey, BoxFuture, ClusterState, DeadLetterSelector, MessageId, MoveResult, Quantity,
     ReadFrom, ReadLimit, Seq, StoreError, StoredEntry,
 };
-use bridge_postgres::{ConnectError, Connection, Connector, PostgresSettings, Prepare, cause};
-use futures_util::future::{try_join, try_join3, try_join5};
+use bridge_postgres::{
+    ConnectError, Connection, Connector, PostgresSettings, Prepare, SqlParameter, cause,
+};
+use futures_util::future::{join, try_join, try_join5};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::{ToSql, Type};
 use tokio_postgres::{Client, Error, Row};
+use tracing::warn;
 
 use self::changes::REFUSAL_COLUMNS;
 use self::message::SELECT_COLUMNS;
 pub use self::peers::PeerSelection;
+use self::progress::{CommitCount, CommitTracker};
+use self::schema::SchemaSetup;
 pub use self::trail::{PostgresTrail, TRAIL_WRITER_SUFFIX};
 use crate::database::{
-    BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, OpenedQueues,
-    QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch, TransactionError,
-    block_of, numbers_of,
+    BlockIndex, BlockIndexEntry, CommitResult, DeadLetterTotals, KeptEntry, LostCommits,
+    OpenedQueues, QueueDatabase, QueueOwner, RetainedUpdates, SettledRange, TransactionBatch,
+    TransactionError, block_of, numbers_of,
 };
 
 /// How long a server may take to accept a connection.
@@ -44,26 +51,13 @@ const MAX_CONCURRENT_QUERIES: usize = 3;
 /// How many messages of a block are listed at once.
 const LIST_PAGE_SIZE: i64 = 50_000;
 
-/// Every connection begins with this. There is no `statement_timeout`: it could end the wait for a
-/// synchronous standby, and the server would report success all the same.
-///
-/// If a machine fails between the statements of a transaction and its COMMIT, the server may notice
-/// this after hours. Until then, the transaction would lock the row of the owner, and no other
-/// replica could adopt the queues. So the server ends a stalled transaction.
-const SESSION_SETUP: &str = "\
-    SET default_transaction_isolation = 'read committed'; SET lock_timeout = '10s';
-    SET idle_in_transaction_session_timeout = '5s';
-    SELECT set_config(name, '0', false) FROM pg_settings WHERE name = 'idle_session_timeout';
-    SELECT set_config('synchronous_commit', 'on', false)
-     WHERE current_setting('synchronous_commit') IN ('off', 'local')";
-/// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
-const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
-const SCHEMA: &str = include_str!("sql/schema.sql");
-const TRAIL_SCHEMA: &str = include_str!("sql/trail.sql");
-/// The version of the tables.
-const VERSION: i32 = 1;
+/// Begins each transaction. There is no `statement_timeout`: it could end the wait for a synchronous
+/// standby, and the server would report success all the same.
+const BEGIN: &str = "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'";
 
-type SqlParameter<'a> = (&'a (dyn ToSql + Sync), Type);
+/// After the database went back in time, this many numbers of blocks are left out. Other replicas
+/// may have used them.
+const SKIPPED_BLOCKS: u64 = 1_024;
 
 /// The queue in a PostgreSQL database.
 pub struct PostgresDatabase {
@@ -75,6 +69,9 @@ pub struct PostgresDatabase {
     redriving: Semaphore,
     /// Whether the tables are known to exist.
     ready: AtomicBool,
+    commits: CommitTracker,
+    /// The highest block that this process has made or loaded.
+    highest_block: AtomicU64,
 }
 
 impl PostgresDatabase {
@@ -86,35 +83,54 @@ impl PostgresDatabase {
             query_permits: Semaphore::const_new(MAX_CONCURRENT_QUERIES),
             redriving: Semaphore::const_new(1),
             ready: AtomicBool::new(false),
+            commits: CommitTracker::default(),
+            highest_block: AtomicU64::new(0),
         }
+    }
+
+    /// Logs in, and checks the version of the tables and the rights of the user. Changes nothing.
+    ///
+    /// # Errors
+    /// The database cannot be reached, or a replica could not use it.
+    pub async fn check(settings: PostgresSettings, within: Duration) -> Result<(), ConnectError> {
+        schema::check(&Connector::new(settings).connect(within, &()).await?).await
     }
 
     async fn connection(&self) -> Result<Connection, StoreError> {
         let idle = loop {
             let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
             match idle.pop() {
-                Some(connection) if connection.is_closed() => {}
+                Some(connection) if !connection.is_usable() => {}
                 found => break found,
             }
         };
         if let Some(connection) = idle {
             return Ok(connection);
         }
-        let ready = self.ready.load(Ordering::Relaxed);
-        let session = QueueSessionSetup {
-            creates_schema: !ready,
+        let setup: &dyn Prepare = if self.ready.load(Ordering::Relaxed) {
+            &()
+        } else {
+            &SchemaSetup
         };
-        let connected = timeout(
-            RESPONSE_TIMEOUT,
-            self.connector.connect(CONNECT_TIMEOUT, &session),
-        )
-        .await;
+        let connecting = self.connector.connect(CONNECT_TIMEOUT, setup);
+        let connected = timeout(RESPONSE_TIMEOUT, connecting).await;
         let connected = connected.unwrap_or(Err(ConnectError::TimedOut {
             after: RESPONSE_TIMEOUT,
         }));
         let connection = connected.map_err(|failure| self.error("connect to", failure))?;
         self.ready.store(true, Ordering::Relaxed);
         Ok(connection)
+    }
+
+    /// Makes sure that an owner can work: it has the rights, and the tables that a restored database
+    /// may lack.
+    async fn prepare_for_owner(&self) -> Result<(), StoreError> {
+        let connection = self.connection().await?;
+        let prepared = timeout(RESPONSE_TIMEOUT, schema::prepare_for_owner(&connection)).await;
+        let prepared = prepared.map_err(|_| self.unanswered("use"))?;
+        prepared.map_err(|failure| self.error("use", failure))?;
+        self.return_to_pool(connection);
+        Ok(())
     }
 
     /// For `mqtt-bridge queue move`, whose copy belongs to a bridge that does not exist, so that no replica
@@ -190,32 +206,127 @@ impl PostgresDatabase {
         self.error(action, cause(error))
     }
 
-    /// Runs `work` with a connection, outside of a transaction.
+    /// Runs `work` in a transaction whose result the caller need not know after a failure.
     async fn query<T>(
         &self,
+        work: impl AsyncFnOnce(Arc<Connection>) -> Result<T, Error>,
+    ) -> Result<T, StoreError> {
+        self.query_after(BEGIN, work).await
+    }
+
+    /// Like [`Self::query`], in a transaction that the statements `begin` begin.
+    async fn query_after<T>(
+        &self,
+        begin: &str,
         work: impl AsyncFnOnce(Arc<Connection>) -> Result<T, Error>,
     ) -> Result<T, StoreError> {
         // The semaphore is never closed.
         let _turn = self.query_permits.acquire().await;
         let connection = Arc::new(self.connection().await?);
-        let result = timeout(RESPONSE_TIMEOUT, work(connection.clone())).await;
+        let working = async {
+            let (begun, result) = join(connection.begin(begin), work(connection.clone())).await;
+            let result = begun.and(result)?;
+            connection.batch_execute("COMMIT").await.map(|()| result)
+        };
+        let result = timeout(RESPONSE_TIMEOUT, working).await;
         let result = result.map_err(|_| self.unanswered("read from"))?;
         let result = result.map_err(|error| self.failure("read from", &error))?;
+        let is_primary = connection.check_timeline();
+        is_primary.map_err(|failure| self.error("read from", failure))?;
         if let Ok(connection) = Arc::try_unwrap(connection) {
             self.return_to_pool(connection);
         }
         Ok(result)
     }
 
-    /// Runs `work` in a transaction that `owner` may make. `work` returns `None` if the owner has
-    /// lost its queues.
+    /// Whether the database still has all commits of `owner`. If this `waits`, a transaction that is
+    /// being committed ends first. After `false`, the transaction of `connection` may be aborted.
+    async fn has_commits(
+        &self,
+        connection: &Connection,
+        owner: &QueueOwner,
+        waits: bool,
+    ) -> Result<bool, Error> {
+        let Some(confirmed) = self.commits.confirmed(owner) else {
+            return Ok(true);
+        };
+        let found = match confirmed.read(connection, waits).await {
+            // Opening the queues finds out why.
+            Err(error) if is_missing_table(&error) => return Ok(false),
+            found => found?,
+        };
+        // A former primary lacks commits too, but they are not lost. The caller refuses its answer.
+        if connection.check_timeline().is_err() {
+            return Ok(true);
+        }
+        let is_complete = self.commits.is_complete(owner, &confirmed, found);
+        if let Some(found) = found.filter(|_| is_complete) {
+            self.commits.confirm(owner, found);
+        }
+        Ok(is_complete)
+    }
+
+    /// Runs `work` in a transaction that changes the queues of `owner`, if they are still as this
+    /// process knows them. The statements of a `batch` are sent without waiting for this check.
+    async fn change<T>(
+        &self,
+        owner: &QueueOwner,
+        batch: Option<&TransactionBatch>,
+        work: impl AsyncFnOnce(Arc<Connection>) -> Result<T, Error>,
+    ) -> Result<T, TransactionError<T>> {
+        let confirmed = self.commits.confirmed(owner);
+        let messages = batch.map_or(0, |batch| batch.new.len() as u64);
+        let mut count = None;
+        let counted = &mut count;
+        let changed = self.transaction(async move |connection: Arc<Connection>| {
+            let counting = async {
+                let Some(confirmed) = confirmed else {
+                    return Ok(true);
+                };
+                *counted = confirmed.count(&connection, messages).await?;
+                Ok(counted.is_some())
+            };
+            let locking = lock_owner(&connection, owner, batch.map(|batch| batch.number));
+            let checking = async {
+                match join(counting, locking).await {
+                    (Ok(true), owns) => owns,
+                    (Err(error), _) if !is_missing_table(&error) => Err(error),
+                    _ => Ok(false),
+                }
+            };
+            if batch.is_some() {
+                // In other queues the statements may fail, so the check comes first.
+                let (owns, result) = join(checking, work(connection.clone())).await;
+                owns?.then_some(result).transpose()
+            } else if checking.await? {
+                work(connection.clone()).await.map(Some)
+            } else {
+                Ok(None)
+            }
+        });
+        let changed = changed.await;
+        match (&changed, count) {
+            (Ok(_), Some(count)) => self.commits.confirm(owner, count),
+            // This reports what is lost. If it fails, the next opening of the queues does.
+            (Err(TransactionError::NotOwner), None) => drop(self.last_batch(owner).await),
+            _ => {}
+        }
+        changed
+    }
+
+    /// Runs `work` in a transaction. `work` returns `None` if its owner has lost its queues.
     async fn transaction<T>(
         &self,
         work: impl AsyncFnOnce(Arc<Connection>) -> Result<Option<T>, Error>,
     ) -> Result<T, TransactionError<T>> {
         let connection = self.connection().await.map_err(TransactionError::Failed)?;
         let connection = Arc::new(connection);
-        let worked = timeout(RESPONSE_TIMEOUT, work(connection.clone())).await;
+        let working = join(connection.begin(BEGIN), work(connection.clone()));
+        let worked = timeout(RESPONSE_TIMEOUT, working).await;
+        let worked = worked.map(|(begun, worked)| begun.and(worked));
+        if let Err(failure) = connection.check_timeline() {
+            return Err(TransactionError::Failed(self.error("write to", failure)));
+        }
         let unanswered = || self.unanswered("write to");
         let refused = match worked {
             Ok(Ok(Some(result))) => {
@@ -262,81 +373,15 @@ impl fmt::Debug for PostgresDatabase {
     }
 }
 
-struct QueueSessionSetup {
-    /// Whether the tables may be missing.
-    creates_schema: bool,
-}
-
-impl Prepare for QueueSessionSetup {
-    fn prepare<'a>(&'a self, client: &'a Connection) -> BoxFuture<'a, Result<(), ConnectError>> {
-        Box::pin(async move {
-            client.batch_execute(SESSION_SETUP).await?;
-            if self.creates_schema {
-                create_schema(client).await
-            } else {
-                Ok(())
-            }
-        })
-    }
-}
-
-/// Makes the tables if they are missing.
-async fn create_schema(client: &Client) -> Result<(), ConnectError> {
-    let made = async {
-        client.batch_execute("BEGIN").await?;
-        client.batch_execute(LOCK_SCHEMA).await?;
-        let tables = "SELECT to_regclass('bridge_schema') IS NOT NULL, \
-                             to_regclass('bridge_trail') IS NOT NULL";
-        let tables = client.query_typed(tables, &[]).await?;
-        let there: bool = one(&tables, 0)?.unwrap_or_default();
-        let has_trail: bool = one(&tables, 1)?.unwrap_or_default();
-        if !there {
-            client.batch_execute(SCHEMA).await?;
-        }
-        let version = client
-            .query_typed("SELECT version FROM bridge_schema", &[])
-            .await?;
-        let version: Option<i32> = one(&version, 0)?;
-        if !has_trail && version == Some(VERSION) {
-            client.batch_execute(TRAIL_SCHEMA).await?;
-            if there {
-                // Until now, the replicas of this database had their trails in their data folders.
-                let upgraded = "INSERT INTO bridge_trail (bridge, local_until) VALUES ('', now())";
-                client.batch_execute(upgraded).await?;
-            }
-        }
-        client.batch_execute("COMMIT").await?;
-        Ok::<_, Error>(version)
-    };
-    match made.await {
-        Ok(Some(VERSION)) => Ok(()),
-        Ok(version) => Err(ConnectError::Unusable {
-            why: format!(
-                "the tables of the queue have version {}, and this program knows version {VERSION}",
-                version.unwrap_or_default()
-            ),
-            remedy: "use the program that made them, or a newer one".to_owned(),
-        }),
-        Err(error)
-            if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE)
-                || error.code() == Some(&SqlState::INVALID_SCHEMA_NAME) =>
-        {
-            Err(ConnectError::Unusable {
-                why: cause(&error),
-                remedy: "the bridge makes and drops tables while it runs: GRANT CREATE ON SCHEMA \
-                         public TO the user of the bridge, or give it a schema of its own"
-                    .to_owned(),
-            })
-        }
-        Err(error) => Err(ConnectError::of(&error)),
-    }
-}
-
 fn one<'a, T: tokio_postgres::types::FromSql<'a>>(
     rows: &'a [Row],
     column: usize,
 ) -> Result<Option<T>, Error> {
     rows.first().map(|row| row.try_get(column)).transpose()
+}
+
+fn is_missing_table(error: &Error) -> bool {
+    error.code() == Some(&SqlState::UNDEFINED_TABLE)
 }
 
 /// Whether the server has found damaged data.
@@ -384,20 +429,26 @@ async fn lock_owner(
     Ok(!rows.is_empty())
 }
 
-/// Begins a transaction in which `owner` changes its queues.
-async fn begin(client: &Client, owner: &QueueOwner, batch: Option<u64>) -> Result<bool, Error> {
-    let ((), owns) = try_join(
-        client.batch_execute("BEGIN"),
-        lock_owner(client, owner, batch),
-    )
-    .await?;
-    Ok(owns)
+/// The binding with this name. The bridge writes only valid names.
+fn key(name: &str) -> Option<BindingKey> {
+    static WARNED: Once = Once::new();
+    let key = name.parse().inspect_err(|error| {
+        WARNED.call_once(|| {
+            warn!(
+                event = "row_ignored",
+                binding = name,
+                %error,
+                "rows of the shared queue have an invalid name of a binding, and are ignored"
+            );
+        });
+    });
+    key.ok()
 }
 
 /// The bindings of a text with their names.
 fn keys(names: &str) -> Vec<BindingKey> {
     let names = names.split(' ').filter(|name| !name.is_empty());
-    names.filter_map(|name| name.parse().ok()).collect()
+    names.filter_map(key).collect()
 }
 
 fn kept(rows: &[Row]) -> Result<Vec<KeptEntry>, Error> {
@@ -407,7 +458,7 @@ fn kept(rows: &[Row]) -> Result<Vec<KeptEntry>, Error> {
         if place == "dead_letter" {
             continue;
         }
-        let Ok(binding) = binding.parse() else {
+        let Some(binding) = key(binding) else {
             continue;
         };
         all.push(KeptEntry {
@@ -499,49 +550,20 @@ impl QueueDatabase for PostgresDatabase {
         owner: &'a QueueOwner,
     ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError>> {
         Box::pin(async move {
-            let token = signed(owner.token);
-            let opened =
-                self.transaction(async |connection: Arc<Connection>| {
-                    connection.batch_execute("BEGIN").await?;
-                    let rows = connection.query_typed(
-                    "INSERT INTO bridge_owner AS own (name, bridge, replica, exclusive, token) \
-                     VALUES ($1, $2, $3, $4, $5) \
-                     ON CONFLICT (name) DO UPDATE \
-                        SET bridge = excluded.bridge, replica = excluded.replica, \
-                            token = excluded.token \
-                      WHERE own.token <= excluded.token RETURNING batch",
-                    &[
-                        (&owner.name, Type::TEXT),
-                        (&owner.bridge, Type::TEXT),
-                        (&owner.replica, Type::TEXT),
-                        (&owner.exclusive, Type::BOOL),
-                        (&token, Type::INT8),
-                    ],
-                ).await?;
-                    let Some(batch) = one(&rows, 0)? else {
-                        return Ok(None);
-                    };
-                    let name: [SqlParameter<'_>; 1] = [(&owner.name, Type::TEXT)];
-                    let found = connection
-                        .query_typed("SELECT block FROM bridge_block WHERE owner = $1", &name)
-                        .await?;
-                    let blocks = blocks(&found)?;
-                    let found = connection
-                        .query_typed(
-                            "SELECT binding, number, place, received, size FROM bridge_kept \
-                      WHERE owner = $1 AND place <> 'dead_letter'",
-                            &name,
-                        )
-                        .await?;
-                    Ok(Some(OpenedQueues {
-                        batch: unsigned(batch),
-                        blocks,
-                        kept: kept(&found)?,
-                    }))
-                });
+            let prepared = self.prepare_for_owner().await;
+            prepared.map_err(TransactionError::Failed)?;
+            let opened = self.transaction(async |connection: Arc<Connection>| {
+                self.open_queues(&connection, owner).await
+            });
             // If the answer was lost, the caller opens the queues again, which does no harm.
-            opened.await.map_err(TransactionError::plain)
+            let (opened, count) = opened.await.map_err(TransactionError::plain)?;
+            self.commits.opened(owner, count);
+            Ok(opened)
         })
+    }
+
+    fn lost_commits(&self) -> Option<LostCommits> {
+        self.commits.lost()
     }
 
     fn adopt<'a>(
@@ -549,38 +571,37 @@ impl QueueDatabase for PostgresDatabase {
         owner: &'a QueueOwner,
         from: &'a str,
     ) -> BoxFuture<'a, Result<OpenedQueues, TransactionError<OpenedQueues>>> {
-        Box::pin(self.transaction(async move |connection: Arc<Connection>| {
-            if !begin(&connection, owner, None).await? {
-                return Ok(None);
-            }
-            // This waits for a transaction of the other owner, and prevents its later ones.
-            let name: [SqlParameter<'_>; 1] = [(&from, Type::TEXT)];
-            connection
-                .query_typed("DELETE FROM bridge_owner WHERE name = $1", &name)
-                .await?;
+        Box::pin(
+            self.change(owner, None, async move |connection: Arc<Connection>| {
+                // This waits for a transaction of the other owner, and prevents its later ones.
+                let name: [SqlParameter<'_>; 1] = [(&from, Type::TEXT)];
+                connection
+                    .query_typed("DELETE FROM bridge_owner WHERE name = $1", &name)
+                    .await?;
 
-            let names: [SqlParameter<'_>; 2] = [(&owner.name, Type::TEXT), (&from, Type::TEXT)];
-            let found = connection
-                .query_typed(
-                    "UPDATE bridge_block SET owner = $1 WHERE owner = $2 RETURNING block",
-                    &names,
-                )
-                .await?;
-            let blocks = blocks(&found)?;
-            let found = connection
-                .query_typed(
-                    "UPDATE bridge_kept SET owner = $1 \
+                let names: [SqlParameter<'_>; 2] = [(&owner.name, Type::TEXT), (&from, Type::TEXT)];
+                let found = connection
+                    .query_typed(
+                        "UPDATE bridge_block SET owner = $1 WHERE owner = $2 RETURNING block",
+                        &names,
+                    )
+                    .await?;
+                let blocks = blocks(&found)?;
+                let found = connection
+                    .query_typed(
+                        "UPDATE bridge_kept SET owner = $1 \
                       WHERE owner = $2 AND place <> 'dead_letter' \
                   RETURNING binding, number, place, received, size",
-                    &names,
-                )
-                .await?;
-            Ok(Some(OpenedQueues {
-                batch: 0,
-                blocks,
-                kept: kept(&found)?,
-            }))
-        }))
+                        &names,
+                    )
+                    .await?;
+                Ok(OpenedQueues {
+                    batch: 0,
+                    blocks,
+                    kept: kept(&found)?,
+                })
+            }),
+        )
     }
 
     fn has<'a>(
@@ -615,6 +636,7 @@ impl QueueDatabase for PostgresDatabase {
 
     fn load(&self, block: u64) -> BoxFuture<'_, Result<BlockIndex, StoreError>> {
         Box::pin(async move {
+            self.highest_block.fetch_max(block, Ordering::Relaxed);
             let mut content = BlockIndex::default();
             let rows = self.query(async move |connection: Arc<Connection>| {
                 let block: [SqlParameter<'_>; 1] = [(&signed(block), Type::INT8)];
@@ -629,7 +651,7 @@ impl QueueDatabase for PostgresDatabase {
                 let read: Result<(&str, i64, i64), Error> = read();
                 let (binding, first, last) =
                     read.map_err(|error| self.failure("read from", &error))?;
-                if let Ok(binding) = binding.parse() {
+                if let Some(binding) = key(binding) {
                     content.done.push(SettledRange {
                         binding,
                         first: unsigned(first),
@@ -668,19 +690,16 @@ impl QueueDatabase for PostgresDatabase {
         owner: &'a QueueOwner,
     ) -> BoxFuture<'a, Result<u64, TransactionError>> {
         Box::pin(async move {
-            let made = self.transaction(async |connection: Arc<Connection>| {
-                if !begin(&connection, owner, None).await? {
-                    return Ok(None);
-                }
-                let rows = connection
-                    .query_typed(
-                        "INSERT INTO bridge_block (owner) VALUES ($1) RETURNING block",
-                        &[(&owner.name, Type::TEXT)],
-                    )
-                    .await?;
-                let Some(block) = one(&rows, 0)?.map(unsigned) else {
-                    return Ok(None);
-                };
+            let made = self.change(owner, None, async |connection: Arc<Connection>| {
+                let insert = "INSERT INTO bridge_block (owner) VALUES ($1) RETURNING block";
+                let name: [SqlParameter<'_>; 1] = [(&owner.name, Type::TEXT)];
+                let block = unsigned(
+                    connection
+                        .query_typed_one(insert, &name)
+                        .await?
+                        .try_get(0)?,
+                );
+                self.highest_block.fetch_max(block, Ordering::Relaxed);
                 let (table, numbers) = (table(block), numbers_of(block));
                 // Attaching the table as a partition does not block other replicas. Creating it as
                 // a partition would.
@@ -692,7 +711,7 @@ impl QueueDatabase for PostgresDatabase {
                     numbers.start, numbers.end
                 );
                 connection.batch_execute(&statement).await?;
-                Ok(Some(block))
+                Ok(block)
             });
             // A block that was made without an answer stays empty, and is dropped with its owner.
             made.await.map_err(TransactionError::plain)
@@ -704,26 +723,26 @@ impl QueueDatabase for PostgresDatabase {
         owner: &'a QueueOwner,
         block: u64,
     ) -> BoxFuture<'a, Result<(), TransactionError>> {
-        Box::pin(self.transaction(async move |connection: Arc<Connection>| {
-            if !begin(&connection, owner, None).await? {
-                return Ok(None);
-            }
-            let key: [SqlParameter<'_>; 2] =
-                [(&owner.name, Type::TEXT), (&signed(block), Type::INT8)];
-            let own = "DELETE FROM bridge_block WHERE owner = $1 AND block = $2 RETURNING true";
-            if connection.query_typed(own, &key).await?.is_empty() {
-                return Ok(Some(()));
-            }
-            // Dropping a partition locks the parent table for a moment. If a reader holds that
-            // lock, wait only briefly, because all other queries would queue behind this one.
-            let statement = format!(
-                "SET LOCAL lock_timeout = '500ms'; DROP TABLE IF EXISTS {}; \
+        Box::pin(
+            self.change(owner, None, async move |connection: Arc<Connection>| {
+                let key: [SqlParameter<'_>; 2] =
+                    [(&owner.name, Type::TEXT), (&signed(block), Type::INT8)];
+                let own = "DELETE FROM bridge_block WHERE owner = $1 AND block = $2 RETURNING true";
+                if connection.query_typed(own, &key).await?.is_empty() {
+                    return Ok(());
+                }
+                // Dropping a partition locks the parent table for a moment. If a reader holds that
+                // lock, wait only briefly, because all other queries would queue behind this one.
+                let statement = format!(
+                    "SET LOCAL lock_timeout = '500ms'; {}; DROP TABLE IF EXISTS {}; \
                  DELETE FROM bridge_done WHERE block = {block}",
-                table(block)
-            );
-            connection.batch_execute(&statement).await?;
-            Ok(Some(()))
-        }))
+                    schema::allow_deleting(&connection).await?,
+                    table(block)
+                );
+                connection.batch_execute(&statement).await?;
+                Ok(())
+            }),
+        )
     }
 
     fn commit<'a>(
@@ -731,20 +750,23 @@ impl QueueDatabase for PostgresDatabase {
         owner: &'a QueueOwner,
         batch: &'a TransactionBatch,
     ) -> BoxFuture<'a, Result<CommitResult, TransactionError<CommitResult>>> {
-        Box::pin(self.transaction(async move |connection: Arc<Connection>| {
-            // The statements are sent together, in this order.
-            let noted = changes::retained(&connection, owner, &batch.retained);
-            let work = try_join5(
-                changes::put(&connection, &batch.new),
-                changes::moved(&connection, owner, &batch.moved),
-                changes::redriven(&connection, owner, &batch.redriven),
-                changes::deleted(&connection, owner, batch),
-                changes::done(&connection, &batch.done),
-            );
-            let begun = begin(&connection, owner, Some(batch.number));
-            let (owns, ((), (), redriven, deleted, ()), ()) = try_join3(begun, work, noted).await?;
-            Ok(owns.then_some(CommitResult { redriven, deleted }))
-        }))
+        Box::pin(self.change(
+            owner,
+            Some(batch),
+            async move |connection: Arc<Connection>| {
+                // The statements are sent together, in this order.
+                let noted = changes::retained(&connection, owner, &batch.retained);
+                let work = try_join5(
+                    changes::put(&connection, &batch.new),
+                    changes::moved(&connection, owner, &batch.moved),
+                    changes::redriven(&connection, owner, &batch.redriven),
+                    changes::deleted(&connection, owner, batch),
+                    changes::done(&connection, &batch.done),
+                );
+                let (((), (), redriven, deleted, ()), ()) = try_join(work, noted).await?;
+                Ok(CommitResult { redriven, deleted })
+            },
+        ))
     }
 
     fn last_batch<'a>(
@@ -754,6 +776,9 @@ impl QueueDatabase for PostgresDatabase {
         Box::pin(async move {
             let token = signed(owner.token);
             let rows = self.query(async |connection: Arc<Connection>| {
+                if !self.has_commits(&connection, owner, true).await? {
+                    return Ok(Vec::new());
+                }
                 // An UPDATE waits for the lock of a transaction that is being committed.
                 connection
                     .query_typed(
@@ -771,21 +796,20 @@ impl QueueDatabase for PostgresDatabase {
     }
 
     fn leave<'a>(&'a self, owner: &'a QueueOwner) -> BoxFuture<'a, Result<(), TransactionError>> {
-        Box::pin(self.transaction(async move |connection: Arc<Connection>| {
-            if !begin(&connection, owner, None).await? {
-                return Ok(None);
-            }
-            connection
-                .query_typed(
-                    "DELETE FROM bridge_owner WHERE name = $1 \
+        Box::pin(
+            self.change(owner, None, async move |connection: Arc<Connection>| {
+                connection
+                    .query_typed(
+                        "DELETE FROM bridge_owner WHERE name = $1 \
                         AND NOT EXISTS (SELECT FROM bridge_block WHERE owner = $1) \
                         AND NOT EXISTS (SELECT FROM bridge_kept \
                                          WHERE owner = $1 AND place <> 'dead_letter')",
-                    &[(&owner.name, Type::TEXT)],
-                )
-                .await?;
-            Ok(Some(()))
-        }))
+                        &[(&owner.name, Type::TEXT)],
+                    )
+                    .await?;
+                Ok(())
+            }),
+        )
     }
 
     fn others<'a>(
@@ -843,12 +867,23 @@ impl QueueDatabase for PostgresDatabase {
                             (&owner.bridge, Type::TEXT),
                             (&binding, Type::TEXT),
                         ];
-                        match connection.query_typed(&statement, &parameters).await {
-                            Err(error) if is_corruption(&error) => Ok(None),
-                            rows => rows.map(Some),
+                        let (is_complete, rows) = join(
+                            self.has_commits(&connection, owner, false),
+                            connection.query_typed(&statement, &parameters),
+                        )
+                        .await;
+                        match (is_complete?, rows) {
+                            (false, _) => Ok((false, None)),
+                            (true, Err(error)) if is_corruption(&error) => Ok((true, None)),
+                            (true, rows) => Ok((true, Some(rows?))),
                         }
                     });
-                    if let Some(rows) = rows.await? {
+                    let (is_complete, rows) = rows.await?;
+                    if !is_complete {
+                        // Other messages may have these numbers now.
+                        return Err(self.error("read from", "the queue has to be opened again"));
+                    }
+                    if let Some(rows) = rows {
                         self.add(&mut all, &rows, block.is_none())?;
                     } else if numbers.len() > 1 {
                         let (one, other) = numbers.split_at(numbers.len() / 2);
@@ -962,7 +997,7 @@ impl QueueDatabase for PostgresDatabase {
                     },
                     all: unsigned(row.try_get(1)?),
                 };
-                totals.extend(binding.parse().ok().map(|binding| (binding, total)));
+                totals.extend(key(binding).map(|binding| (binding, total)));
             }
             Ok(totals)
         }))
@@ -997,7 +1032,7 @@ impl QueueDatabase for PostgresDatabase {
             let mut retained = Vec::with_capacity(rows.len());
             for row in rows {
                 let (binding, topic): (&str, &str) = (row.try_get(0)?, row.try_get(1)?);
-                if let (Ok(binding), Ok(topic)) = (binding.parse(), topic.parse()) {
+                if let (Some(binding), Ok(topic)) = (key(binding), topic.parse()) {
                     retained.push((binding, topic, message::timestamp(row.try_get(2)?)));
                 }
             }
@@ -1007,6 +1042,63 @@ impl QueueDatabase for PostgresDatabase {
 }
 
 impl PostgresDatabase {
+    /// The transaction of [`QueueDatabase::open`]; `None` if a later term has opened the queues.
+    async fn open_queues(
+        &self,
+        connection: &Connection,
+        owner: &QueueOwner,
+    ) -> Result<Option<(OpenedQueues, CommitCount)>, Error> {
+        let count = progress::insert(connection, owner).await?;
+        let earlier = self.commits.confirmed(owner);
+        if earlier.is_some_and(|earlier| !earlier.may_have_expired(&count))
+            && !self.has_commits(connection, owner, true).await?
+        {
+            // The sequence has gone back too, and bindings may still know the lost numbers.
+            let skip = "SELECT setval(blocks, greatest(nextval(blocks), $1) + $2) \
+                          FROM pg_get_serial_sequence('bridge_block', 'block') AS blocks";
+            let highest = signed(self.highest_block.load(Ordering::Relaxed));
+            let numbers: [SqlParameter<'_>; 2] = [
+                (&highest, Type::INT8),
+                (&signed(SKIPPED_BLOCKS), Type::INT8),
+            ];
+            connection.query_typed(skip, &numbers).await?;
+        }
+        let rows = connection
+            .query_typed(
+                "INSERT INTO bridge_owner AS own (name, bridge, replica, exclusive, token) \
+                 VALUES ($1, $2, $3, $4, $5) \
+                 ON CONFLICT (name) DO UPDATE \
+                    SET bridge = excluded.bridge, replica = excluded.replica, \
+                        token = excluded.token \
+                  WHERE own.token <= excluded.token RETURNING batch",
+                &[
+                    (&owner.name, Type::TEXT),
+                    (&owner.bridge, Type::TEXT),
+                    (&owner.replica, Type::TEXT),
+                    (&owner.exclusive, Type::BOOL),
+                    (&signed(owner.token), Type::INT8),
+                ],
+            )
+            .await?;
+        let Some(batch) = one(&rows, 0)?.map(unsigned) else {
+            return Ok(None);
+        };
+        let name: [SqlParameter<'_>; 1] = [(&owner.name, Type::TEXT)];
+        let query = "SELECT block FROM bridge_block WHERE owner = $1";
+        let blocks = blocks(&connection.query_typed(query, &name).await?)?;
+        let query = "SELECT binding, number, place, received, size FROM bridge_kept \
+                      WHERE owner = $1 AND place <> 'dead_letter'";
+        let kept = kept(&connection.query_typed(query, &name).await?)?;
+        Ok(Some((
+            OpenedQueues {
+                batch,
+                blocks,
+                kept,
+            },
+            count,
+        )))
+    }
+
     fn add(&self, all: &mut Vec<StoredEntry>, rows: &[Row], kept: bool) -> Result<(), StoreError> {
         let place = self.to_string();
         for row in rows {

@@ -9,7 +9,7 @@ mod slot;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, HashMap, HashSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -146,6 +146,8 @@ pub(crate) struct QueueState {
     disk_is_full: bool,
     /// A batch that may change dead letters has no result yet. The database may count it already.
     moves_in_flight: bool,
+    /// The blocks of the entries that the index had when the queues were last lost.
+    lost_blocks: BTreeSet<u64>,
 }
 
 impl QueueState {
@@ -198,6 +200,8 @@ impl QueueState {
         for seq in done {
             let number = seq.get();
             let Some(row) = slot.remove(number) else {
+                // It was in flight when the queues were lost, and counts as delivered here (I24).
+                slot.carried_over += i64::from(self.lost_blocks.contains(&block_of(number)));
                 continue;
             };
             any = true;

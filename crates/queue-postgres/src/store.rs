@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use bridge_core::{
 };
 use futures_channel::oneshot;
 use tokio::runtime::Handle;
-use tokio::sync::{Notify, watch};
+use tokio::sync::{Notify, Semaphore, watch};
 
 use crate::database::{OpenedQueues, QueueDatabase, QueueOwner, TransactionError};
 use crate::state::{QueueState, StoreRequest, waiting_in};
@@ -28,13 +29,14 @@ const LOAD_CHUNK: usize = 10_000;
 /// Whether the queues belong to this process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ownership {
-    /// The process does not have the lease yet, or the database is unavailable.
+    /// The process does not have the lease, the database is unavailable, or the queues were lost and
+    /// are not open again yet.
     Waiting,
     /// The queues belong to this process. This value is sent again whenever the bindings have to
     /// look for more messages.
     Owned,
-    /// The queues no longer belong to this process. This store stays useless; open another one.
-    Lost,
+    /// The store has ended.
+    Closed,
 }
 
 /// Keeps the messages of each binding in a database that replicas share.
@@ -57,8 +59,16 @@ pub(crate) struct StoreShared {
     /// The latest lease token for which the database has confirmed that this process owns the
     /// queues.
     known_for: watch::Sender<Option<u64>>,
-    /// Whether the bindings know of the waiting messages.
-    announced: watch::Sender<bool>,
+    /// See [`SharedStore::epoch`].
+    pub(crate) epoch: watch::Sender<u64>,
+    /// The epoch whose messages the bindings know.
+    announced: watch::Sender<u64>,
+    /// The latest epoch in which another task than the writer has found the queues lost.
+    pub(crate) lost_in: AtomicU64,
+    /// Held while queues are opened or adopted, so that the index gets all blocks of the owner.
+    pub(crate) loading: Semaphore,
+    /// Why tables cannot be dropped, and how often this has failed in a row.
+    pub(crate) drop_failure: Mutex<Option<(StoreError, u32)>>,
     pub(crate) wake: Notify,
     pub(crate) closing: watch::Sender<bool>,
     /// What is wrong with the database, until it works again.
@@ -84,7 +94,11 @@ impl SharedStore {
             ownership: watch::Sender::new(Ownership::Waiting),
             owner: Mutex::new(owner),
             known_for: watch::Sender::new(None),
-            announced: watch::Sender::new(false),
+            epoch: watch::Sender::new(0),
+            announced: watch::Sender::new(0),
+            lost_in: AtomicU64::new(0),
+            loading: Semaphore::new(1),
+            drop_failure: Mutex::default(),
             wake: Notify::new(),
             closing: watch::Sender::new(false),
             failing: Mutex::default(),
@@ -96,9 +110,19 @@ impl SharedStore {
     }
 
     /// Opens the queues as soon as the permit allows it and the database answers. Until then, they
-    /// look empty, and requests wait. Call this once.
+    /// look empty, and requests wait. Call this once. If the queues are lost, the store ends.
     pub fn begin(&self) {
-        let writer = BatchWriter::new(self.shared.clone());
+        self.spawn(false);
+    }
+
+    /// Like [`Self::begin`]. But if the queues are lost, the store forgets them, and opens them again
+    /// with what the database has then.
+    pub fn keep_open(&self) {
+        self.spawn(true);
+    }
+
+    fn spawn(&self, reopens: bool) {
+        let writer = BatchWriter::new(self.shared.clone(), reopens);
         let clock = &self.shared.clock;
         self.handle.spawn(process_task(clock.clone(), writer.run()));
         let watching = watch(self.shared.clone());
@@ -131,6 +155,23 @@ impl SharedStore {
         self.shared.outage()
     }
 
+    /// Why the space of delivered messages is not freed. One failure may be a reader with a lock.
+    pub fn drop_failure(&self) -> Option<StoreError> {
+        let failure = self.shared.drop_failure.lock();
+        let failure = failure.unwrap_or_else(PoisonError::into_inner).clone();
+        failure.and_then(|(failure, times)| (times > 1).then_some(failure))
+    }
+
+    /// How often the queues were opened or lost. It is odd while they are open.
+    pub fn epoch(&self) -> u64 {
+        self.shared.epoch()
+    }
+
+    /// Whether bindings may still have entries of queues that were lost. They must not send them.
+    pub fn is_stale(&self) -> bool {
+        self.shared.is_stale()
+    }
+
     /// Waits until the queues belong to this process.
     pub async fn opened(&self) {
         let mut ownership = self.ownership();
@@ -139,22 +180,32 @@ impl SharedStore {
             .await;
     }
 
-    /// Asks the database whether the queues belong to another process now. Waits until it answers.
-    pub async fn is_lost(&self) -> bool {
-        loop {
-            match *self.shared.ownership.borrow() {
-                Ownership::Waiting => return false,
-                Ownership::Lost => return true,
-                Ownership::Owned => {}
-            }
-            let owner = self.shared.owner();
-            match self.shared.database.last_batch(&owner).await {
-                Ok(_) => return false,
-                Err(TransactionError::NotOwner) => return true,
-                // Perhaps only this connection was broken.
+    /// Asks the database whether the queues are lost, and waits until it answers. If they are lost,
+    /// this also waits until the bindings send nothing of them any more. Returns how often they were
+    /// lost.
+    pub async fn count_losses(&self) -> u64 {
+        let (shared, epoch) = (&self.shared, self.epoch());
+        let mut is_lost = false;
+        while self.is_open() && shared.epoch() == epoch && !is_lost {
+            match shared.database.last_batch(&shared.owner()).await {
+                Ok(_) => break,
+                Err(TransactionError::NotOwner) => is_lost = true,
+                // Perhaps only this connection was broken. The task `watch` reports an outage.
                 Err(_) => tokio::time::sleep(RETRY_DELAY / 4).await,
             }
         }
+        if is_lost {
+            shared.lost_in.fetch_max(epoch, Ordering::SeqCst);
+            shared.wake.notify_one();
+            // `self` has the senders, so the channels stay open.
+            drop(shared.epoch.subscribe().wait_for(|now| *now > epoch).await);
+        }
+        // Messages of exclusive sessions that are only in memory have to be left first.
+        let mut announced = shared.announced.subscribe();
+        while shared.owner().exclusive && shared.is_stale() {
+            drop(announced.changed().await);
+        }
+        shared.epoch() / 2
     }
 
     /// The other owners of this bridge. Their queues can be adopted when their lease has ended.
@@ -177,11 +228,17 @@ impl SharedStore {
     /// that the database is unreachable, does not answer in time, or rejects the transaction.
     pub async fn adopt(&self, from: &str) -> Result<u64, StoreError> {
         let shared = &self.shared;
+        // The semaphore is never closed.
+        let loading = shared.loading.acquire().await;
+        if !self.is_open() {
+            return Err(shared.without_queues());
+        }
         let opened = match shared.database.adopt(&shared.owner(), from).await {
             Err(TransactionError::InDoubt(_, opened)) if self.has(&opened).await => opened,
             opened => opened.map_err(TransactionError::into_error)?,
         };
-        let waiting = shared.load(opened).await;
+        let waiting = shared.load(opened).await.ok_or(StoreError::Closed)?;
+        drop(loading);
         self.follow().await;
         self.notify_new_entries();
         Ok(waiting)
@@ -194,7 +251,7 @@ impl SharedStore {
         let shared = &self.shared;
         self.end_block();
         while let Err(failure) = shared.flush().await {
-            if failure == StoreError::Closed {
+            if failure == StoreError::Closed || !self.is_open() {
                 return;
             }
             tokio::time::sleep(RETRY_DELAY).await;
@@ -231,9 +288,9 @@ impl SharedStore {
         }
     }
 
-    /// Call this when the bindings know of the messages that wait in the open queues.
-    pub fn announced(&self) {
-        self.shared.announced.send_replace(true);
+    /// Call this when the bindings know of the messages that wait in this [`Self::epoch`].
+    pub fn announced(&self, epoch: u64) {
+        self.shared.announced.send_replace(epoch);
     }
 
     /// A permit for sessions that must not be connected before the queues are open and
@@ -259,7 +316,7 @@ impl SharedStore {
         self.shared.wake.notify_one();
         let mut ownership = self.ownership();
         let _ = ownership
-            .wait_for(|ownership| *ownership == Ownership::Lost)
+            .wait_for(|ownership| *ownership == Ownership::Closed)
             .await;
     }
 
@@ -284,7 +341,7 @@ impl StoreShared {
         let (answer, result) = oneshot::channel();
         // The code that sets this then fails all waiting requests.
         let mut state = self.state();
-        if *self.ownership.borrow() == Ownership::Lost {
+        if *self.ownership.borrow() == Ownership::Closed {
             return ready(Err(StoreError::Closed));
         }
         make(answer, &mut state);
@@ -299,6 +356,28 @@ impl StoreShared {
 
     pub(crate) fn state(&self) -> MutexGuard<'_, QueueState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn epoch(&self) -> u64 {
+        *self.epoch.borrow()
+    }
+
+    fn is_announced(&self) -> bool {
+        let announced = *self.announced.borrow();
+        announced == self.epoch()
+    }
+
+    fn is_stale(&self) -> bool {
+        self.epoch() > 1 && !self.is_announced()
+    }
+
+    /// The error for requests while another process has the lease or the queues.
+    pub(crate) fn without_queues(&self) -> StoreError {
+        StoreError::Io {
+            action: "write to",
+            place: self.database.to_string(),
+            error: "this replica does not have the lease of the queue".to_owned(),
+        }
     }
 
     pub(crate) fn owner(&self) -> QueueOwner {
@@ -322,8 +401,9 @@ impl StoreShared {
     }
 
     /// Loads opened or adopted queues into the index. They belong to this owner already, so this
-    /// retries until it succeeds. Returns how many messages wait in them.
-    pub(crate) async fn load(&self, opened: OpenedQueues) -> u64 {
+    /// retries until it succeeds. Returns how many messages wait in them, or `None` if the queues
+    /// were lost meanwhile.
+    pub(crate) async fn load(&self, opened: OpenedQueues) -> Option<u64> {
         while let Err(failure) = self.refresh_retained().await {
             self.record_failure(&failure);
             if *self.closing.borrow() {
@@ -336,10 +416,14 @@ impl StoreShared {
             let content = loop {
                 match self.database.load(block).await {
                     Ok(content) => break content,
-                    Err(_) if *self.closing.borrow() => return waiting,
+                    Err(_) if *self.closing.borrow() => return Some(waiting),
                     Err(failure) => {
                         self.record_failure(&failure);
                         tokio::time::sleep(RETRY_DELAY).await;
+                        let owns = self.database.last_batch(&self.owner()).await;
+                        if owns == Err(TransactionError::NotOwner) {
+                            return None;
+                        }
                     }
                 }
             };
@@ -354,7 +438,7 @@ impl StoreShared {
             }
         }
         self.state().load_kept(opened.kept);
-        waiting
+        Some(waiting)
     }
 
     pub(crate) fn may_send(&self) -> bool {
@@ -542,11 +626,15 @@ impl Store for SharedStore {
         received: Timestamp,
     ) -> Option<StoreFuture<()>> {
         self.shared.state().retained(binding, topic, received);
-        let shared = self.shared.clone();
+        let (shared, losses) = (self.shared.clone(), self.epoch() / 2);
         let written = self.flush();
         Some(self.run(async move {
             let mut written = written.await;
             while !matches!(written, Ok(()) | Err(StoreError::Closed)) {
+                // Another replica may keep the queues of the exclusive sessions for good.
+                if shared.epoch() / 2 != losses && shared.owner().exclusive {
+                    break;
+                }
                 tokio::time::sleep(RETRY_DELAY).await;
                 written = shared.flush().await;
             }
@@ -580,7 +668,7 @@ impl Permit for OpenQueuesPermit {
     fn now(&self) -> Permission {
         match self.0.permit.now() {
             permission @ Permission::Granted { token, .. }
-                if self.0.known_for() == Some(token) && *self.0.announced.borrow() =>
+                if self.0.known_for() == Some(token) && self.0.is_announced() =>
             {
                 permission
             }

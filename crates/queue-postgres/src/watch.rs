@@ -21,15 +21,18 @@ pub(crate) struct DatabaseOutage {
     failure: StoreError,
 }
 
-/// Learns what the other replicas do, until the queues are lost.
+/// Learns what the other replicas do, while the queues are open.
 pub(crate) async fn watch(shared: Arc<StoreShared>) {
     let mut ownership = shared.ownership.subscribe();
-    let opened = ownership.wait_for(|ownership| *ownership != Ownership::Waiting);
-    if opened.await.is_err() {
-        return;
-    }
     let mut count_at = Duration::ZERO;
     loop {
+        let opened = ownership.wait_for(|ownership| *ownership != Ownership::Waiting);
+        if !opened
+            .await
+            .is_ok_and(|ownership| *ownership == Ownership::Owned)
+        {
+            return;
+        }
         let now = shared.clock.monotonic();
         if now >= count_at {
             shared.count().await;
@@ -38,8 +41,8 @@ pub(crate) async fn watch(shared: Arc<StoreShared>) {
             count_at = now + COUNT_INTERVAL.max(50 * took);
         }
         shared.record_result(shared.refresh_retained().await);
-        let lost = ownership.wait_for(|ownership| *ownership == Ownership::Lost);
-        if timeout(COUNT_INTERVAL, lost).await.is_ok() {
+        let closed = ownership.wait_for(|ownership| *ownership == Ownership::Closed);
+        if timeout(COUNT_INTERVAL, closed).await.is_ok() {
             return;
         }
     }

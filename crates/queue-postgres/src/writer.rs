@@ -1,6 +1,7 @@
 //! The task that opens the queues and carries out the batches, one after the other.
 
-use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{Permission, StoreError};
@@ -19,31 +20,68 @@ pub(crate) struct BatchWriter {
     shared: Arc<StoreShared>,
     /// When the writer, if it has no valid lease, asks again whether the queues are still its own.
     check_at: Duration,
+    /// Whether queues that were lost are opened again.
+    reopens: bool,
 }
 
-/// The queues belong to another process now, or the store is closing.
+/// The queues are lost, or the store is closing.
 struct WriterStopped;
 
 impl BatchWriter {
-    pub(crate) const fn new(shared: Arc<StoreShared>) -> Self {
+    pub(crate) const fn new(shared: Arc<StoreShared>, reopens: bool) -> Self {
         Self {
             shared,
             check_at: Duration::ZERO,
+            reopens,
         }
     }
 
-    /// Runs until the store is closed or the queues are lost.
+    /// Runs until the store is closed, or the queues are lost for good.
     pub(crate) async fn run(mut self) {
-        let _lost = OwnershipGuard(self.shared.clone());
-        if self.open().await.is_err() {
-            return;
-        }
-        while let Ok(rests) = self.work().await {
-            if rests && *self.shared.closing.borrow() {
-                self.leave().await;
+        let _closed = OwnershipGuard(self.shared.clone());
+        while self.open().await.is_ok() {
+            while let Ok(rests) = self.work().await {
+                if rests && *self.shared.closing.borrow() {
+                    if let Err(failure) = self.leave().await {
+                        warn!(
+                            event = "table_kept",
+                            error = %failure.into_error(),
+                            "the empty tables of this replica stay until another one drops them"
+                        );
+                    }
+                    return;
+                }
+            }
+            if *self.shared.closing.borrow() {
                 return;
             }
+            warn!(
+                event = "queue_lost",
+                owner = self.shared.owner().name,
+                "another replica has taken over this queue, because its lease was not renewed in \
+                 time, or the database went back in time; going on with what the database has"
+            );
+            if !self.reopens {
+                return;
+            }
+            self.forget_queues().await;
         }
+    }
+
+    /// Returns to the state before the queues were opened.
+    async fn forget_queues(&self) {
+        let shared = &self.shared;
+        shared.is_known_for(None);
+        shared.epoch.send_modify(|epoch| *epoch += 1);
+        // An adoption in progress ends first. The semaphore is never closed.
+        let _loading = shared.loading.acquire().await;
+        shared.state().forget_queues();
+        if shared.owner().exclusive {
+            // Otherwise they could wait until this replica is active again.
+            self.refuse(&shared.without_queues());
+        }
+        shared.ownership.send_replace(Ownership::Waiting);
+        shared.record_write();
     }
 
     fn now(&self) -> Duration {
@@ -58,7 +96,7 @@ impl BatchWriter {
             if *closing.borrow() {
                 return Err(WriterStopped);
             }
-            let Permission::Granted { token, .. } = permission else {
+            let Some(token) = permission.to_connect(self.now()) else {
                 tokio::select! {
                     _ = self.shared.permit.changed(permission) => {}
                     _ = closing.changed() => {}
@@ -71,7 +109,13 @@ impl BatchWriter {
             match self.shared.database.open(&owner).await {
                 Ok(opened) => {
                     self.shared.state().begin_after(opened.batch);
-                    let waiting = self.shared.load(opened).await;
+                    let Some(waiting) = self.shared.load(opened).await else {
+                        if !self.reopens {
+                            return Err(WriterStopped);
+                        }
+                        self.shared.state().forget_queues();
+                        continue;
+                    };
                     if waiting > 0 {
                         info!(
                             event = "queue_taken_over",
@@ -80,6 +124,7 @@ impl BatchWriter {
                         );
                     }
                     self.shared.count().await;
+                    self.shared.epoch.send_modify(|epoch| *epoch += 1);
                     self.shared.is_known_for(Some(token));
                     self.shared.record_write();
                     self.shared.ownership.send_replace(Ownership::Owned);
@@ -114,7 +159,7 @@ impl BatchWriter {
         let failure = match asked {
             Ok(_) => {
                 self.shared.record_read();
-                self.without_lease()
+                self.shared.without_queues()
             }
             Err(failure) => {
                 self.shared.record_failure(&failure);
@@ -124,20 +169,15 @@ impl BatchWriter {
         self.refuse(&failure);
     }
 
-    fn without_lease(&self) -> StoreError {
-        StoreError::Io {
-            action: "write to",
-            place: self.shared.database.to_string(),
-            error: "this replica does not have the lease of the queue".to_owned(),
-        }
-    }
-
     fn refuse(&self, error: &StoreError) {
         self.shared.state().fail_all(error);
     }
 
     /// Takes the next step. Returns whether there was nothing to do.
     async fn work(&mut self) -> Result<bool, WriterStopped> {
+        if self.shared.lost_in.load(Ordering::SeqCst) == self.shared.epoch() {
+            return Err(WriterStopped);
+        }
         let permission = self.shared.permit.now();
         self.confirm(permission).await?;
         let closing = *self.shared.closing.borrow();
@@ -149,13 +189,19 @@ impl BatchWriter {
                 Ok(block) => self.shared.state().activate_block(block, now),
                 Err(refused) => {
                     // Without a block, no message can be stored.
-                    self.refuse(&refused.clone().into_error());
+                    self.refuse(&self.error_of(&refused));
                     self.refused(refused)?;
                 }
             },
             WriterStep::Drop(block) => match self.shared.database.drop_block(&owner, block).await {
-                Ok(()) => self.shared.state().dropped(block),
-                Err(TransactionError::Failed(_)) => self.shared.state().drop_later(now),
+                Ok(()) => {
+                    self.record_drop(None);
+                    self.shared.state().dropped(block);
+                }
+                Err(TransactionError::Failed(failure)) => {
+                    self.record_drop(Some(failure));
+                    self.shared.state().drop_later(now);
+                }
                 Err(refused @ TransactionError::InDoubt(..)) => {
                     self.refused(refused)?;
                     if self.was_dropped(&owner, block).await? {
@@ -170,7 +216,7 @@ impl BatchWriter {
                     self.check_at = now + COUNT_INTERVAL;
                     if !self.shared.may_send() {
                         match self.shared.database.last_batch(&owner).await {
-                            Ok(_) => self.shared.record_failure(&self.without_lease()),
+                            Ok(_) => self.shared.record_failure(&self.shared.without_queues()),
                             Err(refused) => self.refused(refused)?,
                         }
                     }
@@ -231,7 +277,7 @@ impl BatchWriter {
             }
             Err(refused) => {
                 let refused = refused.plain();
-                let failure = refused.clone().into_error();
+                let failure = self.error_of(&refused);
                 let only_compacts = draft.only_compacts;
                 self.shared.state().fail(draft, &failure);
                 if only_compacts && matches!(refused, TransactionError::Failed(_)) {
@@ -289,13 +335,33 @@ impl BatchWriter {
         }
     }
 
+    /// Remembers whether a table could be dropped. Each new reason is logged once.
+    fn record_drop(&self, failure: Option<StoreError>) {
+        let known = self.shared.drop_failure.lock();
+        let mut known = known.unwrap_or_else(PoisonError::into_inner);
+        let (before, times) = known.take().unzip();
+        let Some(failure) = failure else { return };
+        if before.as_ref() != Some(&failure) {
+            warn!(
+                event = "table_kept",
+                error = %failure,
+                "a table without waiting messages cannot be dropped and takes space; trying again \
+                 each minute"
+            );
+        }
+        *known = Some((failure, times.unwrap_or(0).saturating_add(1)));
+    }
+
+    /// The error for the callers of a transaction that did not take place.
+    fn error_of(&self, refused: &TransactionError) -> StoreError {
+        match refused {
+            TransactionError::NotOwner if self.reopens => self.shared.without_queues(),
+            refused => refused.clone().into_error(),
+        }
+    }
+
     fn refused(&mut self, refused: TransactionError) -> Result<(), WriterStopped> {
         if refused == TransactionError::NotOwner {
-            warn!(
-                event = "queue_lost",
-                "another replica has taken over the queue of this one, because it did not renew its \
-                 lease in time; starting again with an empty queue"
-            );
             return Err(WriterStopped);
         }
         let failure = refused.into_error();
@@ -312,34 +378,25 @@ impl BatchWriter {
 
     /// At an orderly end: forgets this owner if nothing is left. Otherwise another replica adopts
     /// the waiting messages.
-    async fn leave(&self) {
-        let owner = self.shared.owner();
-        let empty = self.shared.state().blocks_if_empty();
-        for block in empty.iter().flatten() {
-            if self
-                .shared
-                .database
-                .drop_block(&owner, *block)
-                .await
-                .is_err()
-            {
-                return;
-            }
+    async fn leave(&self) -> Result<(), TransactionError> {
+        let (owner, database) = (self.shared.owner(), &self.shared.database);
+        let Some(empty) = self.shared.state().blocks_if_empty() else {
+            return Ok(());
+        };
+        for block in empty {
+            database.drop_block(&owner, block).await?;
         }
-        if empty.is_some() {
-            // The next replica does this if it fails here.
-            let _ = self.shared.database.leave(&owner).await;
-        }
+        database.leave(&owner).await
     }
 }
 
-/// Marks the queues as lost when the writer ends, also after a panic.
+/// Marks the store as closed when the writer ends, also after a panic.
 struct OwnershipGuard(Arc<StoreShared>);
 
 impl Drop for OwnershipGuard {
     fn drop(&mut self) {
         self.0.is_known_for(None);
-        self.0.ownership.send_replace(Ownership::Lost);
+        self.0.ownership.send_replace(Ownership::Closed);
         self.0.state().fail_all(&StoreError::Closed);
     }
 }

@@ -199,7 +199,7 @@ fn i08_no_session_connects_before_the_bindings_know_what_waits() {
     let store = test.store.as_ref().unwrap();
     let permit = store.permit();
     assert_eq!(permit.now(), Permission::Withheld);
-    store.announced();
+    store.announced(store.epoch());
     assert!(matches!(permit.now(), Permission::Granted { .. }));
 }
 

@@ -139,6 +139,11 @@ impl Lease {
         }
     }
 
+    /// Whether the store of the lease has been usable at least once.
+    pub(crate) fn has_answered(&self) -> bool {
+        self.keeper().has_answered()
+    }
+
     fn is_active(&self) -> bool {
         matches!(self.keeper().role(), Role::Active { .. })
     }

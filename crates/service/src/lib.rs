@@ -51,7 +51,7 @@ pub use error::ServiceError;
 pub use metrics::Samples;
 pub use observer::{Observer, describe};
 pub use registry::Registry;
-pub use service::{Interruption, Service};
+pub use service::Service;
 pub use sessions::session_use;
 pub use storage::journal::journal_options;
 pub use storage::postgres::{shared_messages, shared_state, shared_trail};

@@ -264,6 +264,11 @@ impl ManagedBridge for Observer {
         self.stopping.load(Ordering::SeqCst)
     }
 
+    fn has_opened_stores(&self) -> bool {
+        let lease = self.lease.as_ref();
+        self.storage.has_opened() && lease.is_none_or(|lease| lease.has_answered())
+    }
+
     fn metrics(&self) -> Vec<MetricFamily> {
         Self::metrics(self)
     }

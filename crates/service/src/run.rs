@@ -1,4 +1,4 @@
-//! Keeps a service running: carries out reloads, and starts it again after it has lost its queue.
+//! Keeps a service running, and carries out reloads.
 
 use std::pin::pin;
 
@@ -12,7 +12,7 @@ use tracing::error;
 use crate::config::Config;
 use crate::config_file::{ConfigFile, ReloadCause, Reloaded, log_warnings};
 use crate::error::ServiceError;
-use crate::service::{Interruption, Service};
+use crate::service::Service;
 
 /// The configuration in a file, with its warnings.
 type Loaded = Result<(Config, Vec<Warning>), ReloadError>;
@@ -20,13 +20,10 @@ type Loaded = Result<(Config, Vec<Warning>), ReloadError>;
 impl Service {
     /// Runs until `stop` completes, and then stops in order. Dropping the future stops at once.
     ///
-    /// Meanwhile, the configuration file is watched and applied. If another replica takes over the
-    /// queue, the service starts again with an empty one; an [`Observer`](crate::Observer) from before
-    /// shows the stopped service.
+    /// Meanwhile, the configuration file is watched and applied.
     ///
     /// # Errors
-    /// A part of the service has failed, the new start has failed, or the store could not be written
-    /// during the stop.
+    /// A part of the service has failed, or the store could not be written during the stop.
     pub async fn run_until(mut self, stop: impl Future) -> Result<ShutdownReport, ServiceError> {
         let mut stop = pin!(stop);
         let environment = self.environment().clone();
@@ -42,17 +39,7 @@ impl Service {
             let (file, cause) = tokio::select! {
                 _ = &mut stop => break None,
                 Some(request) = request => request,
-                interruption = self.interrupted() => match interruption {
-                    Interruption::Failed(failure) => break Some(failure),
-                    Interruption::QueueLost => {
-                        let config = self.stop_without_queue().await;
-                        self = tokio::select! {
-                            started = Self::start(config, environment.clone()) => started?,
-                            _ = &mut stop => return Ok(ShutdownReport::default()),
-                        };
-                        continue;
-                    }
-                },
+                failure = self.interrupted() => break Some(failure),
             };
             tokio::select! {
                 () = self.reload_for(file, cause) => {}

@@ -48,17 +48,6 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 const PAUSES_TIMEOUT: Duration = Duration::from_secs(5);
 /// How often the record of the applied configuration is read for the changes of other replicas.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
-/// How long received messages may settle when another replica has taken over the queue.
-const QUEUE_LOST_DRAIN_TIMEOUT: Duration = Duration::from_secs(2);
-
-/// Why a service cannot go on.
-#[derive(Debug)]
-pub enum Interruption {
-    /// A part has failed, which is a defect.
-    Failed(ServiceError),
-    /// Another replica has taken over the queue, because this one did not renew its lease in time.
-    QueueLost,
-}
 
 /// A running bridge. Call [`Service::run_until`], or else [`Service::interrupted`] in a loop: a
 /// replica learns of messages in a shared queue, exclusive sessions begin a term, and topics move to
@@ -381,17 +370,16 @@ impl Service {
         Ok(())
     }
 
-    /// Waits until the service cannot go on, and returns why. The future can be dropped at any time.
-    pub async fn interrupted(&mut self) -> Interruption {
+    /// Waits until a part of the service has failed, which is a defect. The future can be dropped at
+    /// any time.
+    pub async fn interrupted(&mut self) -> ServiceError {
         loop {
             tokio::select! {
                 biased;
-                failure = self.runtime.failed() => return Interruption::Failed(failure.into()),
-                failure = ListenerTask::failed(&mut self.listeners) => {
-                    return Interruption::Failed(failure);
-                }
+                failure = self.runtime.failed() => return failure.into(),
+                failure = ListenerTask::failed(&mut self.listeners) => return failure,
                 change = self.storage.changed() => match change {
-                    StoreChange::Lost => return Interruption::QueueLost,
+                    StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
                     StoreChange::MoreMessages => self.has_new_messages = true,
                 },
                 loaded = self.handovers.due() => {
@@ -399,7 +387,7 @@ impl Service {
                     if self.handovers.step(loaded, &config, &mut self.sessions, &mut self.runtime)
                         && let Err(failure) = self.start_missing(&config)
                     {
-                        return Interruption::Failed(failure);
+                        return failure;
                     }
                     continue;
                 }
@@ -421,6 +409,8 @@ impl Service {
         self.refresh_at = Instant::now() + REFRESH_INTERVAL;
         self.control().use_queues(&self.applied);
         if std::mem::take(&mut self.has_new_messages) {
+            let superseded = self.storage.superseded_routes();
+            self.runtime.leave_unstored(&superseded);
             self.storage
                 .notify_new_messages(&|| self.runtime.read_again());
         }
@@ -444,23 +434,6 @@ impl Service {
     /// The store could not be flushed or closed. The sources keep what was not written.
     pub async fn shutdown(self) -> Result<ShutdownReport, ServiceError> {
         let drain_timeout = self.observer.config().drain_timeout;
-        self.stop(drain_timeout).await
-    }
-
-    /// Stops after [`Interruption::QueueLost`]. Returns the configuration for the next start.
-    pub async fn stop_without_queue(self) -> Config {
-        let config = Config::clone(&self.observer.config());
-        // The source brokers send again what has not settled.
-        if let Err(failure) = self.stop(QUEUE_LOST_DRAIN_TIMEOUT).await {
-            info!(
-                event = "stopped_without_queue",
-                error = failure.with_sources()
-            );
-        }
-        config
-    }
-
-    async fn stop(self, drain_timeout: Duration) -> Result<ShutdownReport, ServiceError> {
         self.observer.set_stopping();
         if let Some(checkpoints) = self.checkpoints {
             checkpoints.stop().await;

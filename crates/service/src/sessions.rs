@@ -129,7 +129,12 @@ impl Sessions {
                 let reader = self.readers.get(name);
                 let reader = reader.filter(|_| has_one_connection(config, name));
                 let reader = reader.or_else(|| support.retired_with_writer(config, name));
-                let writer = reader.and_then(|reader| reader.writer(permit.clone()));
+                // A permit ends the connection after a halt, and an ephemeral session ends with it.
+                // The bindings still send nothing from a queue that they have lost.
+                let identity = config.identities.get(name);
+                let is_ephemeral = identity.is_some_and(|it| it.mode == crate::Mode::Ephemeral);
+                let shared = permit.clone().filter(|_| !is_ephemeral);
+                let writer = reader.and_then(|reader| reader.writer(shared));
                 let writer =
                     writer.unwrap_or_else(|| session.start_writer(&usage, clock.clone(), permit));
                 self.writers.insert(name.clone(), writer);

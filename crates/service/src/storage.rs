@@ -5,12 +5,14 @@ pub(crate) mod journal;
 pub(crate) mod postgres;
 pub(crate) mod shared;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use bridge_config::{Cursor, Schema};
-use bridge_core::{BindingKey, BoxFuture, Clock, PeerQueues, Permit, Replicas, StateStore, Store};
+use bridge_core::{
+    BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
+};
 use bridge_runtime::ServiceFacts;
 use bridge_trail::TrailStorage;
 
@@ -103,6 +105,17 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
         read_again();
     }
 
+    /// Called before [`Self::notify_new_messages`]. The routes whose source another replica may have
+    /// read meanwhile: their messages that are only in memory are left to the source.
+    fn superseded_routes(&self) -> BTreeSet<Name> {
+        BTreeSet::new()
+    }
+
+    /// Whether the store has been usable at least once. Until then, the bridge is not ready.
+    fn has_opened(&self) -> bool {
+        true
+    }
+
     /// The messages that have come to each binding from other replicas since the last call, minus
     /// those that other replicas have taken.
     fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
@@ -150,8 +163,8 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
 /// What another replica has done to a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StoreChange {
-    /// The queues have more messages now.
+    /// The queues have more messages now, or other ones.
     MoreMessages,
-    /// Another replica has taken the queues over.
-    Lost,
+    /// The store has ended by itself, which is a defect.
+    Closed,
 }

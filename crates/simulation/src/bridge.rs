@@ -21,8 +21,8 @@ use bridge_runtime::{
     JobKind, OnDeadLettersFull, OnRemoved, QueueBounds, RetainPolicy, RouteSpec, RuntimeStatus,
 };
 use bridge_service::{
-    Config, Environment, Identity, Interruption, JournalSettings, LogLevel, Mode, Observer,
-    Registry, Service, SharedQueue, StoreConfig, StoreSettings,
+    Config, Environment, Identity, JournalSettings, LogLevel, Mode, Observer, Registry, Service,
+    SharedQueue, StoreConfig, StoreSettings,
 };
 use bridge_testkit::{ProtocolLevel, ScrapedMetrics, SeededRng};
 use bridge_transport::{Address, Brokers, Endpoint, Network, SessionConfig, SessionKind};
@@ -542,27 +542,13 @@ impl Bridge {
         SimJournal::new(journal, Arc::new(state), work)
     }
 
-    /// Lets the service follow the changes of a queue that replicas share. Returns when another
-    /// process owns the queue.
-    pub async fn queue_lost(&mut self) {
+    /// Lets the service follow the changes of a queue that replicas share. Never returns.
+    pub async fn follow_store(&mut self) {
         let Some(running) = &mut self.running else {
             return std::future::pending().await;
         };
-        let interrupted = process_task(running.clock.clone(), running.service.interrupted());
-        if let Interruption::Failed(failure) = interrupted.await {
-            panic!("the service has failed: {}", failure.with_sources());
-        }
-    }
-
-    /// Starts again with an empty queue after the queue was lost.
-    pub async fn start_again(&mut self) {
-        self.trace.note(
-            "bridge",
-            format_args!("life {} has lost its queue", self.life),
-        );
-        self.stop_with(async |service| drop(service.stop_without_queue().await))
-            .await;
-        self.start().await;
+        let failure = process_task(running.clock.clone(), running.service.interrupted()).await;
+        panic!("the service has failed: {}", failure.with_sources());
     }
 
     /// Opens the journal. If the disk fails at that moment, the process ends and is started again.

@@ -114,18 +114,12 @@ async fn live(plan: &Plan, shown: bool) -> WorldOutcome {
     }
 }
 
-/// Waits until `end`. If a bridge loses its queue until then, it starts again.
+/// Waits until `end`, while the bridges follow their stores.
 async fn attend(bridges: &mut [Bridge], end: Instant) {
-    loop {
-        let lost = bridges
-            .iter_mut()
-            .map(|bridge| Box::pin(bridge.queue_lost()));
-        let lost = timeout_at(end, select_all(lost)).await;
-        let Ok(which) = lost.map(|((), which, _)| which) else {
-            return;
-        };
-        bridges[which].start_again().await;
-    }
+    let following = bridges
+        .iter_mut()
+        .map(|bridge| Box::pin(bridge.follow_store()));
+    drop(timeout_at(end, select_all(following)).await);
 }
 
 /// Changes the replica `first` when a change begins. At its end, that replica runs again, and the

@@ -34,6 +34,8 @@ pub(crate) fn asked(name: &str) -> Option<u64> {
 pub(crate) enum Reading {
     /// Each gets a part of the messages.
     Shared,
+    /// Like [`Self::Shared`], but the source keeps nothing for a replica that disconnects.
+    Ephemeral,
     /// One at a time gets all of them.
     Exclusive,
 }
@@ -51,6 +53,8 @@ pub(crate) struct Group {
     pub(crate) follower: Option<Postgres>,
     /// A server that was replaced. Its folder has the file with the password.
     replaced: Option<Postgres>,
+    /// The URL for the replicas, if not that of the database and its follower.
+    pub(crate) url: Option<String>,
     pub(crate) source: Mosquitto,
     pub(crate) destination: Mosquitto,
     pub(crate) replicas: Vec<Replica>,
@@ -104,6 +108,7 @@ impl Group {
             database: Postgres::start().await,
             follower: None,
             replaced: None,
+            url: None,
             source: broker().await,
             destination: broker().await,
             replicas: Vec::new(),
@@ -125,12 +130,10 @@ impl Group {
 
     /// The URL of the database, or of both servers.
     fn url(&self) -> String {
-        match &self.follower {
-            None => self.database.url(),
-            Some(follower) => self.database.url().replace(
-                &format!(":{}", self.database.port()),
-                &format!(":{},127.0.0.1:{}", self.database.port(), follower.port()),
-            ),
+        match (&self.url, &self.follower) {
+            (Some(url), _) => url.clone(),
+            (None, None) => self.database.url(),
+            (None, Some(follower)) => self.database.url_with(follower),
         }
     }
 
@@ -161,12 +164,17 @@ impl Group {
             Reading::Shared => config
                 .topics(&["$share/group/t/#"])
                 .plant("session_mode: persistent"),
+            Reading::Ephemeral => config
+                .topics(&["$share/group/t/#"])
+                .plant("session_mode: ephemeral"),
             Reading::Exclusive => config.topics(&["t/#"]).plant("session_mode: exclusive"),
         };
         let installation = Installation::with(|port| {
             let yaml = config.to_yaml(port);
             match self.reading {
-                Reading::Shared => yaml.replace("bridge-plant", &format!("plant-{number}")),
+                Reading::Shared | Reading::Ephemeral => {
+                    yaml.replace("bridge-plant", &format!("plant-{number}"))
+                }
                 Reading::Exclusive => yaml,
             }
         });

@@ -9,6 +9,7 @@
 )]
 
 mod audit;
+mod database;
 mod faults;
 mod finding;
 mod group;

@@ -32,6 +32,7 @@ impl Single {
         let config = config.topics(&["t/#"]);
         let mode = match reading {
             Reading::Shared => "persistent",
+            Reading::Ephemeral => "ephemeral",
             Reading::Exclusive => "exclusive",
         };
         let store = format!(

@@ -68,7 +68,7 @@ async fn what_waits_arrives_after_the_session_has_become_exclusive_or_is_not_any
         group.replicas[0].bridge.wait().await;
         group.reading = match before {
             Reading::Exclusive => Reading::Shared,
-            Reading::Shared => Reading::Exclusive,
+            Reading::Shared | Reading::Ephemeral => Reading::Exclusive,
         };
         group.add().await;
         group.until_queued(&[1], MESSAGES).await;

@@ -65,15 +65,13 @@ impl PostgresDatabase {
         limit: ReadLimit,
     ) -> Result<PeerPage, StoreError> {
         let place = self.to_string();
-        self.query(async |connection: Arc<Connection>| {
-            // In one snapshot, a message is in exactly one place. The lock keeps the tables of its
-            // blocks.
-            let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; \
-                         LOCK TABLE ONLY bridge_message IN ACCESS SHARE MODE";
-            connection.batch_execute(begin).await?;
-            let page = read_page(&connection, which, from.get(), limit, &place).await?;
-            connection.batch_execute("COMMIT").await?;
-            Ok(page)
+        // In one snapshot, a message is in exactly one place. The lock keeps the tables of its
+        // blocks.
+        let begin = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; \
+                     SET LOCAL lock_timeout = '10s'; \
+                     LOCK TABLE ONLY bridge_message IN ACCESS SHARE MODE";
+        self.query_after(begin, async |connection: Arc<Connection>| {
+            read_page(&connection, which, from.get(), limit, &place).await
         })
         .await
     }

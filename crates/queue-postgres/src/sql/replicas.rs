@@ -8,7 +8,7 @@ use bridge_postgres::Connection;
 use futures_util::future::try_join3;
 use tokio_postgres::types::Type;
 
-use super::{PostgresDatabase, SqlParameter, message, one, signed, unsigned};
+use super::{PostgresDatabase, SqlParameter, key, message, one, signed, unsigned};
 use crate::database::{QueueOwner, TransactionError};
 
 impl PostgresDatabase {
@@ -53,7 +53,7 @@ impl PostgresDatabase {
             }
             for row in paused {
                 let binding: &str = row.try_get(0)?;
-                met.paused.extend(binding.parse().ok());
+                met.paused.extend(key(binding));
             }
             Ok(met)
         })
@@ -94,7 +94,6 @@ impl PostgresDatabase {
         // The semaphore is never closed.
         let _turn = self.redriving.acquire().await;
         let redriven = self.transaction(async |connection: Arc<Connection>| {
-            connection.batch_execute("BEGIN").await?;
             // An adoption that is in progress ends first.
             let owner: [SqlParameter<'_>; 3] = [
                 (&to.name, Type::TEXT),

@@ -61,6 +61,8 @@ CREATE TABLE bridge_done (
     last    bigint NOT NULL
 );
 CREATE INDEX ON bridge_done (block);
+-- Without this, no row could be deleted while a publication has the table.
+ALTER TABLE bridge_done REPLICA IDENTITY FULL;
 
 -- Messages that stay longer: deferred ones, dead letters, and the last ones of a dropped block.
 CREATE TABLE bridge_kept (

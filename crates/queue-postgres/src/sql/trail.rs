@@ -1,6 +1,6 @@
 //! The trail of all replicas in the database: see `trail.sql`.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 use std::{fmt, io};
 
@@ -56,6 +56,9 @@ pub struct PostgresTrail {
     replica: String,
     /// When this replica last wrote a trail to its data folder, until the database knows it.
     local_until: Mutex<Option<SystemTime>>,
+    /// The latest segment that this process has written to, and its length. If the database has less,
+    /// it went back in time, and the segment counts as missing: the writer begins a new one.
+    written: Mutex<(u64, u64)>,
     /// `None` only while this value is dropped.
     runtime: Option<Runtime>,
 }
@@ -74,6 +77,7 @@ impl PostgresTrail {
             chain: String::new(),
             replica: String::new(),
             local_until: Mutex::default(),
+            written: Mutex::default(),
             runtime: Some(runtime.enable_all().build()?),
         })
     }
@@ -122,6 +126,10 @@ impl PostgresTrail {
     ) -> io::Result<()> {
         let rows = self.run(time_for(size), statement, parameters)?;
         rows.first().map(drop).ok_or(io::ErrorKind::NotFound.into())
+    }
+
+    fn written(&self) -> MutexGuard<'_, (u64, u64)> {
+        self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn failure(&self, error: &Error) -> io::Error {
@@ -218,7 +226,8 @@ impl TrailStorage for PostgresTrail {
                  UPDATE bridge_trail_segment \
                     SET summary = CASE WHEN length < $4 THEN $5 ELSE summary END, \
                         length = greatest(length, $4) \
-                  WHERE bridge = $1 AND number = $2 AND chain = $3 RETURNING number), \
+                  WHERE bridge = $1 AND number = $2 AND chain = $3 \
+                    AND length >= $4 - octet_length($6) RETURNING number), \
              block AS ( \
                  INSERT INTO bridge_trail_block \
                  SELECT $1, number, $4 - octet_length($6), $6 FROM listed ON CONFLICT DO NOTHING) \
@@ -230,19 +239,25 @@ impl TrailStorage for PostgresTrail {
                 (&summary.to_bytes(), Type::BYTEA),
                 (&bytes, Type::BYTEA),
             ],
-        )
+        )?;
+        *self.written() = (number, summary.length);
+        Ok(())
     }
 
-    fn finish(&self, number: u64, _: &SegmentSummary, ends_run: bool) -> io::Result<()> {
+    fn finish(&self, number: u64, summary: &SegmentSummary, ends_run: bool) -> io::Result<()> {
         let state = if ends_run { "ended" } else { "full" };
+        // If the database has lost blocks, the summary tells a search which records are missing.
         let finished = self.run(
             TIMEOUT,
-            "UPDATE bridge_trail_segment SET state = $4 \
+            "UPDATE bridge_trail_segment \
+                SET state = $4, summary = CASE WHEN length < $5 THEN $6 ELSE summary END \
               WHERE bridge = $1 AND number = $2 AND chain = $3",
             &[
                 (&signed(number), Type::INT8),
                 (&self.chain, Type::TEXT),
                 (&state, Type::TEXT),
+                (&signed(summary.length), Type::INT8),
+                (&summary.to_bytes(), Type::BYTEA),
             ],
         );
         finished.map(drop)
@@ -306,8 +321,10 @@ impl TrailStorage for PostgresTrail {
                      ON CONFLICT (bridge) DO UPDATE \
                     SET local_until = greatest(trail.local_until, excluded.local_until)) \
              UPDATE bridge_trail_segment SET written = now() - make_interval(secs => $4) \
-              WHERE bridge = $1 AND number = $2 AND chain = $3 RETURNING true"
+              WHERE bridge = $1 AND number = $2 AND chain = $3 AND length >= $6 RETURNING true"
         );
+        let (latest, length) = *self.written();
+        let length = if latest == number { length } else { 0 };
         self.change(
             0,
             &statement,
@@ -316,6 +333,7 @@ impl TrailStorage for PostgresTrail {
                 (&self.chain, Type::TEXT),
                 (&age.as_secs_f64(), Type::FLOAT8),
                 (&local, Type::TIMESTAMPTZ),
+                (&signed(length), Type::INT8),
             ],
         )?;
         *local_until() = None;

@@ -158,6 +158,25 @@ impl QueueState {
         }
     }
 
+    /// Empties the index, because the database no longer has these queues for this owner. Waiting
+    /// requests and the known retained messages stay.
+    pub(crate) fn forget_queues(&mut self) {
+        self.lost_blocks.clear();
+        for slot in self.slots.values_mut() {
+            for view in [&mut slot.queue, &mut slot.deferred] {
+                let rows = std::mem::take(view).rows;
+                slot.carried_over -= signed(rows.len() as u64);
+                let blocks = rows.iter_from(0).map(|(number, _)| block_of(number));
+                self.lost_blocks.extend(blocks);
+            }
+            slot.carried_over -= signed(std::mem::take(&mut slot.dead).own.entries);
+            slot.dead_changes += 1;
+            (slot.settled, slot.settled_kept) = Default::default();
+        }
+        self.blocks.clear();
+        (self.active_block, self.unknown_retained, self.settled_since) = (None, None, None);
+    }
+
     /// Continues after this batch.
     pub(crate) const fn begin_after(&mut self, batch: u64) {
         self.batch = batch;

@@ -131,9 +131,9 @@ condition_types! {
     /// The disk with the data folder has little space left.
     StoreNearlyFull "store_nearly_full", Warning, "BridgeDiskAlmostFull",
         "free some space, or enlarge the disk";
-    /// Stored data cannot be read.
+    /// Stored data cannot be read, or the database has lost commits.
     StoreDamaged "store_damaged", Warning, "BridgeDiskFails",
-        "check the disk; `mqtt-bridge journal verify` says what is damaged";
+        "with a journal, check the disk: `mqtt-bridge journal verify` says what is damaged; with a database, see the runbook";
     /// The trail cannot be written, or records of it were recently lost.
     TrailIncomplete "trail_incomplete", Warning, "BridgeDiskFails",
         "check the disk or the database with the trail; for checkpoints, check their binding";

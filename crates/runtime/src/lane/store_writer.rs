@@ -30,6 +30,8 @@ pub(super) struct StoreWriter {
     progress_at: Duration,
     /// The source waits for the messages up to this arrival.
     write_through: u64,
+    /// The messages up to this arrival are left with the source instead of being written.
+    superseded: Option<u64>,
     /// Room in the queue that is reserved for running redrives.
     reserved: Quantity,
     /// How many acknowledgements wait for a flush, and since when none of them has been given.
@@ -57,6 +59,19 @@ impl StoreWriter {
     /// The source waits, so the messages up to this arrival are written at once.
     pub(super) const fn write_through(&mut self, arrival: u64) {
         self.write_through = arrival;
+    }
+
+    pub(super) const fn supersede(&mut self, arrival: u64) {
+        self.superseded = Some(arrival);
+    }
+
+    pub(super) const fn superseded(&self) -> Option<u64> {
+        self.superseded
+    }
+
+    /// No superseded message is left, so no failed write will be tried again.
+    pub(super) const fn end_superseded(&mut self) {
+        (self.superseded, self.failures) = (None, 0);
     }
 
     /// When the message at `position` is written, if the oldest undelivered one came at `oldest`.

@@ -422,9 +422,40 @@ impl Lane {
 
     // === left with the source ===
 
+    /// Another replica may have received the messages that have arrived so far. Those that are not
+    /// stored are left with the source, as soon as they are not in flight.
+    pub(crate) fn supersede_arrivals(&mut self) {
+        let last = self.entries.next_number();
+        self.writer.supersede(last);
+    }
+
+    fn leave_superseded(&mut self) {
+        let Some(last) = self.writer.superseded() else {
+            return;
+        };
+        let is_superseded = |entry: &LaneEntry| {
+            entry.origin == EntryOrigin::Source
+                && entry.seq().is_none()
+                && entry.position() <= SendOrder::Memory(last)
+        };
+        let unwritten = self.entries.of(EntryGroup::Unwritten);
+        let idle = unwritten.filter(|(_, entry)| entry.is_unsent());
+        let idle = idle.chain(self.entries.of(EntryGroup::GivenUp));
+        let idle = idle.filter_map(|(handle, entry)| is_superseded(entry).then_some(handle));
+        for handle in idle.collect::<Vec<_>>() {
+            let token = self.leave(handle);
+            self.effects.extend(token.map(LaneEffect::Leave));
+        }
+        if !self.entries.all().any(is_superseded) && self.writer.is_idle() {
+            self.writer.end_superseded();
+            self.reporter.write_answered(None, false, self.now());
+        }
+    }
+
     /// Leaves messages with their source if a reload has ended the source, or if `direct_hold` has
     /// held them as long as it may.
     pub(super) fn leave_held_messages(&mut self) {
+        self.leave_superseded();
         let source_ended = |entry: &LaneEntry| {
             entry
                 .token

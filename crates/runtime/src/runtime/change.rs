@@ -110,6 +110,17 @@ impl Runtime {
         }
     }
 
+    /// Another replica may have read the sources of these routes. Their messages that are only in
+    /// memory are left to the source, so that they do not arrive again behind newer ones.
+    pub fn leave_unstored(&self, routes: &BTreeSet<Name>) {
+        for (key, binding) in &self.overview.topology.current().bindings {
+            if routes.contains(&key.route) {
+                binding.lane().supersede_arrivals();
+                binding.wake.notify_one();
+            }
+        }
+    }
+
     /// Lets the removed bindings of `applied` finish with their waiting messages, after a restart or
     /// a takeover. `connect` is asked for a destination that no configured binding uses; it is closed
     /// here when the last of these bindings has ended.

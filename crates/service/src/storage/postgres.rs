@@ -72,8 +72,15 @@ impl StoreProvider for PostgresProvider {
             });
             let (lock, disk) = locking.await??;
             let local = TrailFolder::new(context.config.data_dir.join(TRAIL));
-            // A folder that cannot be read cannot be searched either.
-            let local_until = spawn_blocking(move || local.last_written().ok().flatten()).await?;
+            let local_until = spawn_blocking(move || local.last_written()).await?;
+            let local_until = local_until.unwrap_or_else(|error| {
+                warn!(
+                    event = "trail_failed",
+                    %error,
+                    "cannot read the old trail in the data folder: searches will not name it"
+                );
+                None
+            });
             let (settings, clock) = (&queue.database, context.clock);
             let others = PostgresLease::new(settings.clone(), clock.clone());
             let bridge = context.config.bridge_id.as_str();

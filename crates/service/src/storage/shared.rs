@@ -3,7 +3,8 @@
 //! The messages of exclusive sessions are in queues that belong to the holder of their lease: a
 //! standby continues where the active replica has stopped. All other messages are in queues of this
 //! process, which has a lease of its own. If the process does not return, another replica takes them
-//! over.
+//! over. If it returns after all, or the database goes back in time, the queues are opened again
+//! under the running routes (decision 39).
 
 mod adoption;
 mod fencing;
@@ -15,14 +16,14 @@ use std::time::Duration;
 
 use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
-    process_task,
+    StoreError, process_task,
 };
-use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore};
+use bridge_lease::{LeaseClaim, LeaseKeeper, LeaseOwner as Holder, LeaseStore, LeaseStoreError};
 use bridge_queue::LockedFolder;
 use bridge_queue_postgres::{
-    Ownership, QueueDatabase, QueueOwner, SharedStore, TRAIL_WRITER_SUFFIX,
+    LostCommits, Ownership, QueueDatabase, QueueOwner, SharedStore, TRAIL_WRITER_SUFFIX,
 };
-use bridge_runtime::{ServiceFacts, Symptom};
+use bridge_runtime::{ConditionType, ServiceFacts, Symptom};
 use bridge_trail::TrailStorage;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -139,13 +140,14 @@ impl Replica {
             times: queue.lease,
             other_lease: database.other_lease,
             leases: HashMap::new(),
+            unreachable: HashMap::new(),
         };
         let fencing = Arc::new(FencingGuard::new(queue.lease, clock.clone()));
         let (guard, stores) = (
             fencing.clone(),
             queues.stores().cloned().collect::<Vec<_>>(),
         );
-        let renewing = async move { guard.keep_asking(|| any_is_lost(stores.clone())).await };
+        let renewing = async move { guard.keep_asking(|| count_losses(stores.clone())).await };
         let ownership = queues.stores().map(|store| store.ownership()).collect();
         Ok(Self {
             ownership: tokio::sync::Mutex::new(ownership),
@@ -216,7 +218,7 @@ impl OpenStore for Replica {
     }
 
     fn begin(&self) {
-        self.queues.stores().for_each(|store| store.begin());
+        self.queues.stores().for_each(|store| store.keep_open());
     }
 
     /// A route may read from an exclusive session now, or not any more. Then its next messages go to
@@ -258,17 +260,26 @@ impl OpenStore for Replica {
     fn changed(&self) -> BoxFuture<'_, StoreChange> {
         Box::pin(async {
             let mut all = self.ownership.lock().await;
-            let changed = all.iter_mut().map(|ownership| {
-                Box::pin(async {
-                    // A store that is gone changes no more.
-                    if ownership.changed().await.is_err() {
-                        std::future::pending::<()>().await;
+            let stores = all.iter_mut().zip(self.queues.stores());
+            let changed = stores.map(|(ownership, store)| {
+                // The own queues are soon open again, perhaps with the same messages. Until then,
+                // the bindings go on waiting for them, so that new messages do not overtake.
+                let is_own = Arc::ptr_eq(store, &self.queues.own);
+                Box::pin(async move {
+                    loop {
+                        // A store that is gone changes no more.
+                        if ownership.changed().await.is_err() {
+                            std::future::pending::<()>().await;
+                        }
+                        let now = *ownership.borrow();
+                        if !(is_own && now == Ownership::Waiting) {
+                            return now;
+                        }
                     }
-                    *ownership.borrow()
                 })
             });
             match futures_util::future::select_all(changed).await.0 {
-                Ownership::Lost => StoreChange::Lost,
+                Ownership::Closed => StoreChange::Closed,
                 Ownership::Waiting | Ownership::Owned => StoreChange::MoreMessages,
             }
         })
@@ -277,15 +288,30 @@ impl OpenStore for Replica {
     /// The sessions that put new messages behind the waiting ones may connect only after the
     /// bindings know of these.
     fn notify_new_messages(&self, read_again: &dyn Fn()) {
-        let open: Vec<_> = self
-            .queues
-            .stores()
-            .filter(|store| store.is_open())
-            .collect();
+        let stores = self.queues.stores();
+        let epochs: Vec<_> = stores.map(|store| (store, store.epoch())).collect();
+        let was_stale = self.queues.is_stale();
         read_again();
-        for store in open {
-            store.announced();
+        for (store, epoch) in epochs {
+            store.announced(epoch);
         }
+        if was_stale {
+            // A binding that has just started again may not have been allowed to send yet.
+            read_again();
+        }
+    }
+
+    fn superseded_routes(&self) -> BTreeSet<Name> {
+        let pair = self.queues.pair.as_ref();
+        if !pair.is_some_and(|pair| pair.is_stale()) {
+            return BTreeSet::new();
+        }
+        let routes = self.queues.exclusive.read();
+        routes.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn has_opened(&self) -> bool {
+        self.queues.own.epoch() > 0
     }
 
     fn take_carried_over(&self) -> BTreeMap<BindingKey, i64> {
@@ -319,13 +345,27 @@ impl OpenStore for Replica {
     }
 
     fn add_facts(&self, facts: &mut ServiceFacts) {
-        if let Some((since, failure)) = self.queues.stores().find_map(|store| store.outage()) {
+        let stores = || self.queues.stores();
+        // The queues cannot tell why they have no lease.
+        let refusal = self.keeper.failure();
+        let refusal = refusal.filter(|failure| matches!(failure, LeaseStoreError::Unusable { .. }));
+        if let Some(refusal) = refusal {
+            let symptom = Symptom::of_store(&StoreError::Closed);
+            facts.symptoms.push(symptom.because(refusal));
+        } else if let Some((since, failure)) = stores().find_map(|store| store.outage()) {
             facts
                 .symptoms
                 .push(Symptom::of_store(&failure).since(since));
         } else {
             facts.symptoms.extend_from_slice(&self.unattended.borrow());
+            let failure = stores().find_map(|store| store.drop_failure());
+            facts.symptoms.extend(failure.map(|failure| {
+                let summary = "the space of delivered messages is not freed";
+                Symptom::new(ConditionType::StoreNearlyFull, summary).because(failure)
+            }));
         }
+        let lost = self.queues.database.lost_commits();
+        facts.symptoms.extend(lost.map(went_back));
         facts
             .symptoms
             .extend(self.disk.as_ref().and_then(DiskSpace::symptom));
@@ -346,11 +386,15 @@ impl OpenStore for Replica {
                 );
             }
             self.keeper.release().await;
-            // If nothing waits here, nobody needs the lease any more. If this fails, an unused row
-            // stays.
+            // If nothing waits here, nobody needs the lease any more.
             if self.queues.own.is_empty() {
                 let (lease, name) = &self.lease;
-                let _ = timeout(CLOSE_TIMEOUT, lease.delete_released(name)).await;
+                let deleted = timeout(CLOSE_TIMEOUT, lease.delete_released(name)).await;
+                match deleted {
+                    Ok(Ok(())) => {}
+                    Ok(Err(failure)) => adoption::log_unused_lease(name, &failure),
+                    Err(late) => adoption::log_unused_lease(name, &late),
+                }
             }
         })
     }
@@ -370,13 +414,26 @@ fn unique_name(clock: &dyn Clock, has_trail: bool) -> Name {
     Name::parse(&format!("replica-{}{suffix}", Uuid::new_v7(now).simple())).expect("a valid name")
 }
 
-async fn any_is_lost(stores: Vec<Arc<SharedStore>>) -> bool {
+async fn count_losses(stores: Vec<Arc<SharedStore>>) -> u64 {
+    let mut losses = 0;
     for store in stores {
-        if store.is_lost().await {
-            return true;
-        }
+        losses += store.count_losses().await;
     }
-    false
+    losses
+}
+
+/// The condition of a database that went back in time.
+fn went_back(lost: LostCommits) -> Symptom {
+    let cause = format!(
+        "it has lost what this replica wrote from {} to {}; of the {} messages that were stored \
+         in this time, those that still waited are lost",
+        lost.from, lost.until, lost.messages
+    );
+    let symptom = Symptom::new(
+        ConditionType::StoreDamaged,
+        "the database went back in time",
+    );
+    symptom.because(cause).counted(lost.times)
 }
 
 /// The routes whose source is an exclusive session.

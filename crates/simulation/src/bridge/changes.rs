@@ -24,7 +24,7 @@ impl Bridge {
             Activation::KilledReload(after) => {
                 let end = Instant::now() + after;
                 let _ = timeout_at(end, self.reload()).await;
-                let _ = timeout_at(end, self.queue_lost()).await;
+                let _ = timeout_at(end, self.follow_store()).await;
                 self.kill_now();
             }
             Activation::Stop => self.stop().await,

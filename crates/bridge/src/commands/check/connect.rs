@@ -8,8 +8,10 @@ use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
 use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
-use bridge_postgres::{ConnectError, Connector};
+use bridge_lease::{LeaseLocation, PostgresLease};
+use bridge_postgres::ConnectError;
 use bridge_queue::{JournalSnapshot, LockHolder};
+use bridge_queue_postgres::PostgresDatabase;
 use bridge_service::{Config, session_use};
 use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport};
 use clap::Args;
@@ -47,7 +49,7 @@ pub(crate) struct ConnectReport {
     database: Option<DatabaseReport>,
 }
 
-/// Whether the database with the queue can be reached.
+/// Whether the bridge can log in to the database with the queue or the lease, and has its rights.
 struct DatabaseReport {
     place: String,
     why_not: Option<String>,
@@ -85,12 +87,22 @@ impl ConnectArgs {
             })
         });
         let database = async {
-            let queue = config.shared_queue()?;
-            let connector = Connector::new(queue.database.clone());
-            let connected = timeout(TIMEOUT, connector.connect(TIMEOUT, &())).await;
+            let queue = config.shared_queue().map(|queue| &queue.database);
+            let lease = match config.lease.as_ref().map(|lease| &lease.store) {
+                Some(LeaseLocation::Postgres(database)) => Some(&**database),
+                _ => None,
+            };
+            let database = queue.or(lease)?;
+            let checking = async {
+                match queue {
+                    Some(_) => PostgresDatabase::check(database.clone(), TIMEOUT).await,
+                    None => PostgresLease::check(database.clone(), TIMEOUT).await,
+                }
+            };
+            let connected = timeout(TIMEOUT, checking).await;
             let connected = connected.unwrap_or(Err(ConnectError::TimedOut { after: TIMEOUT }));
             Some(DatabaseReport {
-                place: queue.database.to_string(),
+                place: database.to_string(),
                 why_not: connected.err().map(|failure| failure.to_string()),
             })
         };
@@ -273,7 +285,7 @@ impl ConnectReport {
         let mut out = String::new();
         if let Some(DatabaseReport { place, why_not }) = &self.database {
             let state = match why_not {
-                None => paint.green("can be reached"),
+                None => paint.green("can be reached, and the user has the rights that it needs"),
                 Some(why) => paint.red(&output::escape(why)),
             };
             // Writing into a String cannot fail.

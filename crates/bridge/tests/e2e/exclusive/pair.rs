@@ -80,7 +80,7 @@ impl Pair {
             // A standby is ready as well, so this does not wait for the other replica.
             let bridge = installation.bridge(BRIDGE).args(["--log-format", "json"]);
             let instance = Instance {
-                bridge: bridge.start().await,
+                bridge: bridge.ready_path(store.ready_path()).start().await,
                 source: to_source,
                 destination: to_destination,
                 admin,

@@ -49,6 +49,14 @@ impl Store {
         format!("lease: {{ {store}, {times} }}")
     }
 
+    /// What a replica that starts now answers with 200. It is not ready before it has reached the store.
+    pub(crate) fn ready_path(&self) -> &'static str {
+        match self {
+            Self::File(folder) if folder.path().join("away").exists() => "/readyz?level=live",
+            _ => "/readyz",
+        }
+    }
+
     /// Takes the store away from both replicas.
     pub(crate) async fn take_away(&mut self, how: Away) {
         match (self, how) {

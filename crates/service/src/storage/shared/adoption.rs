@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_core::{Name, StoreError};
-use bridge_lease::{AcquireError, LeaseClaim, LeaseSettings, LeaseStore, LeaseStoreError};
+use bridge_lease::{
+    AcquireError, LeaseClaim, LeaseSettings, LeaseStore, LeaseStoreError, RenewError,
+};
 use bridge_queue_postgres::SharedStore;
 use bridge_runtime::{ConditionType, Symptom};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
-use tracing::info;
+use tracing::{info, warn};
 
 /// A database that has not answered for this long is a condition.
 const MAX_SILENCE: Duration = Duration::from_secs(3);
@@ -28,6 +30,8 @@ pub(super) struct Adopter {
     pub(super) other_lease: Box<dyn Fn() -> Arc<dyn LeaseStore> + Send + Sync>,
     /// The leases of the other replicas. Each is observed for some time before it counts as free.
     pub(super) leases: HashMap<String, Arc<dyn LeaseStore>>,
+    /// Since when each of these leases cannot be read, although the database answers.
+    pub(super) unreachable: HashMap<String, Instant>,
     /// What the latest look around has found.
     pub(super) symptoms: watch::Sender<Vec<Symptom>>,
 }
@@ -46,6 +50,7 @@ impl Adopter {
                     // If the database does not answer for long, nobody can renew a lease. So when it
                     // is back, all of them are observed from the beginning.
                     self.leases.clear();
+                    self.unreachable.clear();
                     // The store notices the failure only when it has something to write.
                     let lasts = first_failure.get_or_insert(asked).elapsed() >= MAX_SILENCE;
                     Vec::from_iter(lasts.then(|| Symptom::of_store(&failure)))
@@ -76,6 +81,7 @@ impl Adopter {
             return Ok(Vec::new());
         }
         self.leases.retain(|name, _| others.contains(name));
+        self.unreachable.retain(|name, _| others.contains(name));
         let mut symptoms = Vec::new();
         for name in others {
             let problem = if name == self.redriven {
@@ -126,7 +132,9 @@ impl Adopter {
         };
         let lease = self.leases.entry(name.clone());
         let lease = lease.or_insert_with(&self.other_lease);
-        let token = match timeout(request_timeout, lease.acquire(&claim)).await.ok()? {
+        let acquired = timeout(request_timeout, lease.acquire(&claim)).await.ok()?;
+        let failing_since = self.unreachable.remove(&name);
+        let token = match acquired {
             Ok(token) => token,
             Err(AcquireError::Held(holder)) if self.times.is_overdue(&holder) => {
                 return Some(Err(format!(
@@ -134,9 +142,18 @@ impl Adopter {
                     holder.owner.instance()
                 )));
             }
-            Err(
-                AcquireError::Held(_) | AcquireError::Store(LeaseStoreError::Unreachable { .. }),
-            ) => return Some(Ok(())),
+            Err(AcquireError::Held(_)) => return Some(Ok(())),
+            // A missing row is written after one lease.
+            Err(AcquireError::Store(failure @ LeaseStoreError::Unreachable { .. })) => {
+                let since = failing_since.unwrap_or_else(Instant::now);
+                self.unreachable.insert(name, since);
+                let lasts = since.elapsed() > 2 * self.times.lease_ttl();
+                return Some(if lasts {
+                    Err(failure.to_string())
+                } else {
+                    Ok(())
+                });
+            }
             Err(failure) => return Some(Err(failure.to_string())),
         };
         if let Some(pair) = self.pair.as_ref().filter(|pair| pair.is_open()) {
@@ -153,11 +170,24 @@ impl Adopter {
                         "a replica has ended: its waiting messages are sent from here"
                     );
                 }
-                // If this fails, an unused row stays.
-                let _ = lease.delete(&claim, token).await;
+                match timeout(request_timeout, lease.delete(&claim, token)).await {
+                    // If its replica has returned, the lease is in use again.
+                    Ok(Ok(()) | Err(RenewError::Lost)) => {}
+                    Ok(Err(failure)) => log_unused_lease(&claim.name, &failure),
+                    Err(late) => log_unused_lease(&claim.name, &late),
+                }
             }
             Err(failure) => return Some(Err(failure.to_string())),
         }
         Some(Ok(()))
     }
+}
+
+pub(super) fn log_unused_lease(lease: &Name, error: &dyn std::fmt::Display) {
+    warn!(
+        event = "lease_not_deleted",
+        %lease,
+        %error,
+        "the lease of a replica that has ended stays in the table bridge_lease, and is not used"
+    );
 }

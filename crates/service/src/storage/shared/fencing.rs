@@ -2,7 +2,8 @@
 //!
 //! A process that was halted for longer than its lease still has messages in memory. By then, another
 //! replica may have sent them. So nothing is published until the database has been asked again who
-//! owns the queues. If another replica owns them, this process starts again without the messages.
+//! owns the queues. If another replica owns them, the bindings forget these messages, and the
+//! connections that have some of them in their buffers end.
 //!
 //! Messages pass also without the database. So while it does not answer, a process that was not halted
 //! goes on. One that was halted goes on if there is no answer for the time of a whole lease.
@@ -20,8 +21,8 @@ use tokio::time::{sleep, timeout};
 pub(super) struct FencingGuard {
     times: LeaseSettings,
     clock: Arc<dyn Clock>,
-    /// When the latest question was asked that has ended.
-    asked: watch::Sender<Duration>,
+    /// When the latest question was asked that has ended, and the token of the permission.
+    asked: watch::Sender<(Duration, u64)>,
 }
 
 impl FencingGuard {
@@ -29,20 +30,20 @@ impl FencingGuard {
     pub(super) fn new(times: LeaseSettings, clock: Arc<dyn Clock>) -> Self {
         Self {
             times,
-            asked: watch::Sender::new(clock.monotonic()),
+            asked: watch::Sender::new((clock.monotonic(), 0)),
             clock,
         }
     }
 
-    /// Asks again and again, until the queues are `lost`.
-    pub(super) async fn keep_asking<Answer>(&self, lost: impl Fn() -> Answer)
+    /// Asks again and again how often the queues were lost.
+    pub(super) async fn keep_asking<Answer>(&self, losses: impl Fn() -> Answer)
     where
-        Answer: Future<Output = bool>,
+        Answer: Future<Output = u64>,
     {
         // Two questions and a pause are shorter than a permission, which is at least half of the
         // lease.
         let pause = self.times.lease_ttl() / 8;
-        let mut away = false;
+        let (mut away, mut known, mut token) = (false, 0, 0);
         loop {
             let asked = self.clock.monotonic();
             let halted = self.now().to_connect(asked).is_none();
@@ -52,22 +53,24 @@ impl FencingGuard {
             } else {
                 pause
             };
-            let answer = timeout(limit, lost()).await;
-            if answer == Ok(true) {
-                return;
+            let answer = timeout(limit, losses()).await;
+            if let Ok(losses) = answer {
+                let halted = self.now().to_connect(self.clock.monotonic()).is_none();
+                token += u64::from(halted && losses != known);
+                known = losses;
             }
             away = answer.is_err();
-            self.asked.send_replace(asked);
+            self.asked.send_replace((asked, token));
             sleep(pause).await;
         }
     }
 
     /// The permission ends before the lease, whose latest renewal may be older than the question.
-    fn permission(&self, asked: Duration) -> Permission {
+    fn permission(&self, (asked, token): (Duration, u64)) -> Permission {
         let lasts = self.times.lease_ttl();
         let lasts = lasts.saturating_sub(self.times.renew_interval());
         Permission::Granted {
-            token: 0,
+            token,
             until: asked + lasts,
             fence: asked + lasts,
         }
@@ -117,7 +120,7 @@ mod tests {
     }
 
     /// Asks for ten minutes. The clock of the process runs with the timers.
-    async fn ask_for_long<Answer: Future<Output = bool>>(
+    async fn ask_for_long<Answer: Future<Output = u64>>(
         guard: &FencingGuard,
         clock: &ManualClock,
         lost: impl Fn() -> Answer,
@@ -131,14 +134,14 @@ mod tests {
         };
         tokio::select! {
             () = running => {}
-            () = guard.keep_asking(lost) => panic!("nothing was lost"),
+            () = guard.keep_asking(lost) => panic!("it asks for ever"),
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_process_that_runs_may_always_publish_whether_the_database_answers_or_not() {
         let (guard, clock) = guard();
-        ask_for_long(&guard, &clock, || ready(false)).await;
+        ask_for_long(&guard, &clock, || ready(0)).await;
         ask_for_long(&guard, &clock, pending).await;
     }
 
@@ -156,20 +159,20 @@ mod tests {
         };
         tokio::select! {
             () = running => {}
-            () = guard.keep_asking(pending) => panic!("nothing was lost"),
+            () = guard.keep_asking(pending) => panic!("it asks for ever"),
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_process_that_was_halted_publishes_only_after_the_next_question() {
         let (guard, clock) = guard();
-        ask_for_long(&guard, &clock, || ready(false)).await;
+        ask_for_long(&guard, &clock, || ready(0)).await;
         clock.advance(SECOND * 11);
         assert!(!may_write(&guard));
         let seen = guard.now();
         tokio::select! {
             _ = guard.changed(seen) => {}
-            () = guard.keep_asking(|| ready(false)) => panic!("nothing was lost"),
+            () = guard.keep_asking(|| ready(0)) => panic!("it asks for ever"),
         }
         assert!(may_write(&guard));
 
@@ -182,7 +185,13 @@ mod tests {
         assert!(asking.await.is_err());
         assert!(!may_write(&guard));
 
-        guard.keep_asking(|| ready(true)).await;
+        let asking = timeout(SECOND, guard.keep_asking(|| ready(1)));
+        assert!(asking.await.is_err());
         assert!(!may_write(&guard), "another replica has the queues");
+        let now = clock.monotonic();
+        assert!(
+            guard.now().to_connect(now).is_some(),
+            "a new connection may"
+        );
     }
 }

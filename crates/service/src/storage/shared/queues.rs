@@ -32,6 +32,11 @@ impl ReplicaQueues {
         self.pair.iter().chain([&self.own])
     }
 
+    /// Whether bindings may still have entries of queues that were lost.
+    pub(super) fn is_stale(&self) -> bool {
+        self.stores().any(|store| store.is_stale())
+    }
+
     /// Whether new messages of a binding go to the active replica, which is another one.
     fn is_on_standby(&self, binding: &BindingKey) -> bool {
         let pair = self.pair.as_deref();
@@ -178,7 +183,7 @@ impl Store for ReplicaQueues {
 
     fn may_send(&self, binding: &BindingKey) -> bool {
         let mut holding = self.holding(binding);
-        holding.all(|store| store.may_send(binding))
+        holding.all(|store| store.may_send(binding)) && !self.is_stale()
     }
 
     fn sends(&self, binding: &BindingKey) -> bool {

@@ -1,0 +1,127 @@
+//! Makes the tables, and checks that the bridge can use them.
+
+use bridge_core::BoxFuture;
+use bridge_postgres::{ConnectError, Connection, Prepare, TableRights, cause};
+use tokio_postgres::Error;
+use tokio_postgres::error::SqlState;
+
+use super::{BEGIN, one, progress};
+
+/// Only one replica at a time makes the tables. The number is the text `queue` in ASCII.
+const LOCK_SCHEMA: &str = "SELECT pg_advisory_xact_lock(x'7175657565'::bigint)";
+const SCHEMA: &str = include_str!("schema.sql");
+const TRAIL_SCHEMA: &str = include_str!("trail.sql");
+/// The version of the tables.
+const VERSION: i32 = 1;
+
+const ALL: TableRights = TableRights::Of("SELECT, INSERT, UPDATE, DELETE");
+/// What a replica needs, beside the right to create tables.
+const RIGHTS: [(&str, TableRights); 11] = [
+    ("bridge_schema", TableRights::Of("SELECT")),
+    ("bridge_message", TableRights::Owner),
+    ("bridge_done", TableRights::Owner),
+    ("bridge_block", ALL),
+    ("bridge_kept", ALL),
+    ("bridge_lease", TableRights::Of("SELECT, INSERT, UPDATE")),
+    ("bridge_owner", ALL),
+    ("bridge_paused", ALL),
+    ("bridge_progress", ALL),
+    ("bridge_replica", ALL),
+    ("bridge_retained", ALL),
+];
+
+/// Makes the tables if they are missing.
+pub(super) struct SchemaSetup;
+
+impl Prepare for SchemaSetup {
+    fn prepare<'a>(&'a self, client: &'a Connection) -> BoxFuture<'a, Result<(), ConnectError>> {
+        Box::pin(create(client, false))
+    }
+}
+
+/// Checks the rights of a replica and the version of the tables. Changes nothing.
+pub(super) async fn check(client: &Connection) -> Result<(), ConnectError> {
+    client.check_rights(&RIGHTS, true).await?;
+    if client.has_table("bridge_schema").await? {
+        check_version(version(client).await?)?;
+    }
+    Ok(())
+}
+
+/// Checks the rights of a replica, and makes all tables that it needs.
+pub(super) async fn prepare_for_owner(client: &Connection) -> Result<(), ConnectError> {
+    client.check_rights(&RIGHTS, true).await?;
+    create(client, true).await
+}
+
+/// A statement that lets the bridge delete from `bridge_done`; empty if it is not needed.
+///
+/// The table has no primary key. If a publication has it, as with `FOR ALL TABLES`, PostgreSQL
+/// refuses to delete rows without a replica identity. Older programs made the table without one.
+pub(super) async fn allow_deleting(client: &Connection) -> Result<&'static str, Error> {
+    let lacks = "SELECT FROM pg_class WHERE oid = 'bridge_done'::regclass AND relreplident = 'd'";
+    Ok(if client.query_typed(lacks, &[]).await?.is_empty() {
+        ""
+    } else {
+        "ALTER TABLE bridge_done REPLICA IDENTITY FULL"
+    })
+}
+
+/// Only an owner makes `bridge_progress`: a reader does not need it, and may lack the right.
+async fn create(client: &Connection, for_owner: bool) -> Result<(), ConnectError> {
+    let made = async {
+        client.begin(BEGIN).await?;
+        client.batch_execute(LOCK_SCHEMA).await?;
+        let there = client.has_table("bridge_schema").await?;
+        if !there {
+            client.batch_execute(SCHEMA).await?;
+        }
+        let version = version(client).await?;
+        if version == Some(VERSION) && !client.has_table("bridge_trail").await? {
+            client.batch_execute(TRAIL_SCHEMA).await?;
+            if there {
+                // Until now, the replicas of this database had their trails in their data folders.
+                let upgraded = "INSERT INTO bridge_trail (bridge, local_until) VALUES ('', now())";
+                client.batch_execute(upgraded).await?;
+            }
+        }
+        if version == Some(VERSION) && for_owner && !client.has_table("bridge_progress").await? {
+            client.batch_execute(progress::CREATE_TABLE).await?;
+        }
+        client.batch_execute("COMMIT").await?;
+        Ok::<_, Error>(version)
+    };
+    match made.await {
+        Ok(version) => check_version(version),
+        Err(error)
+            if error.code() == Some(&SqlState::INSUFFICIENT_PRIVILEGE)
+                || error.code() == Some(&SqlState::INVALID_SCHEMA_NAME) =>
+        {
+            Err(ConnectError::Unusable {
+                why: cause(&error),
+                remedy: "the bridge makes and drops tables while it runs: GRANT CREATE ON SCHEMA \
+                         public TO the user of the bridge, or give it a schema of its own"
+                    .to_owned(),
+            })
+        }
+        Err(error) => Err(ConnectError::of(&error)),
+    }
+}
+
+async fn version(client: &Connection) -> Result<Option<i32>, Error> {
+    let query = "SELECT version FROM bridge_schema";
+    one(&client.query_typed(query, &[]).await?, 0)
+}
+
+fn check_version(version: Option<i32>) -> Result<(), ConnectError> {
+    if version == Some(VERSION) {
+        return Ok(());
+    }
+    Err(ConnectError::Unusable {
+        why: format!(
+            "the tables of the queue have version {}, and this program knows version {VERSION}",
+            version.unwrap_or_default()
+        ),
+        remedy: "use the program that made them, or a newer one".to_owned(),
+    })
+}
