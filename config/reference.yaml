@@ -386,6 +386,10 @@ routes:
     # property), or a JSON pointer into the payload. The trail records this value. Example; by default there is none.
     trail_key: /order/id
 
+    # The former name of this route. Its bindings take over their waiting messages and their dead letters. Only needed
+    # if the bridge cannot recognise the rename. Example; by default there is none.
+    renamed_from: readings
+
     # Required. Where the messages go. Each binding has its own queue and its own order.
     bindings:
       cloud:
@@ -453,12 +457,15 @@ routes:
         # What happens to a message that has expired while it waited: drop or dead_letter.
         on_expired: drop
 
-        # What happens to waiting messages when you remove the binding from this file while the bridge runs:
+        # What happens to waiting messages when you remove the binding from this file:
         #   keep           they stay on disk, and are sent when you add the binding again
         #   drain          they are still sent
         #   dead_letter    they become dead letters
-        # If you remove the binding while the bridge is stopped, they always stay on disk.
         on_removed: keep
+
+        # The former name of this binding, or route/binding. The binding takes over its waiting messages and its dead
+        # letters. Only needed if the bridge cannot recognise the rename. Example; by default there is none.
+        renamed_from: uplink
 
         # How waiting messages are sent after an outage, for a destination that cannot accept all of them at once.
         catch_up:

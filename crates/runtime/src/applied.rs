@@ -9,7 +9,7 @@ mod removal;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use bridge_core::{BindingKey, Name, TopicFilter};
+use bridge_core::{BindingKey, Name, Timestamp, TopicFilter};
 use serde::{Deserialize, Serialize};
 
 pub use self::recorder::Recorder;
@@ -25,6 +25,9 @@ pub struct AppliedConfig {
     pub sessions: BTreeMap<String, Vec<String>>,
     /// The bindings by `route/binding`, also the removed ones.
     pub bindings: BTreeMap<String, AppliedBinding>,
+    /// From when on the configuration is certainly in use, in milliseconds since 1970.
+    #[serde(skip)]
+    in_use_at: u64,
 }
 
 /// One binding of an [`AppliedConfig`].
@@ -35,6 +38,8 @@ pub struct AppliedBinding {
     pub source: String,
     /// The topic filters of its route.
     pub filters: Vec<String>,
+    /// The filters of the topics that its route leaves out.
+    pub except: Vec<String>,
     /// The session that it publishes to.
     pub destination: String,
     /// The template of its topic; `None` if this may be a secret.
@@ -45,6 +50,8 @@ pub struct AppliedBinding {
     is_paused: bool,
     /// The names under which the store has its messages. New messages get the first one.
     queues: Vec<String>,
+    /// The bindings from which it has taken topics, each with the time of that change.
+    predecessors: BTreeMap<String, u64>,
     /// `None` if its messages are kept when it is removed.
     removal: Option<RemovalSettings>,
     /// The former name that the configuration gives.
@@ -68,6 +75,7 @@ impl AppliedConfig {
         let binding = AppliedBinding {
             source: route.source.to_string(),
             filters: filters.map(|asked| asked.filter.to_string()).collect(),
+            except: route.except.iter().map(ToString::to_string).collect(),
             destination: spec.sink.to_string(),
             topic: (!has_secret).then(|| spec.topic.to_string()),
             removal: RemovalSettings::of(spec, has_secret),
@@ -94,6 +102,7 @@ impl AppliedConfig {
                 };
                 binding.queues.splice(at..at, old.queues.iter().cloned());
                 binding.is_paused |= old.is_paused;
+                binding.predecessors.extend(old.predecessors.clone());
             } else if !old.is_removed || !old.queues.iter().all(|name| is_empty(name)) {
                 let removed = AppliedBinding {
                     is_removed: true,
@@ -103,6 +112,7 @@ impl AppliedConfig {
                 next.bindings.insert(key.clone(), removed);
             }
         }
+        self.note_predecessors(&mut next, &renames);
         // An older version of the bridge has recorded nothing.
         for (old, new) in renames {
             if !next.has_queue(&old) && !self.bindings.contains_key(&old) {
@@ -113,6 +123,37 @@ impl AppliedConfig {
             next.choose_queue(key, is_empty);
         }
         next
+    }
+
+    /// Notes in `next` which bindings take topics from another one to the same place, as in a split of
+    /// a route. They must not pass the messages that wait there (I08).
+    fn note_predecessors(&self, next: &mut Self, renames: &BTreeMap<String, String>) {
+        let before = self.bindings.iter().filter(|(_, old)| !old.is_removed);
+        let before: BTreeMap<_, _> = before
+            .map(|(key, old)| (renames.get(key).unwrap_or(key), old))
+            .collect();
+        let changed = next.bindings.iter().filter(|(key, new)| {
+            let is_same =
+                |old: &&AppliedBinding| old.filters == new.filters && old.except == new.except;
+            new.is_removed || !before.get(key).is_some_and(is_same)
+        });
+        let changed: Vec<_> = changed.collect();
+        let mut found = Vec::new();
+        for &(giver, _) in &changed {
+            let Some(old) = before.get(giver) else {
+                continue;
+            };
+            let takers = changed.iter().filter(|(taker, new)| {
+                *taker != giver
+                    && !new.is_removed
+                    && self.is_like(old, (next, new), Likeness::Overlapping)
+            });
+            found.extend(takers.map(|(taker, _)| ((*taker).clone(), giver.clone())));
+        }
+        for (taker, giver) in found {
+            let taker = next.bindings.entry(taker).or_default();
+            taker.predecessors.insert(giver, next.in_use_at);
+        }
     }
 
     /// Chooses the name under which the new messages of a binding are stored: its own one, unless
@@ -256,7 +297,21 @@ impl AppliedConfig {
     /// The names under which the store has the messages of each binding.
     pub fn queue_names(&self) -> QueueNames {
         let parsed = |names: &[String]| names.iter().filter_map(|name| name.parse().ok()).collect();
-        QueueNames::new(self.keyed().map(|(key, it)| (key, parsed(&it.queues))))
+        let mut names = QueueNames::new(self.keyed().map(|(key, it)| (key, parsed(&it.queues))));
+        for (key, binding) in self.keyed() {
+            for (other, until) in &binding.predecessors {
+                let Ok(other) = other.parse() else { continue };
+                let other = names.present(&other).clone();
+                // A queue that is only kept would block for ever.
+                let is_sent =
+                    |it: &AppliedBinding| !it.is_removed || it.on_removed() == OnRemoved::Drain;
+                if other != key && self.bindings.get(&other.to_string()).is_some_and(is_sent) {
+                    let predecessors = names.predecessors.entry(key.clone()).or_default();
+                    predecessors.push((other, Timestamp::from_millis(*until)));
+                }
+            }
+        }
+        names
     }
 
     fn keyed(&self) -> impl Iterator<Item = (BindingKey, &AppliedBinding)> {

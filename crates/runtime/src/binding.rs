@@ -21,6 +21,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 pub(crate) use self::operator::{InjectError, inject};
 use crate::ages::{AgeTracker, ClockReading};
 use crate::lane::{EntryHandle, Lane, LaneConfig, LaneStatus};
+use crate::queues::BindingQueues;
 use crate::session::SessionShare;
 use crate::settlement::SettlementToken;
 
@@ -31,7 +32,7 @@ pub(crate) struct RunningBinding {
     pub(crate) first_key: BindingKey,
     /// Cancelled when the worker has ended.
     pub(crate) ended: CancellationToken,
-    pub(crate) store: Arc<dyn Store>,
+    pub(crate) store: Arc<BindingQueues>,
     pub(crate) clock: Arc<dyn Clock>,
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
@@ -67,7 +68,7 @@ impl RunningBinding {
         sink_handle: SinkHandle,
         share: SessionShare,
         wake: Arc<Notify>,
-        store: Arc<dyn Store>,
+        store: Arc<BindingQueues>,
         clock: Arc<dyn Clock>,
     ) -> Self {
         let usage = store.usage(&config.key);

@@ -138,9 +138,8 @@ pub enum ControlError {
 pub(crate) struct ControlShared {
     topology: SharedTopology,
     /// The queues by the names of their bindings.
-    pub(crate) store: Arc<dyn Store>,
-    /// The queues by the names under which they are stored.
-    stored: Arc<dyn Store>,
+    store: Arc<dyn Store>,
+    pub(crate) queues: Arc<BindingQueues>,
     recorder: OnceLock<Arc<Recorder>>,
     clock: Arc<dyn Clock>,
     metrics: RuntimeMetrics,
@@ -174,18 +173,18 @@ pub(crate) struct ControlShared {
 impl ControlShared {
     pub(crate) fn new(
         topology: SharedTopology,
-        stored: Arc<dyn Store>,
+        store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
         metrics: RuntimeMetrics,
         trail: Trail,
         delivering: bool,
     ) -> Arc<Self> {
-        let store: Arc<dyn Store> = Arc::new(BindingQueues {
-            store: stored.clone(),
+        let store = Arc::new(BindingQueues {
+            store,
             names: topology.names.clone(),
         });
         Arc::new(Self {
-            stored,
+            queues: store.clone(),
             recorder: OnceLock::new(),
             status: StatusReader::new(
                 topology.clone(),

@@ -18,6 +18,8 @@ pub struct QueueNames {
     /// New messages get the first name.
     of_binding: BTreeMap<BindingKey, Vec<BindingKey>>,
     owners: BTreeMap<BindingKey, BindingKey>,
+    /// The bindings from which a binding has taken topics, each with the time of that change.
+    pub(crate) predecessors: BTreeMap<BindingKey, Vec<(BindingKey, Timestamp)>>,
 }
 
 /// The current [`QueueNames`], shared by all readers.
@@ -104,6 +106,18 @@ pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEn
 // === impl BindingQueues ===
 
 impl BindingQueues {
+    /// The binding that still has older messages with the topics of `binding`, from before a change of
+    /// the configuration. The oldest message never waits, so two bindings cannot block each other.
+    pub(crate) fn waits_for(&self, binding: &BindingKey) -> Option<BindingKey> {
+        let names = self.names.current();
+        let mut predecessors = names.predecessors.get(binding)?.iter();
+        let found = predecessors.find(|(other, until)| {
+            let theirs = self.usage(other).oldest.filter(|oldest| oldest < until);
+            theirs.is_some_and(|theirs| self.usage(binding).oldest.is_none_or(|own| theirs < own))
+        });
+        found.map(|(other, _)| other.clone())
+    }
+
     fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {
         self.names.current().of(binding).iter().any(test)
     }

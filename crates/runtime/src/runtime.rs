@@ -22,6 +22,7 @@ use self::sources::IntakeHandle;
 use crate::control::ControlShared;
 use crate::intake::IntakeStop;
 use crate::metrics::RuntimeMetrics;
+use crate::queues::BindingQueues;
 use crate::session::SinkSession;
 use crate::topology::SharedTopology;
 use crate::{Control, HandoverPlan, RouteSpec, StatusReader};
@@ -96,7 +97,7 @@ pub enum RuntimeFailure {
 pub struct Runtime {
     overview: StatusReader,
     control: Arc<ControlShared>,
-    store: Arc<dyn Store>,
+    store: Arc<BindingQueues>,
     backoff: Backoff,
     annotate: Option<Annotate>,
     /// The state that all bindings to one destination share.
@@ -145,7 +146,7 @@ impl Runtime {
         );
         let mut runtime = Self {
             overview: control.status.clone(),
-            store: control.store.clone(),
+            store: control.queues.clone(),
             control,
             backoff: parts.backoff,
             annotate: parts.annotate,

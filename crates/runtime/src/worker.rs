@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use bridge_core::{
     AdmissionError, AnswerFuture, BoxFuture, LinkState, Move, MoveResult, Outgoing, Seq, Sink,
-    StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic,
+    Store as _, StoreError, StoreFuture, StoredEntry, StoredMessage, Timestamp, Topic,
 };
 use futures_util::future::{FutureExt, Shared};
 use futures_util::stream::{FuturesUnordered, StreamExt};
@@ -28,6 +28,9 @@ use self::in_flight::InFlight;
 use crate::binding::RunningBinding;
 use crate::lane::{DeferralId, EntryHandle, Lane, LaneEffect};
 use crate::settlement::SettlementToken;
+
+/// How often a binding checks whether it still has to wait for the older messages of another one.
+const BEHIND_CHECK: Duration = Duration::from_millis(50);
 
 /// A message that waits for a free place in the window of the destination.
 type Admission<'a> = (
@@ -194,6 +197,7 @@ impl BindingWorker<'_> {
         }
         // Another replica may own the stored messages now.
         let owns_store = binding.store.may_send(&binding.key());
+        let is_behind = binding.store.waits_for(&binding.key()).is_some();
         let mut is_connected = true;
         loop {
             if is_connected {
@@ -203,6 +207,7 @@ impl BindingWorker<'_> {
                 lane.set_link(self.link);
             }
             let offers = is_connected
+                && !is_behind
                 && self.admission.is_none()
                 && (owns_store || !lane.has_stored_messages());
             match lane.next(offers, usage) {
@@ -257,7 +262,17 @@ impl BindingWorker<'_> {
         }
         self.store.puts.extend(binding.take_puts());
         lane.log_phase();
-        (!lane.has_ended()).then(|| lane.wakes_at().saturating_sub(binding.clock.monotonic()))
+        let longest = if is_behind {
+            BEHIND_CHECK
+        } else {
+            Duration::MAX
+        };
+        let idle = || {
+            lane.wakes_at()
+                .saturating_sub(binding.clock.monotonic())
+                .min(longest)
+        };
+        (!lane.has_ended()).then(idle)
     }
 
     fn track<T: 'static>(

@@ -330,6 +330,7 @@ fn recorded_fields(old: &AppliedBinding, new: &AppliedBinding) -> Vec<&'static s
     changed(&[
         ("from.session", old.source != new.source),
         ("from.topics", old.filters != new.filters),
+        ("from.except", old.except != new.except),
         ("session", old.destination != new.destination),
         ("topic", old.topic != new.topic),
         ("on_removed", old.on_removed() != new.on_removed()),

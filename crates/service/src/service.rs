@@ -160,7 +160,7 @@ impl Service {
         // Without the admin API, nobody could resume a binding.
         let shared_pauses = OptionFuture::from(admin.is_some().then(|| paused(&*storage)));
         let (applied, handovers, shared_pauses) = tokio::join!(
-            recorder.apply(applied::wanted(config)),
+            recorder.apply(applied::wanted(config), clock.wall()),
             Handovers::open(config, &clock, state.clone(), of_lease),
             shared_pauses
         );
@@ -331,7 +331,10 @@ impl Service {
         if is_same || !difference.restart.is_empty() {
             return Ok(difference);
         }
-        let applied = self.recorder.apply(applied::wanted(&config)).await;
+        let applied = self
+            .recorder
+            .apply(applied::wanted(&config), self.clock.wall())
+            .await;
         if let Some(lease) = &self.lease {
             lease.reconfigure(&config);
         }

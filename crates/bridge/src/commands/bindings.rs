@@ -20,7 +20,7 @@ pub(crate) enum BindingsCommand {
     /// List the bindings of a running bridge: what waits at each, and why some do not send
     #[command(after_help = exit::HELP)]
     List(RemoteArgs),
-    /// Pause a binding: its messages wait in the queue until `resume`, or until a restart of the bridge
+    /// Pause a binding: its messages wait in the queue until `resume`, also across restarts
     /// if replicas do not share the queue
     #[command(after_help = exit::HELP)]
     Pause(BindingArgs),

@@ -3,6 +3,7 @@
 mod every_field;
 mod handover;
 mod load;
+mod renames;
 mod watcher;
 
 use std::fs;

@@ -4,7 +4,7 @@ mod other_brokers;
 mod redrive;
 mod replays;
 mod restore;
-mod rig;
+pub(crate) mod rig;
 
 use bridge_testkit::{Installation, Mosquitto, RawPublish, TestConfig};
 

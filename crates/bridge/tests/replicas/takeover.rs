@@ -43,3 +43,26 @@ async fn a_replica_that_stops_leaves_its_queue_to_the_others() {
     collector.until(MESSAGES, TIMEOUT).await;
     assert_eq!(collector.tally().duplicates(), 0);
 }
+
+/// Both files are in use at once, and each replica takes over a queue with the name of the other file.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn case_104_replicas_with_the_old_and_the_new_name_send_each_others_queues() {
+    for survivor in [0, 1] {
+        let mut group = Group::start(2, Reading::Shared).await;
+        let collector = group.collector().await;
+        group.destination.stop().await;
+        let path = group.replicas[1].installation.config_path();
+        let yaml = std::fs::read_to_string(&path).unwrap();
+        std::fs::write(&path, yaml.replace("\n  all:", "\n  renamed:")).unwrap();
+        let answer = group
+            .ask(1, "POST", "config/reload", "{}")
+            .await
+            .to_string();
+        assert!(answer.contains("takes over the queue of all/"), "{answer}");
+        group.publish_numbers(0..400).await;
+        group.until_stored(400).await;
+        group.replicas[1 - survivor].bridge.kill().await;
+        group.restart_destination(&collector, &[survivor]).await;
+        collector.until(400, TIMEOUT).await;
+    }
+}

@@ -133,6 +133,30 @@ fn a_removed_binding_is_forgotten_when_it_is_empty_and_a_pause_follows_a_rename(
 }
 
 #[test]
+fn i08_a_binding_that_takes_topics_from_another_one_follows_it() {
+    let followers = |new| {
+        let names = apply(&["r/a:plant:s/#,t/#:cloud", new], false).queue_names();
+        let all = names.predecessors.iter();
+        all.map(|(key, others)| format!("{key}<{}", others[0].0))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        followers("r/a:plant:s/#:cloud q/a:other:t/#:cloud"),
+        ["q/a<r/a"]
+    );
+    assert_eq!(followers("r/a:plant:s/#:cloud q/a:plant:t/#:x"), [""; 0]);
+    assert_eq!(
+        followers("r/a:plant:s/#,t/#:cloud q/a:plant:t/#:cloud"),
+        [""; 0]
+    );
+    assert_eq!(
+        followers("p/a:plant:s/#:cloud q/a:plant:t/#:cloud"),
+        [""; 0],
+        "r/a is kept"
+    );
+}
+
+#[test]
 fn only_a_queue_without_a_binding_can_be_moved() {
     let mut applied = apply(&[OLD, "y/y:plant:y:x z/z:plant:z:x"], false);
     for from in ["r/a", "y/y", "r/a", "un/known"] {

@@ -41,6 +41,8 @@ pub(crate) struct BindingFacts<'a> {
     /// Whether the stored messages belong to this replica, and whether it may send them now.
     pub(crate) is_sent_here: bool,
     pub(crate) may_send: bool,
+    /// The binding that has to send its older messages first.
+    pub(crate) waits_for: Option<BindingKey>,
     /// This binding's part of the free space on the disk, in bytes.
     pub(crate) free_bytes: u64,
     pub(crate) now: ClockReading,
@@ -183,6 +185,11 @@ impl BindingFacts<'_> {
         let is_blocked = lane.is_blocked(self.usage);
         // The store or the dead letters explain why nothing is sent.
         let is_explained = lane.in_flight == 0 && (store_fails || lane.held_dead_letters > 0);
+        if let Some(other) = self.waits_for.as_ref().filter(|_| is_stuck && link.is_up()) {
+            let summary = format!("the messages of {BINDINGS} wait behind those of {other}");
+            let cause = "that binding has older messages with the same topics, from before a change of the configuration";
+            return Some(Symptom::new(Type::QueueBlocked, summary).because(cause));
+        }
         Some(match (link, &lane.held, refusals) {
             (LinkState::Down, ..) => {
                 about(Type::DestinationDown, "is not connected").during(outage)

@@ -76,7 +76,7 @@ impl OfflineRuntime {
         let topology = SharedTopology::default();
         let (all, time) = (metrics.clone(), clock.clone());
         let shared = ControlShared::new(topology.clone(), store, time, all, found_in, false);
-        let store = shared.store.clone();
+        let store = shared.queues.clone();
         let mut bindings = BTreeMap::new();
         for route in routes {
             for spec in &route.bindings {

@@ -83,7 +83,7 @@ impl ControlShared {
                 .of(key)
                 .iter()
                 .filter(|name| !before.of(key).contains(name));
-            let usage = gained.map(|name| self.stored.usage(name));
+            let usage = gained.map(|name| self.queues.store.usage(name));
             let entries =
                 usage.map(|it| it.queue.entries + it.deferred.entries + it.dead_letters.entries);
             if let entries @ 1.. = entries.sum::<u64>() {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use bridge_core::{BindingKey, Name, Sink, Source, process_task};
+use bridge_core::{BindingKey, Name, Sink, Source, Store as _, process_task};
 use tokio::sync::Notify;
 
 use super::{Runtime, RuntimeStartError};

@@ -1,7 +1,8 @@
 //! Turns the waiting messages of a removed binding into dead letters, if `on_removed` says so.
 
 use bridge_core::{
-    DeadLetterInfo, Move, MoveResult, ReadLimit, Reason, Seq, StoreError, StoredEntry, View,
+    DeadLetterInfo, Move, MoveResult, ReadLimit, Reason, Seq, Store as _, StoreError, StoredEntry,
+    View,
 };
 use bridge_trail::MessageOutcome;
 use futures_util::future::join_all;

@@ -125,6 +125,8 @@ const CHANGES: &[(&str, &str)] = &[
     ("retry_interval: 2m", "retry_interval: 3m"),
     ("on_full: discard_newest", "on_full: hold"),
     ("on_expired: drop", "on_expired: dead_letter"),
+    ("renamed_from: uplink", "renamed_from: link"),
+    ("renamed_from: readings", "renamed_from: values"),
     ("on_removed: keep", "on_removed: drain"),
     ("rate: 500/s", "rate: 400/s"),
     ("order: oldest_first", "order: live_first"),

@@ -10,22 +10,22 @@ use crate::admin_cli::site::{Said, TOKEN, ask};
 use crate::setup::{BRIDGE, TIMEOUT, publish};
 
 /// The ways to speak to a source: they differ in how a replay can be recognised.
-pub(super) const PROTOCOLS: [&str; 3] = [
+pub(crate) const PROTOCOLS: [&str; 3] = [
     "protocol: 5",
     "protocol: 3.1.1",
     "protocol: 3.1.1, bridge_bit: true",
 ];
 
 /// A running bridge with an admin API.
-pub(super) struct Rig {
-    pub(super) installation: Installation,
-    pub(super) bridge: BridgeProcess,
+pub(crate) struct Rig {
+    pub(crate) installation: Installation,
+    pub(crate) bridge: BridgeProcess,
     admin: PortLease,
 }
 
 impl Rig {
     /// `sessions` has the name and the fields of each session, and `routes` a line for each route.
-    pub(super) async fn start(sessions: &[(&str, String)], routes: &[&str]) -> Self {
+    pub(crate) async fn start(sessions: &[(&str, String)], routes: &[&str]) -> Self {
         let admin = PortLease::take();
         let session = |(name, fields): &(&str, String)| {
             format!("{name}: {{ {fields}, reconnect: {{ min: 20ms, max: 200ms }} }}")
@@ -51,22 +51,22 @@ impl Rig {
         }
     }
 
-    pub(super) async fn ask(&self, words: &str) -> Said {
+    pub(crate) async fn ask(&self, words: &str) -> Said {
         ask(&self.admin, &self.installation, words).await
     }
 
-    pub(super) async fn stop(&mut self) {
+    pub(crate) async fn stop(&mut self) {
         self.bridge.sigterm();
         assert!(self.bridge.wait().await.success());
     }
 
-    pub(super) async fn start_again(&mut self) {
+    pub(crate) async fn start_again(&mut self) {
         self.bridge.relaunch();
         self.bridge.ready().await;
     }
 
     /// Waits until the ledger of the binding `out` of `route` satisfies `condition`.
-    pub(super) async fn until(
+    pub(crate) async fn until(
         &self,
         route: &str,
         condition: impl Fn(&BindingLedger) -> bool,
@@ -77,32 +77,32 @@ impl Rig {
 
     /// Waits until `route` has delivered `count` messages in this run, and checks that it has not
     /// received more.
-    pub(super) async fn delivers(&self, route: &str, count: u64) {
+    pub(crate) async fn delivers(&self, route: &str, count: u64) {
         let ledger = self.until(route, |ledger| ledger.delivered >= count).await;
         assert_eq!(ledger.received, count, "{route}\n{}", self.bridge.stderr());
     }
 
     /// Waits until the log has this event `times` times, over all starts.
-    pub(super) async fn logs(&self, event: &str, times: usize) {
+    pub(crate) async fn logs(&self, event: &str, times: usize) {
         let is_logged = || self.bridge.stderr().matches(event).count() >= times;
         bridge_testkit::wait_until(event, TIMEOUT, is_logged).await;
     }
 }
 
 /// The fields of an MQTT session.
-pub(super) fn mqtt(name: &'static str, url: &str, more: &str) -> (&'static str, String) {
+pub(crate) fn mqtt(name: &'static str, url: &str, more: &str) -> (&'static str, String) {
     (name, format!("url: {url}, client_id: {name}, {more}"))
 }
 
 /// Publishes `count` retained values below `prefix`. Every tenth has QoS 0.
-pub(super) async fn retain(port: u16, prefix: &str, count: usize, payload: &str) {
+pub(crate) async fn retain(port: u16, prefix: &str, count: usize, payload: &str) {
     let value = |number| RawPublish::new(format!("{prefix}/{number}"), payload.to_owned());
     let qos = |number| u8::from(number % 10 != 1);
     publish(port, (0..count).map(|n| value(n).qos(qos(n)).retained())).await;
 }
 
 /// The retained values of a broker.
-pub(super) async fn values(port: u16) -> BTreeMap<String, String> {
+pub(crate) async fn values(port: u16) -> BTreeMap<String, String> {
     let mut late = RawClient::connect(port, "late").await.unwrap();
     late.subscribe(&[("#", 0)]).await.unwrap();
     // The broker sends the values before it reads the ping.
@@ -114,7 +114,7 @@ pub(super) async fn values(port: u16) -> BTreeMap<String, String> {
 }
 
 /// Waits until a broker has exactly the retained values of another one.
-pub(super) async fn until_same_values(port: u16, as_at: u16) {
+pub(crate) async fn until_same_values(port: u16, as_at: u16) {
     wait_for("both have the same values", TIMEOUT, async || {
         (values(port).await == values(as_at).await).then_some(())
     })
