@@ -7,7 +7,7 @@
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
-use granit_parser::{Event, Parser, ScalarStyle, Span, StrInput};
+use granit_parser::{Event, Options, Parser, ScalarStyle, Span, StrInput};
 
 use super::indentation;
 use super::parse_error::ParseError;
@@ -148,8 +148,11 @@ pub(crate) fn parse(source: &SourceFile) -> Result<Node, Located> {
 }
 
 fn read(source: &SourceFile) -> Result<Node, Located> {
+    // If another crate enables the feature `comments` of the parser, comments are events by default.
+    let mut options = Options::default();
+    options.set_emit_comments(false);
     let mut events = Events {
-        parser: Parser::new_from_str(source.text()),
+        parser: Parser::new_from_str_with_options(source.text(), options),
         length: source.text().len(),
         anchors: HashMap::new(),
         nodes: 0,

@@ -2,13 +2,16 @@
 
 use std::collections::HashMap;
 
-use granit_parser::{Event, Parser, ScalarStyle, StrInput};
+use granit_parser::{Event, Options, Parser, ScalarStyle, StrInput};
 use serde_json::{Map, Value};
 
 /// The documents of `text`.
 pub(crate) fn documents(text: &str) -> Vec<Value> {
+    // If another crate enables the feature `comments` of the parser, comments are events by default.
+    let mut options = Options::default();
+    options.set_emit_comments(false);
     let mut reader = Reader {
-        parser: Parser::new_from_str(text),
+        parser: Parser::new_from_str_with_options(text, options),
         anchors: HashMap::new(),
     };
     let mut documents = Vec::new();
