@@ -10,7 +10,7 @@ COPY . .
 # in it for the sake of a backtrace, lines do not.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/src/target \
-    cargo build --release --locked --package bridge --no-default-features --features http,otlp,redis \
+    cargo build --release --locked --package bridge --no-default-features --features http,kubernetes,otlp,redis \
         --config 'profile.release.strip = "debuginfo"' \
     && mkdir -p /out/data \
     && cp target/release/mqtt-bridge /out/mqtt-bridge

@@ -138,7 +138,12 @@ lease:
   #   file        a file, for replicas on one host, or on hosts that share a volume. The volume must support locks
   #               between hosts (NFS does from version 4 on)
   #   postgres    a table in PostgreSQL. The bridge creates it if it does not exist
+  #   kubernetes  a Lease object, for pods. The bridge logs in with the service account of its pod, or with KUBECONFIG.
+  #               The image and the packages can do this; another build needs `--features kubernetes`
   store: postgres
+
+  # For `store: kubernetes`: the namespace of the Lease object. The default is the namespace of the pod.
+  # namespace: plant-7
 
   # For `store: file`: the path of the file. Its folder must exist. The bridge also creates <path>.lock there.
   # path: /var/lib/shared/bridge.lease

@@ -20,7 +20,11 @@ use crate::setup;
 use crate::step::{Report, Step, output, root};
 
 /// Everything except the demo and Kafka, which needs the OpenSSL of the system.
-const FEATURES: [&str; 3] = ["--no-default-features", "--features", "http,otlp,redis"];
+const FEATURES: [&str; 3] = [
+    "--no-default-features",
+    "--features",
+    "http,kubernetes,otlp,redis",
+];
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Static programs, which run on every Linux.
 const TARGETS: [&str; 2] = ["x86_64-unknown-linux-musl", "aarch64-unknown-linux-musl"];

@@ -45,9 +45,11 @@ impl std::str::FromStr for LogFilter {
 }
 
 impl LogFilter {
-    /// Adds the audit log, which no filter may switch off.
+    /// Adds the audit log, which no filter may switch off. Silences the client of Kubernetes: it
+    /// logs each failed request as an error, and the keeper of the lease reports these failures.
     fn with_audit(self) -> Result<EnvFilter, ParseError> {
-        Ok(self.0.add_directive("audit=info".parse()?))
+        let filter = self.0.add_directive("kube_client=off".parse()?);
+        Ok(filter.add_directive("audit=info".parse()?))
     }
 }
 

@@ -1,7 +1,8 @@
 //! The lease of the exclusive sessions.
 //!
 //! Only the replica that holds the lease may connect the exclusive sessions. [`LeaseStore`] is the
-//! contract of a place that stores leases; [`FileLease`] and [`PostgresLease`] implement it. A
+//! contract of a place that stores leases; [`FileLease`], [`PostgresLease`] and, with the feature
+//! `kubernetes`, `KubernetesLease` implement it. A
 //! [`LeaseKeeper`] acquires the lease, renews it and gives it back. It is also the
 //! [`Permit`](bridge_core::Permit) that an exclusive session asks before it connects and before
 //! each write (I18).
@@ -33,6 +34,8 @@
 
 mod file;
 mod keeper;
+#[cfg(feature = "kubernetes")]
+mod kubernetes;
 mod observation;
 mod owner;
 mod postgres;
@@ -43,6 +46,8 @@ mod store;
 
 pub use file::FileLease;
 pub use keeper::{LeaseKeeper, LeaseStats, Role};
+#[cfg(feature = "kubernetes")]
+pub use kubernetes::KubernetesLease;
 pub use owner::{InvalidOwner, LeaseOwner};
 pub use postgres::PostgresLease;
 pub use section::{LeaseConfig, LeaseLocation, LeaseSection, LeaseTimes};

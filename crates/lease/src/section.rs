@@ -2,16 +2,17 @@
 
 use std::path::Path;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bridge_config::types::{FilePath, duration};
 use bridge_config::{Cursor, Schema};
-use bridge_core::Name;
+use bridge_core::{Clock, Name};
 use bridge_postgres::{DatabaseSection, PostgresSettings};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-use crate::LeaseSettings;
+use crate::{FileLease, LeaseSettings, LeaseStore, PostgresLease};
 
 /// The checked settings of the lease of all exclusive sessions.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -33,6 +34,34 @@ pub enum LeaseLocation {
     File(PathBuf),
     /// A table in PostgreSQL.
     Postgres(Box<PostgresSettings>),
+    /// A `Lease` object in Kubernetes.
+    #[cfg(feature = "kubernetes")]
+    Kubernetes {
+        /// `None` is the namespace of the pod or of the kubeconfig.
+        namespace: Option<String>,
+    },
+}
+
+impl LeaseLocation {
+    /// The store at this location. This function does not read or connect yet.
+    pub fn open(&self, clock: Arc<dyn Clock>) -> Arc<dyn LeaseStore> {
+        match self {
+            Self::File(path) => Arc::new(FileLease::new(path, clock)),
+            Self::Postgres(database) => Arc::new(PostgresLease::new((**database).clone(), clock)),
+            #[cfg(feature = "kubernetes")]
+            Self::Kubernetes { namespace } => {
+                Arc::new(crate::KubernetesLease::new(namespace.clone(), None, clock))
+            }
+        }
+    }
+
+    /// The database, if the lease is in PostgreSQL.
+    pub fn database(&self) -> Option<&PostgresSettings> {
+        let Self::Postgres(database) = self else {
+            return None;
+        };
+        Some(database)
+    }
 }
 
 /// The lease for exclusive sessions. There is one lease for all of them: a replica connects all or
@@ -46,6 +75,9 @@ pub struct LeaseSection {
     path: Option<FilePath>,
     #[serde(flatten)]
     database: DatabaseSection,
+    /// The namespace of the Lease object, for `store: kubernetes`; the default is the namespace of
+    /// the pod.
+    namespace: Option<String>,
     /// The name of the lease: the same for all replicas of a bridge, and different for every other
     /// bridge; the default is the `id` of the bridge.
     name: Option<String>,
@@ -61,6 +93,8 @@ enum LeaseStoreKind {
     File,
     /// A table in PostgreSQL.
     Postgres,
+    /// A Lease object of Kubernetes, for pods.
+    Kubernetes,
 }
 
 /// The times of a lease, before they are checked against each other.
@@ -88,14 +122,27 @@ impl LeaseSection {
         bridge: Option<&Name>,
         instance_id: Option<String>,
     ) -> Option<LeaseConfig> {
+        let name = self
+            .name
+            .map_or(bridge.cloned(), |name| section.at("name").name(&name));
         let store = match self.store {
+            LeaseStoreKind::Kubernetes => {
+                for field in Schema::of::<DatabaseSection>().fields().chain(["path"]) {
+                    section.no_effect(field, "the lease is in Kubernetes");
+                }
+                kubernetes(section, self.namespace, name.as_ref())
+            }
             LeaseStoreKind::Postgres => {
                 section.no_effect("path", "the lease is in PostgreSQL");
+                section.no_effect("namespace", "the lease is in PostgreSQL");
                 let database = self.database.check(section);
                 database.map(|database| LeaseLocation::Postgres(Box::new(database)))
             }
             LeaseStoreKind::File => {
-                for name in Schema::of::<DatabaseSection>().fields() {
+                for name in Schema::of::<DatabaseSection>()
+                    .fields()
+                    .chain(["namespace"])
+                {
                     section.no_effect(name, "the lease is in a file");
                 }
                 let field = section.at("path");
@@ -109,9 +156,6 @@ impl LeaseSection {
                 }
             }
         };
-        let name = self
-            .name
-            .map_or(bridge.cloned(), |name| section.at("name").name(&name));
         Some(LeaseConfig {
             settings: self.times.check(section)?,
             store: store?,
@@ -134,4 +178,42 @@ impl LeaseTimes {
             LeaseSettings::new(self.lease_ttl, self.renew_interval, self.step_down_grace);
         section.accept(settings, "")
     }
+}
+
+/// Checks that Kubernetes accepts the names.
+#[cfg(feature = "kubernetes")]
+fn kubernetes(
+    section: &Cursor<'_>,
+    namespace: Option<String>,
+    name: Option<&Name>,
+) -> Option<LeaseLocation> {
+    let is_accepted = |field: &str, text: &str, longest: usize| {
+        let is_allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
+        let is_valid = (1..=longest).contains(&text.len())
+            && text.chars().all(is_allowed)
+            && text.trim_matches('-') == text;
+        if !is_valid {
+            let place = if section.has(field) { field } else { "store" };
+            section.at(place).error(
+                format_args!("Kubernetes does not accept `{text}` as the {field} of the lease"),
+                &format!(
+                    "set `lease.{field}` to at most {longest} lower-case letters and digits, with \
+                     `-` only between them"
+                ),
+            );
+        }
+        is_valid
+    };
+    let has_name = name.is_some_and(|name| is_accepted("name", name.as_str(), 64));
+    let has_namespace =
+        (namespace.as_deref()).is_none_or(|text| is_accepted("namespace", text, 63));
+    (has_name && has_namespace).then_some(LeaseLocation::Kubernetes { namespace })
+}
+
+#[cfg(not(feature = "kubernetes"))]
+fn kubernetes(section: &Cursor<'_>, _: Option<String>, _: Option<&Name>) -> Option<LeaseLocation> {
+    section.at("store").reject(
+        "this program was built without the lease in Kubernetes",
+        "use the image or a package, or build it with `cargo install --path crates/bridge --features kubernetes`",
+    )
 }

@@ -157,6 +157,13 @@ pub trait LeaseStore: Send + Sync + fmt::Debug + fmt::Display {
         self.release(claim, token)
     }
 
+    /// Tries whether this process could use the lease `name`, and changes nothing; `None` if the
+    /// store cannot do that.
+    fn probe<'a>(&'a self, name: &'a Name) -> Option<BoxFuture<'a, Result<(), LeaseStoreError>>> {
+        let _ = name;
+        None
+    }
+
     /// The documents that belong to the lease `name`, and that its next holder finds; `None` if the
     /// store cannot keep any.
     fn state(&self, name: &Name) -> Option<Arc<dyn StateStore>> {

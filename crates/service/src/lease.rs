@@ -7,8 +7,7 @@ use std::sync::{Arc, OnceLock, PoisonError, RwLock, RwLockReadGuard};
 use bridge_core::{Clock, Name, Permit, StateStore};
 use bridge_dlq_admin::{LeaseHolder, LeaseStatus};
 use bridge_lease::{
-    FileLease, InvalidOwner, LeaseKeeper, LeaseLocation, LeaseOwner, LeaseSettings, LeaseStats,
-    LeaseStore, PostgresLease, Role,
+    InvalidOwner, LeaseKeeper, LeaseOwner, LeaseSettings, LeaseStats, LeaseStore, Role,
 };
 use bridge_runtime::{ConditionType, ServiceFacts, Symptom};
 use tracing::info;
@@ -38,12 +37,7 @@ impl Lease {
         let Some(lease) = &config.lease else {
             return Ok(None);
         };
-        let store = store.unwrap_or_else(|| match &lease.store {
-            LeaseLocation::File(path) => Arc::new(FileLease::new(path, clock.clone())),
-            LeaseLocation::Postgres(settings) => {
-                Arc::new(PostgresLease::new(settings.as_ref().clone(), clock.clone()))
-            }
-        });
+        let store = store.unwrap_or_else(|| lease.store.open(clock.clone()));
         Ok(Some(Self {
             store,
             name: lease.name.clone(),

@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use bridge_core::{Name, Timestamp};
-use bridge_lease::LeaseLocation;
 use bridge_net::keys::certificate_expiry;
 use bridge_runtime::{ConditionType, Symptom};
 use bridge_transport_kit::SessionStats;
@@ -80,10 +79,10 @@ pub(crate) fn certificate_files(config: &Config) -> Option<CertificateFiles> {
     });
     let admin = config.admin.as_ref().and_then(|admin| admin.tls.as_ref());
     let admin = admin.map(|tls| ("the admin API".to_owned(), tls.certificate.clone()));
-    let lease = config.lease.as_ref().and_then(|lease| match &lease.store {
-        LeaseLocation::Postgres(database) => Some(&**database),
-        LeaseLocation::File(_) => None,
-    });
+    let lease = config
+        .lease
+        .as_ref()
+        .and_then(|lease| lease.store.database());
     let database = config.shared_queue().map(|queue| &queue.database).or(lease);
     let database = database.and_then(|database| database.client_certificate());
     let database = database.map(|files| {

@@ -47,6 +47,8 @@ pub(super) fn run(args: &CheckArgs) -> anyhow::Result<ExitCode> {
             answer.insert("brokers".to_owned(), brokers.sessions_json());
             let database = brokers.database_json();
             answer.extend(database.map(|database| ("database".to_owned(), database)));
+            let lease = brokers.lease_json();
+            answer.extend(lease.map(|lease| ("lease".to_owned(), lease)));
         }
         output::print_json(&answer)?;
         let fine = brokers.is_none_or(|brokers| brokers.is_ok());

@@ -152,3 +152,25 @@ fn a_lease_may_be_in_a_file_or_in_a_database() {
     }
     assert_eq!(all.lines().count(), 3, "nothing is doubtful: {all}");
 }
+
+#[cfg(feature = "kubernetes")]
+#[test]
+fn names_that_kubernetes_does_not_accept_are_refused() {
+    let kubernetes = |more: &str| lease(&format!("  store: kubernetes{more}"));
+    insta::assert_snapshot!(
+        "lease_in_kubernetes",
+        refused([
+            ("a name", kubernetes("\n  name: Plant_7")),
+            (
+                "the id of the bridge as the name",
+                kubernetes("").replace("  id: plant-7\n", "  id: plant_7\n"),
+            ),
+            ("a namespace", kubernetes("\n  namespace: plant-")),
+            ("a path", kubernetes("\n  path: bridge.lease")),
+            (
+                "a namespace for a file",
+                lease(&format!("{FILE}\n  namespace: plant"))
+            ),
+        ])
+    );
+}

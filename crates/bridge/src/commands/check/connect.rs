@@ -2,20 +2,21 @@
 //! publish.
 
 use std::fmt::Write as _;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context as _;
 use bridge_config::ColorMode;
 use bridge_core::quantity::show_size;
-use bridge_core::{Message, Name, Outgoing, TemplateContext, TextTemplate, Topic};
-use bridge_lease::{LeaseLocation, PostgresLease};
+use bridge_core::{Message, Name, Outgoing, SystemClock, TemplateContext, TextTemplate, Topic};
+use bridge_lease::{LeaseStoreError, PostgresLease};
 use bridge_postgres::ConnectError;
 use bridge_queue::{JournalSnapshot, LockHolder};
 use bridge_queue_postgres::PostgresDatabase;
 use bridge_service::{Config, session_use};
 use bridge_transport_kit::{BrokerLimits, ProbeOptions, ProbeReport};
 use clap::Args;
-use futures_util::future::{join, join_all};
+use futures_util::future::{join_all, join3};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
@@ -47,6 +48,13 @@ pub(crate) struct ConnectArgs {
 pub(crate) struct ConnectReport {
     sessions: Vec<SessionReport>,
     database: Option<DatabaseReport>,
+    lease: Option<LeaseReport>,
+}
+
+/// Whether the store of the lease allows all requests of the bridge.
+struct LeaseReport {
+    store: String,
+    why_not: Option<String>,
 }
 
 /// Whether the bridge can log in to the database with the queue or the lease, and has its rights.
@@ -88,10 +96,8 @@ impl ConnectArgs {
         });
         let database = async {
             let queue = config.shared_queue().map(|queue| &queue.database);
-            let lease = match config.lease.as_ref().map(|lease| &lease.store) {
-                Some(LeaseLocation::Postgres(database)) => Some(&**database),
-                _ => None,
-            };
+            let lease = config.lease.as_ref();
+            let lease = lease.and_then(|lease| lease.store.database());
             let database = queue.or(lease)?;
             let checking = async {
                 match queue {
@@ -106,10 +112,30 @@ impl ConnectArgs {
                 why_not: connected.err().map(|failure| failure.to_string()),
             })
         };
-        let (sessions, database) = runtime.block_on(join(join_all(sessions), database));
+        let all = join3(join_all(sessions), database, probe_lease(config));
+        let (sessions, database, lease) = runtime.block_on(all);
         let sessions = sessions.into_iter().flatten().collect();
-        Ok(Some(ConnectReport { sessions, database }))
+        Ok(Some(ConnectReport {
+            sessions,
+            database,
+            lease,
+        }))
     }
+}
+
+/// Tries the store of the lease, if that is possible without taking the lease.
+async fn probe_lease(config: &Config) -> Option<LeaseReport> {
+    let lease = config.lease.as_ref()?;
+    let store = lease.store.open(Arc::new(SystemClock::new()));
+    let probed = timeout(TIMEOUT, store.probe(&lease.name)?).await;
+    let probed = probed.unwrap_or(Err(LeaseStoreError::TimedOut {
+        store: store.to_string(),
+        after: TIMEOUT,
+    }));
+    Some(LeaseReport {
+        store: store.to_string(),
+        why_not: probed.err().map(|failure| failure.to_string()),
+    })
 }
 
 /// Whether a process works in the data folder, or the configuration is for replicas, which may run
@@ -278,6 +304,7 @@ impl ConnectReport {
         let database = self.database.as_ref();
         self.sessions.iter().all(|report| report.probe.is_ok())
             && database.is_none_or(|database| database.why_not.is_none())
+            && self.lease.iter().all(|lease| lease.why_not.is_none())
     }
 
     /// The text for people.
@@ -290,6 +317,14 @@ impl ConnectReport {
             };
             // Writing into a String cannot fail.
             let _ = writeln!(out, "\n{place}: {state}");
+        }
+        if let Some(LeaseReport { store, why_not }) = &self.lease {
+            let line = match why_not {
+                None => format!("the lease in {store}: {}", paint.green("can be used")),
+                Some(why) => paint.red(&output::escape(why)),
+            };
+            // Writing into a String cannot fail.
+            let _ = writeln!(out, "\n{line}");
         }
         for report in &self.sessions {
             out.push('\n');
@@ -321,6 +356,12 @@ impl ConnectReport {
     /// The sessions as JSON.
     pub(crate) fn sessions_json(&self) -> Value {
         self.sessions.iter().map(SessionReport::to_json).collect()
+    }
+
+    /// The store of the lease as JSON.
+    pub(crate) fn lease_json(&self) -> Option<Value> {
+        let LeaseReport { store, why_not } = self.lease.as_ref()?;
+        Some(json!({ "place": store, "usable": why_not.is_none(), "why_not": why_not }))
     }
 
     /// The database as JSON.
