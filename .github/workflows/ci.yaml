@@ -22,4 +22,5 @@ jobs:
       - uses: taiki-e/install-action@v2
         with:
           tool: cargo-nextest,cargo-deny,mdbook,lychee
-      - run: .ci/run
+      # The image has no micromamba. On a runner that has it, remove the option.
+      - run: .ci/run --without-kubernetes

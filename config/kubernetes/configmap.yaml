@@ -1,5 +1,7 @@
+# Rendered from config/helm/bridge by `cargo xtask kubernetes --render`. Change a copy of this file.
+#
 # One ConfigMap for all workloads, with one file for each. All replicas of a workload use the same file. Only the
-# name of the pod differs, and `client_id_suffix: hostname` adds it. There are three files instead of one with
+# name of the pod differs, and `client_id_suffix: hostname` adds it. There are several files instead of one with
 # variables, so that each file can be read on its own and `mqtt-bridge check` can check all of it.
 #
 # The pods mount the ConfigMap as a folder. A file that is mounted with `subPath` is never updated.
@@ -9,10 +11,11 @@ metadata:
   name: bridge
   labels: { app.kubernetes.io/name: bridge }
 data:
-  # For deployment.yaml: many messages, shared by any number of pods. Some can be lost: deployment.yaml says which.
-  scale-out.yaml: |
-    bridge: { id: plant-7-telemetry }
-    # An emptyDir, which is deleted with its pod. So no messages may wait in it: see `delivery`.
+
+  # For lease-pair.yaml: messages carried by one replica at a time, without a database. None is lost.
+  lease-pair.yaml: |
+    bridge: { id: plant-7-events }
+    # Each replica has its own volume.
     data_dir: /var/lib/bridge
     drain_timeout: 30s
     monitor: { listen: "0.0.0.0:9090" }
@@ -21,27 +24,23 @@ data:
     sessions:
       plant:
         url: mqtt://mosquitto.plant.svc:1883
-        client_id: telemetry
-        # Adds the name of the pod. The next pod has a different name, so the session is ephemeral: the broker keeps
-        # nothing for a pod that no longer exists. A pod that is stopped empties its session first. If a pod is
-        # killed, or stopped while the cloud cannot be reached, its unacknowledged messages are lost, unless the broker
-        # gives them to another pod (Mosquitto does not). If no message may be lost, use the session `plant` of
-        # shared-queue.yaml, or run this file in the StatefulSet, with `session_mode: persistent` and
-        # `assert_stable_client_identity: true`.
-        client_id_suffix: hostname
-        session_mode: ephemeral
+        # Both replicas have the same client id, without a suffix. The replica that holds the lease connects with it,
+        # and gets the messages that the broker has kept.
+        client_id: events
+        session_mode: exclusive
       cloud:
         url: mqtts://mqtt.example.com
-        client_id: telemetry-up
+        # Each replica has its own connection to this broker. It sends the messages on its volume even when it no
+        # longer holds the lease.
+        client_id: events-up
         client_id_suffix: hostname
         username: plant-7
         password_file: /run/secrets/bridge/cloud-password
+    # A Lease object with the id of the bridge as its name. The Role of the pods allows only this name.
+    lease: { store: kubernetes }
     routes:
-      telemetry:
-        from: { session: plant, topics: ["$share/telemetry/sensors/#"] }
-        # The bridge acknowledges a message when the cloud has accepted it, because this pod has no disk that survives
-        # it.
-        delivery: direct_hold
+      events:
+        from: { session: plant, topics: ["events/#"] }
         bindings:
           cloud: { session: cloud, topic: "plants/7/{topic}" }
 
@@ -128,5 +127,41 @@ data:
           cloud: { session: cloud, topic: "plants/7/{topic}" }
       telemetry:
         from: { session: plant-shared, topics: ["$share/plant-7/sensors/#"] }
+        bindings:
+          cloud: { session: cloud, topic: "plants/7/{topic}" }
+
+  # For deployment.yaml: many messages, shared by any number of pods. Some can be lost: deployment.yaml says which.
+  scale-out.yaml: |
+    bridge: { id: plant-7-telemetry }
+    # An emptyDir, which is deleted with its pod. So no messages may wait in it: see `delivery`.
+    data_dir: /var/lib/bridge
+    drain_timeout: 30s
+    monitor: { listen: "0.0.0.0:9090" }
+    # For commands inside the pod, such as `kubectl exec … -- mqtt-bridge status`.
+    admin: { listen: "127.0.0.1:8080", token_file: /run/secrets/bridge/admin-token }
+    sessions:
+      plant:
+        url: mqtt://mosquitto.plant.svc:1883
+        client_id: telemetry
+        # Adds the name of the pod. The next pod has a different name, so the session is ephemeral: the broker keeps
+        # nothing for a pod that no longer exists. A pod that is stopped empties its session first. If a pod is
+        # killed, or stopped while the cloud cannot be reached, its unacknowledged messages are lost, unless the broker
+        # gives them to another pod (Mosquitto does not). If no message may be lost, use the session `plant` of
+        # shared-queue.yaml, or run this file in the StatefulSet, with `session_mode: persistent` and
+        # `assert_stable_client_identity: true`.
+        client_id_suffix: hostname
+        session_mode: ephemeral
+      cloud:
+        url: mqtts://mqtt.example.com
+        client_id: telemetry-up
+        client_id_suffix: hostname
+        username: plant-7
+        password_file: /run/secrets/bridge/cloud-password
+    routes:
+      telemetry:
+        from: { session: plant, topics: ["$share/telemetry/sensors/#"] }
+        # The bridge acknowledges a message when the cloud has accepted it, because this pod has no disk that survives
+        # it.
+        delivery: direct_hold
         bindings:
           cloud: { session: cloud, topic: "plants/7/{topic}" }

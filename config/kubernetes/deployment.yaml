@@ -1,8 +1,10 @@
+# Rendered from config/helm/bridge by `cargo xtask kubernetes --render`. Change a copy of this file.
+#
 # Scale-out: the pods share one subscription ($share), so each message goes to one pod. You can change the number of
 # pods at any time.
 #
 # Use this only if a lost message does no harm, because the next value replaces it. Otherwise use shared-queue.yaml or
-# statefulset.yaml. Here, these messages are lost:
+# lease-pair.yaml. Here, these messages are lost:
 #   - what a pod has received and not delivered, if it is killed, or stopped while the cloud cannot be reached
 #   - what is published while no pod is connected
 #   - the dead letters of a pod, when it ends
@@ -22,7 +24,8 @@ spec:
     # A new pod is ready before an old one is stopped.
     rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
   template:
-    metadata: { labels: *labels }
+    metadata:
+      labels: *labels
     spec:
       # The bridge does not talk to Kubernetes.
       automountServiceAccountToken: false
@@ -60,20 +63,23 @@ spec:
             httpGet: { path: /livez, port: monitor }
             periodSeconds: 3
             failureThreshold: 100
-          # Checks only the process: a restart of the bridge does not help when a broker is down.
+          # Checks only the process: a restart of the bridge does not help when a broker or a database is down.
           livenessProbe:
             httpGet: { path: /livez, port: monitor }
             periodSeconds: 10
             timeoutSeconds: 5
-          # Ready means that every source is subscribed. A rolling update waits for this before it replaces the next
-          # pod.
+          # Ready means that every source is subscribed. An exclusive session counts only at the pod that holds the
+          # lease. A rolling update waits for this before it replaces the next pod.
           readinessProbe:
             httpGet: { path: /readyz, port: monitor }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 64Mi }
-            limits: { memory: 512Mi }
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 100m
+              memory: 64Mi
           volumeMounts:
             - { name: config, mountPath: /etc/bridge, readOnly: true }
             - { name: secrets, mountPath: /run/secrets/bridge, readOnly: true }
@@ -88,7 +94,9 @@ spec:
             secretName: bridge
             # 0440
             defaultMode: 288
-            items: [{ key: cloud-password, path: cloud-password }, { key: admin-token, path: admin-token }]
+            items:
+              - { key: admin-token, path: admin-token }
+              - { key: cloud-password, path: cloud-password }
         # The trail and the dead letters, which are deleted with the pod. The log has an entry for each topic and reason.
         # Each of them has at most 1 GiB (`trail.max_bytes` and `dead_letters.max_bytes`). Kubernetes ends a pod that
         # uses more than this limit.

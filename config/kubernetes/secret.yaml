@@ -1,3 +1,5 @@
+# Rendered from config/helm/bridge by `cargo xtask kubernetes --render`. Change a copy of this file.
+#
 # An example of the passwords and the admin token that configmap.yaml reads from files. Let your secret store create
 # the real Secret, and do not keep passwords next to this file. When a password changes, the bridge reads it again and
 # the session reconnects. The pod does not restart.

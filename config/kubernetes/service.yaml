@@ -1,4 +1,6 @@
-# Prometheus finds the pods of both workloads through this Service, and reads each pod separately. The metrics contain
+# Rendered from config/helm/bridge by `cargo xtask kubernetes --render`. Change a copy of this file.
+#
+# Prometheus finds the pods of all workloads through this Service, and reads each pod separately. The metrics contain
 # no secrets and need no login. Use a NetworkPolicy to limit who can read them.
 apiVersion: v1
 kind: Service

@@ -1,5 +1,7 @@
-# The recommended way to run the bridge in Kubernetes with volumes: the waiting messages are on them, so none is lost
-# with a pod. Without volumes, use shared-queue.yaml.
+# Rendered from config/helm/bridge by `cargo xtask kubernetes --render`. Change a copy of this file.
+#
+# A pair with volumes, whose lease is in PostgreSQL. The waiting messages are on the volumes, so none is lost with a pod.
+# Without a database, use lease-pair.yaml. Without volumes, use shared-queue.yaml.
 #
 # An exclusive pair: one replica connects the exclusive session, and the other one waits for the lease. Both send the
 # messages that wait on their own volumes.
@@ -21,7 +23,8 @@ spec:
   podManagementPolicy: Parallel
   selector: { matchLabels: *labels }
   template:
-    metadata: { labels: *labels }
+    metadata:
+      labels: *labels
     spec:
       # The bridge does not talk to Kubernetes.
       automountServiceAccountToken: false
@@ -59,19 +62,23 @@ spec:
             httpGet: { path: /livez, port: monitor }
             periodSeconds: 3
             failureThreshold: 100
-          # Checks only the process: a restart of the bridge does not help when a broker is down.
+          # Checks only the process: a restart of the bridge does not help when a broker or a database is down.
           livenessProbe:
             httpGet: { path: /livez, port: monitor }
             periodSeconds: 10
             timeoutSeconds: 5
-          # A replica that waits for the lease needs no subscription, so both replicas are ready.
+          # Ready means that every source is subscribed. An exclusive session counts only at the pod that holds the
+          # lease. A rolling update waits for this before it replaces the next pod.
           readinessProbe:
             httpGet: { path: /readyz, port: monitor }
             periodSeconds: 5
             timeoutSeconds: 5
           resources:
-            requests: { cpu: 100m, memory: 64Mi }
-            limits: { memory: 512Mi }
+            limits:
+              memory: 512Mi
+            requests:
+              cpu: 100m
+              memory: 64Mi
           volumeMounts:
             - { name: config, mountPath: /etc/bridge, readOnly: true }
             - { name: secrets, mountPath: /run/secrets/bridge, readOnly: true }
@@ -87,9 +94,9 @@ spec:
             # 0440
             defaultMode: 288
             items:
+              - { key: admin-token, path: admin-token }
               - { key: cloud-password, path: cloud-password }
               - { key: lease-password, path: lease-password }
-              - { key: admin-token, path: admin-token }
   # Holds the waiting messages. The volume survives the pod, and the next pod with the same name gets it.
   volumeClaimTemplates:
     - metadata: { name: data }
@@ -109,8 +116,8 @@ spec:
   minAvailable: 1
   selector: { matchLabels: { app.kubernetes.io/instance: pair } }
 ---
-# Gives each pod its own DNS name (bridge-pair-0.bridge-pair), even if the pod is not ready: metrics are most useful
-# when something is wrong.
+# Gives each pod its own DNS name (bridge-pair-0.bridge-pair), even if the pod is not ready:
+# metrics are most useful when something is wrong.
 apiVersion: v1
 kind: Service
 metadata:

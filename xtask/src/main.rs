@@ -5,6 +5,7 @@ mod ci;
 mod crossing;
 mod dist;
 mod exclusive;
+mod kubernetes;
 mod overload;
 mod record;
 mod refusals;
@@ -45,6 +46,8 @@ enum Task {
         #[arg(long)]
         keep_going: bool,
     },
+    /// Test the lease and the Helm chart against a real API server of Kubernetes; first install it
+    Kubernetes(kubernetes::KubernetesArgs),
     /// Measure messages per second and CPU per message, and compare with Mosquitto's own bridge
     Bench(bench::BenchArgs),
     /// Measure HTTP, Kafka and Redis Streams beside a plain client of each
@@ -87,6 +90,7 @@ fn main() -> ExitCode {
     let done = match Cli::parse().task {
         Task::Test(args) => test::run(&args),
         Task::Ci { keep_going } => ci::run(keep_going),
+        Task::Kubernetes(args) => kubernetes::run(&args),
         Task::Transports(args) => transports::run(&args),
         Task::Bench(args) => bench::run(&args),
         Task::Crossing(args) => crossing::run(&args),

@@ -14,10 +14,12 @@ use crate::step::{Report, Step, output, root};
 /// The descriptions of what users and their programs rely on.
 const DESCRIPTIONS: [&str; 2] = ["spec/openapi.yaml", "spec/configuration.json"];
 /// The files that name the version of the image.
-const WITH_IMAGE: [&str; 6] = [
+const WITH_IMAGE: [&str; 8] = [
     "Dockerfile",
     "docker-compose.yml",
+    "config/helm/bridge/values.yaml",
     "config/kubernetes/deployment.yaml",
+    "config/kubernetes/lease-pair.yaml",
     "config/kubernetes/shared-queue.yaml",
     "config/kubernetes/statefulset.yaml",
     "docs/src/scale-out.md",
@@ -132,6 +134,8 @@ pub(crate) fn run(args: &ReleaseArgs) -> Result<()> {
         let text = text.replace(&format!("bridge:{old}"), &format!("bridge:{new}"));
         fs::write(root().join(path), text)?;
     }
+    let chart = root().join("config/helm/bridge/Chart.yaml");
+    fs::write(&chart, fs::read_to_string(&chart)?.replace(old, &new))?;
     let mut report = Report::new(false);
     // This also writes the new version into Cargo.lock.
     report.run(Step::cargo("build", "build --package bridge"))?;

@@ -32,10 +32,7 @@ pub(crate) fn run(args: &TestArgs) -> Result<()> {
 
 /// Runs the tests, except those that need one of `unmet`.
 pub(crate) fn steps(report: &mut Report, unmet: &[Requirement], names: &[String]) -> Result<()> {
-    let nextest = Step::cargo("tests", &format!("nextest run {TARGETS} --run-ignored all"));
-    let nextest = nextest.args(["--filterset", &filterset(unmet)]).args(names);
-    // A snapshot that differs fails its test, and leaves no file behind.
-    report.run(nextest.env("INSTA_UPDATE", "no"))?;
+    report.run(nextest("tests", &filterset(unmet)).args(names))?;
     if names.is_empty() {
         let examples = "test --workspace --all-features --locked --doc";
         report.run(Step::cargo("examples", examples))?;
@@ -44,6 +41,15 @@ pub(crate) fn steps(report: &mut Report, unmet: &[Requirement], names: &[String]
         report.skip(requirement.name, "it is missing, so its tests did not run");
     }
     Ok(())
+}
+
+/// The step that runs the tests in `filterset`. All such steps use the same build.
+pub(crate) fn nextest(name: &'static str, filterset: &str) -> Step {
+    let nextest = Step::cargo(name, &format!("nextest run {TARGETS} --run-ignored all"));
+    // A snapshot that differs fails its test, and leaves no file behind.
+    nextest
+        .args(["--filterset", filterset])
+        .env("INSTA_UPDATE", "no")
 }
 
 /// The expression for nextest that leaves out the tests that need one of `unmet`.

@@ -7,6 +7,9 @@
     reason = "test code should fail loudly"
 )]
 
+#[cfg(feature = "kubernetes")]
+#[path = "stores/api_server.rs"]
+mod api_server;
 #[path = "stores/contract.rs"]
 mod contract;
 #[path = "stores/file.rs"]

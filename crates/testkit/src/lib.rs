@@ -4,6 +4,7 @@
 //!   ACL. [`ScriptedBroker`] answers byte for byte as the test says. [`Rabbitmq`], [`Nats`] and
 //!   [`Aedes`] are used if they are installed.
 //! - **Other servers:** [`Postgres`] is a real database, and [`Prometheus`] evaluates alert rules.
+//!   [`ApiServer`] is the API server of Kubernetes.
 //!   [`systems`] has nginx, Redis and a Kafka broker, for the tests in [`mod@transport_conformance`].
 //! - **Connections:** [`Proxy`] breaks the connection to a broker. [`TlsFront`], [`WebSocketFront`]
 //!   and [`TunnelProxy`] add other ways to reach it. An [`CertificateAuthority`] creates the certificates during
@@ -40,6 +41,7 @@ pub mod transport_conformance;
 
 mod acceptor;
 mod aedes;
+mod api_server;
 mod certificates;
 mod client;
 mod collector;
@@ -75,6 +77,7 @@ mod wait;
 mod websocket_front;
 
 pub use aedes::{AEDES_VERSION, Aedes, aedes_folder};
+pub use api_server::{ApiServer, KUBERNETES_PACKAGES, helm, kubernetes_folder};
 pub use certificates::{CertificateAuthority, CertifiedKeyFiles};
 pub use client::{ClientOptions, PublishReport, RawClient};
 pub use codec::{

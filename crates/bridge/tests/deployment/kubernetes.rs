@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use crate::{USER, check, drain_timeout, image, items, read, root, schema, yaml};
 
 const SCHEMA: &str = include_str!("schemas/kubernetes-1.34.json");
-const SECRETS: &str = "/run/secrets/bridge";
+pub(crate) const SECRETS: &str = "/run/secrets/bridge";
 
 /// Every object, by kind and name.
 fn objects() -> BTreeMap<(String, String), Value> {
@@ -41,8 +41,9 @@ fn the(kind: &str, name: &str) -> Value {
 }
 
 /// The workloads that run the bridge.
-fn workloads() -> [Value; 3] {
+fn workloads() -> [Value; 4] {
     [
+        the("StatefulSet", "bridge-lease-pair"),
         the("Deployment", "bridge-scale-out"),
         the("Deployment", "bridge-shared-queue"),
         the("StatefulSet", "bridge-pair"),
@@ -55,6 +56,7 @@ fn pointer(object: &Value) -> String {
     let kind = object["kind"].as_str().unwrap();
     let group = match version {
         "v1" => "core.v1".to_owned(),
+        "rbac.authorization.k8s.io/v1" => "rbac.v1".to_owned(),
         other => other.replace(".k8s.io", "").replace('/', "."),
     };
     format!("#/$defs/io.k8s.api.{group}.{kind}")
@@ -180,13 +182,28 @@ fn a_pod_is_confined() {
             "capabilities": { "drop": ["ALL"] },
         });
         assert_eq!(container["securityContext"], expected);
-        assert_eq!(pod["automountServiceAccountToken"], json!(false));
+        let needs_token = workload["metadata"]["name"] == "bridge-lease-pair";
+        assert_eq!(pod["automountServiceAccountToken"], json!(needs_token));
         assert_eq!(container["image"], json!(image()));
         assert!(
             pod.get("hostNetwork").is_none(),
             "pods of one node would have one hostname"
         );
     }
+}
+
+#[test]
+fn the_pair_with_the_lease_in_kubernetes_may_use_only_its_own_leases() {
+    let config = &the("ConfigMap", "bridge")["data"]["lease-pair.yaml"];
+    let config = yaml::document(config.as_str().unwrap());
+    let id = config["bridge"]["id"].as_str().unwrap();
+    let rule = json!({
+        "apiGroups": ["coordination.k8s.io"],
+        "resources": ["leases"],
+        "resourceNames": [id, format!("{id}.state")],
+        "verbs": ["get", "update", "create"],
+    });
+    assert_eq!(the("Role", "bridge-lease-pair")["rules"], json!([rule]));
 }
 
 #[test]
@@ -289,6 +306,11 @@ fn bridge_check_is_satisfied_with_every_file_of_the_config_map() {
         let file = folder.path().join(key);
         std::fs::write(&file, text.replace(SECRETS, here)).unwrap();
         let satisfied = check(&file, &["--deny-warnings"], &[]);
-        satisfied.unwrap_or_else(|said| panic!("{said}"));
+        if text.contains("store: kubernetes") && !cfg!(feature = "kubernetes") {
+            let said = satisfied.unwrap_err();
+            assert!(said.contains("--features kubernetes"), "{said}");
+        } else {
+            satisfied.unwrap_or_else(|said| panic!("{said}"));
+        }
     }
 }

@@ -9,6 +9,8 @@
     reason = "helpers of tests: failing loudly is what they are for"
 )]
 
+#[cfg(feature = "kubernetes")]
+mod api_server;
 mod compose;
 mod image;
 mod kubernetes;

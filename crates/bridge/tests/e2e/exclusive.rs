@@ -1,5 +1,7 @@
 //! Exclusive pairs: two replicas with the same file. Only one at a time has the sessions (I18).
 
+#[cfg(feature = "kubernetes")]
+mod api_server;
 mod checker;
 mod pair;
 mod record;
@@ -34,7 +36,8 @@ async fn some_more(pair: &Pair, messages: u64) -> u64 {
     all
 }
 
-async fn killed_under_load(store: Store) {
+/// Returns the store for further use.
+async fn killed_under_load(store: Store) -> Store {
     const MESSAGES: u64 = 20_000;
     let mut pair = Pair::start(store, Destination::OfEach).await;
     let active = pair.active().await;
@@ -68,6 +71,7 @@ async fn killed_under_load(store: Store) {
     )
     .await;
     assert_eq!(pair.never_two_at_once(), 2, "one tenure each");
+    pair.store
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -17,7 +17,7 @@ use super::postgres::PostgresBackend;
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-fn settings() -> LeaseSettings {
+pub(crate) fn settings() -> LeaseSettings {
     let [ttl, renew, grace] = [800, 200, 200].map(Duration::from_millis);
     LeaseSettings::new(ttl, renew, grace).unwrap()
 }
@@ -87,7 +87,7 @@ impl LeaseStore for PartitionedStore {
 }
 
 /// Several replicas with the same clock, and a witness that checks all of them all the time.
-struct Rivals {
+pub(crate) struct Rivals {
     clock: Arc<dyn Clock>,
     keepers: Vec<Arc<LeaseKeeper>>,
     cuts: Vec<Arc<AtomicBool>>,
@@ -96,7 +96,7 @@ struct Rivals {
 }
 
 impl Rivals {
-    fn start(place: &dyn LeaseBackend, count: usize, settings: LeaseSettings) -> Self {
+    pub(crate) fn start(place: &dyn LeaseBackend, count: usize, settings: LeaseSettings) -> Self {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let cuts: Vec<_> = (0..count).map(|_| Arc::<AtomicBool>::default()).collect();
         let keepers: Vec<_> = cuts
@@ -126,19 +126,19 @@ impl Rivals {
         }
     }
 
-    fn active(&self) -> Option<usize> {
+    pub(crate) fn active(&self) -> Option<usize> {
         self.keepers
             .iter()
             .position(|keeper| keeper.now().to_connect(self.clock.monotonic()).is_some())
     }
 
-    async fn one_is_active(&self) -> usize {
+    pub(crate) async fn one_is_active(&self) -> usize {
         wait_for("one is active", TIMEOUT, async || self.active()).await
     }
 
     /// Ends the test. Returns how many times the witness has looked; at most one replica was
     /// permitted to write each time.
-    async fn end(self) -> u64 {
+    pub(crate) async fn end(self) -> u64 {
         for keeper in &self.keepers {
             keeper.release().await;
             assert_eq!(keeper.now(), Permission::Withheld);

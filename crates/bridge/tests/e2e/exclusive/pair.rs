@@ -79,6 +79,7 @@ impl Pair {
             let installation = Installation::new(&config);
             // A standby is ready as well, so this does not wait for the other replica.
             let bridge = installation.bridge(BRIDGE).args(["--log-format", "json"]);
+            let bridge = bridge.env("KUBECONFIG", store.kubeconfig());
             let instance = Instance {
                 bridge: bridge.ready_path(store.ready_path()).start().await,
                 source: to_source,

@@ -1,13 +1,20 @@
 //! The store of the lease of a pair. A test can take it away.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use bridge_testkit::Postgres;
+use bridge_testkit::{ApiServer, Postgres};
 use tempfile::TempDir;
 
 pub(crate) enum Store {
     File(TempDir),
     Postgres(Box<Postgres>),
+    /// With the kubeconfig of the replicas.
+    #[cfg_attr(
+        not(feature = "kubernetes"),
+        allow(dead_code, reason = "its test needs the feature")
+    )]
+    Kubernetes(Box<ApiServer>, PathBuf),
 }
 
 /// How the store is away.
@@ -31,6 +38,22 @@ impl Store {
         Self::Postgres(Box::new(Postgres::start().await))
     }
 
+    /// The replicas have only the rights that the Helm chart grants.
+    #[cfg(feature = "kubernetes")]
+    pub(crate) async fn kubernetes() -> Self {
+        let server = ApiServer::start().await;
+        let kubeconfig = server.install_pair("plant", "test").await;
+        Self::Kubernetes(Box::new(server), kubeconfig)
+    }
+
+    /// The value of `KUBECONFIG` for the replicas.
+    pub(crate) fn kubeconfig(&self) -> &Path {
+        match self {
+            Self::Kubernetes(_, kubeconfig) => kubeconfig,
+            Self::File(_) | Self::Postgres(_) => Path::new(""),
+        }
+    }
+
     /// The `lease` section of the configuration, for a lease that lasts `ttl`.
     pub(crate) fn config(&self, ttl: Duration) -> String {
         let store = match self {
@@ -43,9 +66,15 @@ impl Store {
                 server.url(),
                 server.password_file().display()
             ),
+            Self::Kubernetes(..) => "store: kubernetes".to_owned(),
         };
         let ttl = ttl.as_secs();
-        let times = format!("lease_ttl: {ttl}s, renew_interval: 500ms, step_down_grace: 1s");
+        // This is also the deadline of a renewal, which is two requests to an API server.
+        let interval = match self {
+            Self::Kubernetes(..) => "2s",
+            Self::File(_) | Self::Postgres(_) => "500ms",
+        };
+        let times = format!("lease_ttl: {ttl}s, renew_interval: {interval}, step_down_grace: 1s");
         format!("lease: {{ {store}, {times} }}")
     }
 
@@ -66,6 +95,8 @@ impl Store {
             }
             (Self::Postgres(server), Away::Gone) => server.kill().await,
             (Self::Postgres(server), Away::Silent) => server.pause(),
+            (Self::Kubernetes(server, _), Away::Gone) => server.kill().await,
+            (Self::Kubernetes(server, _), Away::Silent) => server.pause(),
         }
     }
 
@@ -78,6 +109,8 @@ impl Store {
             }
             (Self::Postgres(server), Away::Gone) => server.restart().await,
             (Self::Postgres(server), Away::Silent) => server.resume(),
+            (Self::Kubernetes(server, _), Away::Gone) => server.restart().await,
+            (Self::Kubernetes(server, _), Away::Silent) => server.resume(),
         }
     }
 }

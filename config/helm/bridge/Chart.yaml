@@ -1,0 +1,6 @@
+apiVersion: v2
+name: bridge
+description: A durable MQTT bridge that can answer, for every message, where it is and why
+type: application
+version: "0.1.0"
+appVersion: "0.1.0"
