@@ -135,7 +135,7 @@ pub(crate) fn ids(listed: &Value) -> Vec<String> {
 }
 
 /// Runs `mqtt-bridge` without a terminal, and with only these environment variables.
-pub(super) async fn run(args: &[&str], environment: &[(&str, &str)], input: &[u8]) -> Said {
+pub(crate) async fn run(args: &[&str], environment: &[(&str, &str)], input: &[u8]) -> Said {
     let mut child = tokio::process::Command::new(BRIDGE)
         .args(args)
         .env_clear()

@@ -5,13 +5,14 @@ use std::ops::Range;
 
 use bridge_testkit::{Mosquitto, Proxy, RawClient, RawPublish};
 
+use crate::admin_cli::site::run;
 use crate::retained::rig::{Rig, mqtt, values};
 use crate::setup::{TIMEOUT, publish, subscriber};
 
 const BACKLOG: u64 = 1_500;
 const OLD: &str = "old: { from: { session: plant, topics: [a/#, b/#] }, \
                    bindings: { out: { session: cloud, on_removed: drain } } }";
-const OTHER: &str = "other: { from: { session: plant, topics: [z] }, bindings: { out: { session: plant, topic: y } } }";
+const OTHER: &str = "other: { from: { session: plant, topics: [z] }, bindings: { out: { session: plant, topic: zz } } }";
 
 /// A bridge whose line to the destination is closed, with a backlog at the binding `old/out`.
 struct Backlog {
@@ -77,8 +78,7 @@ impl Backlog {
 
     async fn plan(&self) -> String {
         let path = self.rig.installation.config_path();
-        self.rig
-            .ask(&format!("plan --config {}", path.display()))
+        run(&["plan", "--config", path.to_str().unwrap()], &[], b"")
             .await
             .all()
     }
