@@ -87,6 +87,7 @@ pub struct Bridge {
     journal: JournalOptions,
     chance: SeededRng,
     routes: Vec<RouteSpec>,
+    renamed_from: BTreeMap<BindingKey, BindingKey>,
     longest_sync: Duration,
     /// The metrics at some moments.
     samples: Vec<(Instant, ScrapedMetrics)>,
@@ -296,6 +297,7 @@ impl Bridge {
             },
             chance: SeededRng::new(plan.seed),
             routes,
+            renamed_from: BTreeMap::new(),
             longest_sync: plan.longest_sync,
             samples: Vec::new(),
             conditions: Arc::default(),
@@ -431,7 +433,7 @@ impl Bridge {
         Config {
             bridge_id: name("bridge"),
             data_dir: DATA_DIR.into(),
-            renamed_from: std::collections::BTreeMap::new(),
+            renamed_from: self.renamed_from.clone(),
             store,
             journal: JournalSettings {
                 segment_size: self.journal.segment_bytes,

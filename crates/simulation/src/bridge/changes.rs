@@ -1,11 +1,14 @@
 //! Gives a bridge the next version of its configuration.
 
-use bridge_core::{QoS, Subscription, TopicFilter};
+use bridge_core::{BindingKey, QoS, Subscription, TopicFilter};
 use bridge_runtime::{BindingSpec, OnExpired, OnFull, RouteSpec};
+use bridge_transport::{Address, Brokers, Endpoint};
 use tokio::time::{Instant, timeout_at};
 
 use super::{Bridge, name, route, session, spec};
-use crate::plan::{Activation, Binding, DESTINATIONS, Layout, LayoutBinding, Plan, ROUTES};
+use crate::plan::{
+    Activation, Binding, DESTINATIONS, Layout, LayoutBinding, LayoutName, Plan, ROUTES,
+};
 
 impl Bridge {
     /// Changes to the next version. If the process ends for that, the caller starts the next one.
@@ -57,6 +60,8 @@ impl Bridge {
             let speaks = destination.map_or(plan.source_protocol, |index| plan.protocols[index]);
             let mut config = session(one.host, &one.client_id, speaks);
             config.name = name(&one.name.now);
+            let (host, port) = (one.host.to_owned(), one.port);
+            config.brokers = Brokers::one(Endpoint::tcp(Address { host, port }));
             config.receive_maximum = plan.receive_maximum.try_into().unwrap();
             (config.name.clone(), config)
         });
@@ -79,6 +84,17 @@ impl Bridge {
             }
         });
         self.routes = routes.collect();
+        let former = |one: &LayoutName| name(one.renamed_from().unwrap_or(&one.now));
+        let keys = layout.present().flat_map(|route| {
+            route.present().map(move |binding| {
+                let key = BindingKey::new(name(&route.name.now), name(&binding.name.now));
+                (
+                    key,
+                    BindingKey::new(former(&route.name), former(&binding.name)),
+                )
+            })
+        });
+        self.renamed_from = keys.filter(|(key, former)| key != former).collect();
     }
 }
 

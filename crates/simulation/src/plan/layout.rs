@@ -11,6 +11,7 @@ use crate::broker::matches;
 
 /// The topics at the source.
 pub const TOPICS: [&str; 4] = ["t/a/x", "t/a/y", "t/b/x", "t/b/y"];
+const PORT: u16 = 1883;
 /// The lists of filters that a route can have. The filters in one list do not overlap.
 const FILTERS: [&[&str]; 13] = [
     &["t/#"],
@@ -59,6 +60,8 @@ pub struct LayoutSession {
     pub name: LayoutName,
     /// The host of its broker.
     pub host: &'static str,
+    /// The port of its broker. A simulated broker listens at every port.
+    pub port: u16,
     /// Its client id.
     pub client_id: String,
 }
@@ -185,6 +188,7 @@ impl Layout {
         let sessions = hosts.map(|(name, host)| LayoutSession {
             name: LayoutName::new(name),
             host,
+            port: PORT,
             client_id: name.to_owned(),
         });
         let mut sinks = [2, 3].into_iter().cycle();
@@ -247,7 +251,8 @@ impl Layout {
         let mut next = self.clone();
         next.version += 1;
         next.keeps_unused = !cleans_up;
-        if cleans_up {
+        // Two `renamed_from` lines of different times would together name a binding that never existed.
+        if cleans_up || matches!(edit, Edit::RenameBinding(_) | Edit::RenameRoute(_)) {
             let names = next.routes.iter_mut().flat_map(|route| {
                 let bindings = route.bindings.iter_mut().map(|binding| &mut binding.name);
                 bindings.chain([&mut route.name])
@@ -276,6 +281,17 @@ impl Layout {
             Edit::RenameBinding(how) => {
                 let binding = &mut self.routes[index].bindings[binding];
                 binding.name.rename(how, version);
+                // With another address too, only `renamed_from` tells the bridge of the rename.
+                if how.declared && choose([true, false], choice)? {
+                    let (old, name) = (&self.sessions[binding.sink], format!("out{version}"));
+                    binding.sink = self.sessions.len();
+                    self.sessions.push(LayoutSession {
+                        name: LayoutName::new(&name),
+                        host: old.host,
+                        port: old.port + 1,
+                        client_id: name,
+                    });
+                }
             }
             Edit::RenameRoute(how) => self.routes[index].name.rename(how, version),
             Edit::RenameSession { back, changes_id } => {
@@ -297,6 +313,7 @@ impl Layout {
                     self.sessions.push(LayoutSession {
                         name: LayoutName::new(&name),
                         host: SOURCE,
+                        port: PORT,
                         client_id: name,
                     });
                 }
