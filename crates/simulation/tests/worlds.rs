@@ -5,8 +5,9 @@ use std::sync::Mutex;
 use std::thread;
 use std::time::Duration;
 
+use bridge_simulation::Finding;
 use bridge_simulation::broker::{BrokerRefusal, Rule, Which};
-use bridge_simulation::plan::{Bottleneck, Fault, Plan, TWO_WAY, Trouble};
+use bridge_simulation::plan::{Bottleneck, CHANGING, Fault, Plan, SOURCE, TWO_WAY, Trouble};
 
 /// Enough for one world under load with each bottleneck.
 const WORLDS: u64 = 96;
@@ -55,6 +56,42 @@ fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
 }
 
 #[test]
+fn i33_random_changes_lose_no_message_and_keep_the_order() {
+    keep_the_promises(CHANGING..CHANGING + 12);
+}
+
+#[test]
+fn i33_case_103_a_route_moves_to_another_session_while_messages_wait_at_the_source() {
+    keep_the_promises([CHANGING + 132, CHANGING + 28].into_iter());
+}
+
+#[test]
+fn i33_case_104_a_binding_or_route_is_renamed_while_messages_wait_in_its_queue() {
+    keep_the_promises([CHANGING + 20, CHANGING + 16].into_iter());
+}
+
+#[test]
+fn i08_the_new_route_of_a_split_does_not_pass_the_queue_of_the_old_one() {
+    keep_the_promises([CHANGING + 32, CHANGING + 39].into_iter());
+}
+
+#[test]
+fn i33_the_judge_notices_a_loss_during_a_change() {
+    let mut plan = Plan::of(CHANGING + 132);
+    // The source forgets its sessions just after the change, with the messages that wait in them.
+    let (change, _) = plan.rollouts().next().unwrap();
+    plan.faults.push(Fault {
+        at: change + Duration::from_millis(1),
+        lasts: Duration::ZERO,
+        trouble: Trouble::Restart(SOURCE, false),
+    });
+    let outcome = thread::spawn(move || bridge_simulation::world::run(&plan, false));
+    let findings = outcome.join().unwrap().unwrap().findings;
+    let is_loss = |finding: &Finding| finding.promise == "I33" && finding.seen.contains("lost");
+    assert!(findings.iter().any(is_loss), "{findings:?}");
+}
+
+#[test]
 fn i31_no_bottleneck_costs_a_message() {
     let under_load = |seed: &u64| Bottleneck::of(*seed).is_some();
     let first = |such: fn(&Plan) -> bool| {
@@ -92,7 +129,7 @@ fn worlds_that_have_failed_keep_the_promises() {
 
 #[test]
 fn a_seed_replays_to_the_last_event() {
-    for seed in 0..8 {
+    for seed in (0..8).chain([CHANGING + 4]) {
         assert_eq!(world(seed, "events"), world(seed, "events"), "seed {seed}");
     }
     assert_ne!(world(0, "events"), world(1, "events"));

@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use bridge_core::{BindingKey, ReadLimit, View};
+use bridge_core::{BindingKey, ReadLimit, Store, StoredEntry, View};
 use bridge_runtime::{ConditionType, OnRemoved};
 use bridge_testkit::ProtocolLevel;
 use tokio::time::Instant;
 
-use super::{Finding, Times, few};
+use super::{Finding, SOON, Times, few};
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, Record, number_of};
 use crate::plan::{BINDINGS, DESTINATIONS, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
@@ -87,11 +87,26 @@ pub async fn judge_changes(
     findings
 }
 
-async fn leftover(bridges: &[Bridge], receiver: &str) -> Leftover {
-    let all = ReadLimit {
+/// A store may return fewer entries than it was asked for.
+async fn entries(store: &dyn Store, key: &BindingKey, view: View) -> Vec<StoredEntry> {
+    let limit = ReadLimit {
         entries: usize::MAX,
         bytes: u64::MAX,
     };
+    let mut all: Vec<StoredEntry> = Vec::new();
+    loop {
+        let page = store
+            .read(key, view, all.last().map(|entry| entry.seq), limit)
+            .await;
+        let page = page.expect("a store that can be read");
+        if page.is_empty() {
+            return all;
+        }
+        all.extend(page);
+    }
+}
+
+async fn leftover(bridges: &[Bridge], receiver: &str) -> Leftover {
     let is_ours = |key: &BindingKey| stem(key.binding.as_str()) == receiver;
     let mut leftover = Leftover::default();
     for bridge in bridges {
@@ -106,8 +121,7 @@ async fn leftover(bridges: &[Bridge], receiver: &str) -> Leftover {
         });
         for key in store.bindings().into_iter().filter(is_ours) {
             for view in [View::Queue, View::Deferred, View::DeadLetters] {
-                let entries = store.read(&key, view, None, all).await;
-                for entry in entries.expect("a store that can be read") {
+                for entry in entries(&*store, &key, view).await {
                     let message = entry.message.expect("an entry that can be read");
                     let number = number_of(&message.message.payload).expect("a number");
                     if view == View::DeadLetters {
@@ -292,17 +306,27 @@ impl ReceiverJudge<'_> {
                 || self.plan.has(|trouble| *trouble == Trouble::LeaseAway))
     }
 
-    /// Whether another binding has taken over the topic while this message waited in the queue of the
-    /// former one, as in a split. Each binding keeps only its own order.
-    fn changed_binding(&self, topic: &str, number: u64, arrived: Instant) -> bool {
-        let received = self.source.sent.get(&number).map(|times| times[0]);
-        let route = |layout: &Layout| layout.route_for(self.receiver, topic);
-        let mut before = route(&self.layouts[0]);
-        (1..).zip(self.plan.rollouts()).any(|(version, (at, _))| {
-            let now = route(&self.layouts[version]).or(before);
-            std::mem::replace(&mut before, now).is_some_and(|before| Some(before) != now)
-                && received <= self.rolled_out(version)
-                && self.times.begun + at <= arrived
+    /// Whether the topic moved to another client id, and the old session could not be read while this
+    /// message waited in it. The new session waits only a short time for the old one, so that it
+    /// never stops for good.
+    fn old_session_was_away(&self, topic: &str, number: u64, arrived: Instant) -> bool {
+        let client_id = |layout: &Layout| {
+            let route = &layout.routes[layout.route_for(self.receiver, topic)?];
+            Some(layout.sessions[route.source].client_id.clone())
+        };
+        let moves = self.layouts.windows(2).zip(self.plan.rollouts());
+        let mut moves = moves.filter(|(pair, _)| client_id(&pair[0]) != client_id(&pair[1]));
+        let received = self.source.sent.get(&number).and_then(|times| times.last());
+        let received = received.map_or(arrived, |last| arrived.min(*last)) - self.times.begun;
+        moves.next().is_some_and(|(_, (moved, _))| {
+            self.plan.faults.iter().any(|fault| {
+                let is_outage = matches!(
+                    fault.trouble,
+                    Trouble::Refused(SOURCE) | Trouble::DatabaseAway(_) | Trouble::LeaseAway
+                );
+                let end = fault.at + fault.lasts;
+                is_outage && moved <= received && end <= received && moved <= end + SOON
+            })
         })
     }
 
@@ -316,7 +340,7 @@ impl ReceiverJudge<'_> {
             let (_, topic) = arrival.topic.split_once('/')?;
             (number < *newest
                 && !self.changed_hands(number, arrival.at)
-                && !self.changed_binding(topic, number, arrival.at))
+                && !self.old_session_was_away(topic, number, arrival.at))
             .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
         });
         if let Some(first) = late.next() {
@@ -338,10 +362,8 @@ impl ReceiverJudge<'_> {
             let newest = arrived.last();
             let there = retained.get(&format!("{}/{topic}", self.receiver)).copied();
             // Only replicas that share a queue know of each other's values.
-            let is_unknown = there.is_some_and(|old| {
-                self.has_two_journals() && self.changed_hands(old, Instant::now())
-                    || self.changed_binding(topic, old, self.arrived[&old])
-            });
+            let is_unknown = self.has_two_journals()
+                && there.is_some_and(|old| self.changed_hands(old, Instant::now()));
             if there != newest && !is_unknown {
                 let seen = format!("{topic} retains {there:?}, but {newest:?} is the newest");
                 self.find("I08", seen);
