@@ -70,7 +70,7 @@ groups:
           runbook: alerts.md#bridgequeuefull
 
       - alert: BridgeQueueUnattended
-        expr: sum without (severity) (bridge_conditions{type=~"binding_removed|queue_unattended"}) > 0
+        expr: sum without (severity) (bridge_conditions{type=~"binding_removed|queue_unattended|session_left_behind"}) > 0
         for: 15m
         labels: { severity: ticket }
         annotations:
