@@ -17,7 +17,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bridge_core::{BoxFuture, Clock, Name, Permit, Source, SourceState, StateStore, process_task};
-use bridge_runtime::{Handover, HandoverPlan, Runtime, TopicSet};
+use bridge_runtime::{Handover, HandoverPlan, QueueNames, Runtime, TopicSet};
 use bridge_transport_kit::{
     DesiredSubscriptions, SessionInfo, SessionReader, SessionState, SessionUse, Side, SkippedBy,
 };
@@ -54,6 +54,8 @@ pub(crate) struct Handovers {
     replica: Option<String>,
     lease: Option<LeaseRecords>,
     routes: Vec<Arc<SourcedRoute>>,
+    /// The present names of renamed bindings.
+    names: QueueNames,
     sources: Vec<TrackedSource>,
     /// Retired readers that the runtime does not know yet.
     started: Vec<(Name, Arc<dyn Source>)>,
@@ -81,14 +83,14 @@ pub(crate) struct LoadedRecords {
 }
 
 impl Handovers {
-    /// Loads the records, and compares them with `config`. `lease` is the permit of the exclusive
+    /// Reads the records, for [`Self::begin`]. `lease` is the permit of the exclusive
     /// sessions, with the store for their records.
     pub(crate) async fn open(
         config: &Config,
         clock: &Arc<dyn Clock>,
         state: Arc<dyn StateStore>,
         lease: Option<(Arc<dyn Permit>, Arc<dyn StateStore>)>,
-    ) -> Self {
+    ) -> (Self, Option<LoadedRecords>) {
         let replica = config.shared_queue().map(|queue| {
             // Replicas on one machine have the same name by default, but never the same folder.
             let folder = std::path::absolute(&config.data_dir);
@@ -98,7 +100,7 @@ impl Handovers {
                 folder.as_ref().unwrap_or(&config.data_dir).display()
             )
         });
-        let mut handovers = Self {
+        let handovers = Self {
             clock: clock.clone(),
             document: SourceDocument::new((state, "sources"), clock.clone()),
             replica,
@@ -108,26 +110,39 @@ impl Handovers {
                 token: None,
             }),
             routes: Vec::new(),
+            names: QueueNames::default(),
             sources: Vec::new(),
             started: Vec::new(),
             closing: JoinSet::new(),
             needs_start: false,
             last_step: Instant::now(),
         };
-        if let Some(records) = handovers.document.read_now().await {
-            handovers.add(config, records, false);
-            handovers.saved().await;
-        } else {
-            // A database that is down comes back, and no message can be stored before that.
-            let attempts = if handovers.replica.is_some() {
-                u32::MAX
-            } else {
-                1
-            };
-            handovers.document.start_reading(attempts);
-            handovers.compare(config);
+        let loaded = handovers
+            .document
+            .read_now()
+            .await
+            .map(|records| LoadedRecords {
+                records,
+                are_exclusive: false,
+            });
+        (handovers, loaded)
+    }
+
+    /// Compares the records with the first configuration.
+    pub(crate) async fn begin(&mut self, config: &Config, loaded: Option<LoadedRecords>) {
+        if let Some(loaded) = loaded {
+            self.add(config, loaded);
+            return self.saved().await;
         }
-        handovers
+        // A database that is down comes back, and no message can be stored before that.
+        let attempts = if self.replica.is_some() { u32::MAX } else { 1 };
+        self.document.start_reading(attempts);
+        self.compare(config);
+    }
+
+    /// Sets the present names of the bindings, for the next comparison.
+    pub(crate) fn set_names(&mut self, names: QueueNames) {
+        self.names = names;
     }
 
     /// Prepares a reload: records the change, and takes the readers out of `sessions` that are
@@ -237,7 +252,11 @@ impl Handovers {
     }
 
     /// Takes over the records of a document, and compares them with `config`.
-    fn add(&mut self, config: &Config, mut records: Vec<SourceRecord>, are_exclusive: bool) {
+    fn add(&mut self, config: &Config, loaded: LoadedRecords) {
+        let LoadedRecords {
+            mut records,
+            are_exclusive,
+        } = loaded;
         if let Some(lease) = self.lease.as_mut().filter(|_| are_exclusive) {
             lease.document.open(&records);
         } else {
@@ -286,6 +305,9 @@ impl Handovers {
         let present = config.sessions.keys();
         let present = present.filter_map(|name| SourceRecord::new(name, &self.routes));
         let mut present: Vec<_> = present.collect();
+        for source in &mut self.sources {
+            source.record.rename(|key| self.names.present(key).clone());
+        }
         let before: Vec<_> = self.sources.iter().map(|it| it.record.clone()).collect();
         for (source, old) in self.sources.iter_mut().zip(&before) {
             let is_claimed = |new: &SourceRecord| before.iter().any(|it| it.is_same(new));
@@ -436,7 +458,7 @@ impl Handovers {
     ) -> bool {
         let mut has_changed = loaded.is_some();
         if let Some(loaded) = loaded {
-            self.add(config, loaded.records, loaded.are_exclusive);
+            self.add(config, loaded);
             self.needs_start = true;
         }
         has_changed |= self.follow_lease();

@@ -159,11 +159,13 @@ impl Service {
         });
         // Without the admin API, nobody could resume a binding.
         let shared_pauses = OptionFuture::from(admin.is_some().then(|| paused(&*storage)));
-        let (applied, handovers, shared_pauses) = tokio::join!(
+        let (applied, (mut handovers, loaded), shared_pauses) = tokio::join!(
             recorder.apply(applied::wanted(config), clock.wall()),
             Handovers::open(config, &clock, state.clone(), of_lease),
             shared_pauses
         );
+        handovers.set_names(applied.queue_names());
+        handovers.begin(config, loaded).await;
 
         // A start is a change from no routes.
         let metrics = prometheus::Registry::new();
@@ -338,6 +340,7 @@ impl Service {
         if let Some(lease) = &self.lease {
             lease.reconfigure(&config);
         }
+        self.handovers.set_names(applied.queue_names());
         let (configs, sessions) = ((&*current, &config), &mut self.sessions);
         let needed = self
             .handovers
@@ -411,6 +414,7 @@ impl Service {
         };
         self.refresh_at = Instant::now() + REFRESH_INTERVAL;
         self.control().use_queues(&self.applied);
+        self.handovers.set_names(self.applied.queue_names());
         if std::mem::take(&mut self.has_new_messages) {
             let superseded = self.storage.superseded_routes();
             self.runtime.leave_unstored(&superseded);

@@ -210,6 +210,15 @@ impl SourceRecord {
             && heirs.iter().all(is_served)
     }
 
+    /// Gives each binding its present name.
+    pub(super) fn rename(&mut self, present: impl Fn(&BindingKey) -> BindingKey) {
+        let earlier = self.earlier.iter_mut();
+        let earlier = earlier.flat_map(|it| it.others.iter_mut().chain([&mut it.feed]));
+        for feed in self.feeds.iter_mut().chain(earlier) {
+            feed.binding = present(&feed.binding);
+        }
+    }
+
     /// Ends the handover.
     pub(super) fn forget_earlier(&mut self) {
         self.earlier.clear();
