@@ -160,7 +160,7 @@ impl TrackedSource {
         let cause = match outage {
             None => "no session of the file connects to this broker".to_owned(),
             Some(None) => "the bridge is not connected with this client id".to_owned(),
-            Some(Some(outage)) => outage.reason.to_string(),
+            Some(Some(outage)) => outage.reason,
         };
         let since = Timestamp::from_millis(record.unreachable_since?);
         let symptom = Symptom::new(ConditionType::SessionLeftBehind, summary);
