@@ -182,7 +182,7 @@ async fn after_a_long_outage_of_the_database_each_replica_goes_on_with_its_own_q
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_replica_that_was_halted_past_its_lease_publishes_nothing_that_was_in_its_memory() {
+async fn a_replica_that_was_halted_past_its_lease_publishes_no_stored_message_from_its_memory() {
     const MESSAGES: u64 = 20;
     let messages = || (0..MESSAGES).map(|number| numbered("t", number, 64));
     let mut group = Group::start(0, Reading::Shared).await;
@@ -193,11 +193,8 @@ async fn a_replica_that_was_halted_past_its_lease_publishes_nothing_that_was_in_
     // The first five are on their way, and the others wait in the memory of the replica.
     group.destination.pause();
     group.publish(messages()).await;
-    wait_for("it has the messages", TIMEOUT, async || {
-        let ledger = group.ledger(halted).await;
-        (ledger.in_progress == MESSAGES).then_some(())
-    })
-    .await;
+    // A message that is not stored is sent after the halt: no other replica may have it.
+    group.until_stored(MESSAGES).await;
     group.replicas[halted].bridge.pause();
     group.destination.resume();
     // Some brokers give the messages of a client that is gone to the others of its group. Mosquitto
@@ -212,6 +209,7 @@ async fn a_replica_that_was_halted_past_its_lease_publishes_nothing_that_was_in_
         (group.database.sql(&there).await == "0").then_some(())
     })
     .await;
+    group.until_stored(0).await;
     collector.barrier().await;
     let before = collector.tally().duplicates();
     group.replicas[halted].bridge.resume();
