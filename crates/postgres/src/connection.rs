@@ -101,13 +101,13 @@ impl Connection {
         parameters: &[SqlParameter<'_>],
     ) -> Result<Vec<Row>, Error> {
         // After an error, COMMIT rolls the transaction back.
-        let (begun, rows, committed) = join3(
+        let (started, rows, committed) = join3(
             self.begin(begin),
             self.query_typed(statement, parameters),
             self.batch_execute("COMMIT"),
         )
         .await;
-        let rows = begun.and(rows)?;
+        let rows = started.and(rows)?;
         committed.map(|()| rows)
     }
 

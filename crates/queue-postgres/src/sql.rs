@@ -224,8 +224,8 @@ impl PostgresDatabase {
         let _turn = self.query_permits.acquire().await;
         let connection = Arc::new(self.connection().await?);
         let working = async {
-            let (begun, result) = join(connection.begin(begin), work(connection.clone())).await;
-            let result = begun.and(result)?;
+            let (started, result) = join(connection.begin(begin), work(connection.clone())).await;
+            let result = started.and(result)?;
             connection.batch_execute("COMMIT").await.map(|()| result)
         };
         let result = timeout(RESPONSE_TIMEOUT, working).await;
