@@ -4,6 +4,7 @@
 mod actions;
 mod bindings;
 mod check;
+mod confirm;
 mod dead_letters;
 mod explain;
 mod find;

@@ -5,6 +5,7 @@ import { h, keyed, mark, say } from './dom.js';
 import { clock, duration, local, many, number, secondsSince, secondsUntil, visible, words } from './format.js';
 import { groups, isTrouble, kindOf, rank } from './model.js';
 import { reconnectButton } from './sessions.js';
+import { unboundButtons } from './unbound.js';
 
 /** A list that is older than this says nothing about the present, in milliseconds. */
 const FRESH = 8000;
@@ -79,15 +80,17 @@ export function conditions(select) {
 function make(condition, place) {
   const fact = (name, ...value) => h('div', { class: name.toLowerCase() }, h('dt', {}, name), h('dd', {}, value));
   const reconnect = CAN_RECONNECT.includes(condition.type) && condition.sessions.length === 1 ? reconnectButton(condition.sessions[0]) : undefined;
-  return h('li', { 'data-type': condition.type },
+  const element = h('li', { 'data-type': condition.type },
     h('details', { open: place === 0 || (rank(condition) === 0 && place < 3) },
       h('summary', {}, h('span', { class: 'severity' }), h('span', {}, h('b', {}), ' ', h('time', {}))),
       h('dl', {}, fact('Cause', h('span', {}), h('span', { class: 'muted' })), fact('Remedy', h('span', {}), ' ', h('span', { class: 'runbook' })))),
     h('div', { class: 'condition-acts' },
       h('button', { type: 'button', class: 'link affects' }),
       condition.type === 'dead_letters' && h('a', { class: 'button small' }, 'Show dead letters'),
+      condition.type === 'binding_removed' && h('span', { class: 'unbound' }, unboundButtons(() => element.bindings)),
       reconnect?.button),
     reconnect?.said);
+  return element;
 }
 
 function update(element, condition, select) {
@@ -108,6 +111,9 @@ function update(element, condition, select) {
   const parts = visible(remedy).split('`');
   if (advice.textContent !== parts.join('')) advice.replaceChildren(...parts.map((part, place) => (place % 2 === 1 ? h('code', {}, part) : part)));
   say(at('.runbook'), `· runbook ${runbook}`);
+  element.bindings = bindings;
+  // Messages that wait at another replica are purged there.
+  at('.unbound')?.toggleAttribute('hidden', Boolean(condition.replica));
   const affects = at('.affects');
   affects.hidden = routes.length === 0;
   say(affects, many(routes.length, 'route'));

@@ -8,6 +8,7 @@ pub(crate) mod events;
 pub(crate) mod jobs;
 pub(crate) mod login;
 pub(crate) mod messages;
+pub(crate) mod queues;
 pub(crate) mod replicas;
 pub(crate) mod state;
 pub(crate) mod tap;
@@ -77,6 +78,11 @@ pub(crate) fn routes() -> Router<Arc<AppState>> {
             Operator,
             post(delivery::resume),
         )
+        .route(
+            "/api/v1/queues/{route}/{binding}/purge",
+            Admin,
+            post(queues::purge),
+        )
         .0
         .route(SESSION, post(login::open))
 }
@@ -100,6 +106,11 @@ pub(crate) fn offline() -> RoleRouter {
             post(change::redrive),
         )
         .route("/api/v1/dead-letters/delete", Admin, post(change::delete))
+        .route(
+            "/api/v1/queues/{route}/{binding}/reassign",
+            Admin,
+            post(queues::reassign),
+        )
         .route("/api/v1/actions", Viewer, get(actions::list))
         .route("/api/v1/jobs", Viewer, get(jobs::list))
         .route("/api/v1/jobs/{id}", Viewer, get(jobs::show))

@@ -24,9 +24,9 @@ use crate::types::{
     ActionPage, ActionQuery, BindingView, BridgeView, ConditionView, DeadLetterDetail,
     DeadLetterPage, DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse,
     GiveUpResponse, ImportResponse, InjectRequest, InjectResponse, JobView, List, MAX_PAGE_SIZE,
-    MessageDetail, MessagePage, MessageQuery, PauseResponse, ReconnectResponse, RedriveRequest,
-    RedriveResponse, ReloadPlan, ReloadResponse, ReplicaView, ResyncResponse, RouteView,
-    SessionView, TryResponse,
+    MessageDetail, MessagePage, MessageQuery, PauseResponse, PurgeRequest, ReassignRequest,
+    ReassignResponse, ReconnectResponse, RedriveRequest, RedriveResponse, ReloadPlan,
+    ReloadResponse, ReplicaView, ResyncResponse, RouteView, SessionView, TryResponse,
 };
 
 /// The time that the store may need to write the changes of one call.
@@ -173,6 +173,21 @@ pub fn set_paused(key: &BindingKey, paused: bool) -> Call<PauseResponse> {
         format!("bindings/{}/{}/{verb}", key.route, key.binding),
         json!({}),
     )
+}
+
+/// Gives the queue of a removed binding to another binding.
+pub fn reassign_queue(from: &BindingKey, to: &BindingKey) -> Call<ReassignResponse> {
+    let request = ReassignRequest { to: to.to_string() };
+    Call {
+        extra_time: WRITE_TIME,
+        ..Call::post(format!("queues/{from}/reassign"), json!(request))
+    }
+}
+
+/// Starts a job that deletes all messages of a removed binding.
+pub fn purge_queue(key: &BindingKey) -> Call<JobView> {
+    let request = PurgeRequest { confirm: true };
+    Call::post(format!("queues/{key}/purge"), json!(request))
 }
 
 /// Lets a session try to connect now.

@@ -5,7 +5,7 @@ use utoipa::{Modify, OpenApi};
 
 use crate::api::dead_letters::{self, change, export, import};
 use crate::api::{
-    actions, configuration, delivery, events, jobs, login, messages, replicas, state, tap,
+    actions, configuration, delivery, events, jobs, login, messages, queues, replicas, state, tap,
 };
 
 #[derive(OpenApi)]
@@ -53,6 +53,8 @@ use crate::api::{
         delivery::resume,
         delivery::reconnect,
         delivery::resync,
+        queues::reassign,
+        queues::purge,
     ),
     security(("token" = []), ("page" = [])),
     modifiers(&Schemes),

@@ -44,7 +44,7 @@ macro_rules! script {
     };
 }
 
-const ASSETS: [Asset; 23] = [
+const ASSETS: [Asset; 24] = [
     asset!("/", "index.html", "text/html; charset=utf-8"),
     asset!("/page/style.css", "style.css", "text/css; charset=utf-8"),
     asset!("/page/icon.svg", "icon.svg", "image/svg+xml"),
@@ -68,6 +68,7 @@ const ASSETS: [Asset; 23] = [
     script!("sessions.js"),
     script!("tail.js"),
     script!("totals.js"),
+    script!("unbound.js"),
 ];
 
 /// Every file at its path. The files need no login, because they contain no data.

@@ -28,6 +28,7 @@ pub(crate) enum ProblemKind {
     MethodNotAllowed,
     TooSlow,
     QueueFull,
+    QueueInUse,
     BeingSent,
     RestartNeeded,
     ClientIdInUse,
@@ -62,6 +63,7 @@ impl ProblemKind {
             Self::MethodNotAllowed => (405, "method-not-allowed", "This method is not allowed"),
             Self::TooSlow => (408, "too-slow", "The request did not arrive in time"),
             Self::QueueFull => (409, "queue-full", "The queue is full"),
+            Self::QueueInUse => (409, "queue-in-use", "The queue has a binding"),
             Self::BeingSent => (409, "being-sent", "The message is being sent"),
             Self::RestartNeeded => (409, "restart-needed", "The bridge needs a restart"),
             Self::ClientIdInUse => (
@@ -224,6 +226,7 @@ impl From<ControlError> for Problem {
             ControlError::TooMany { .. } => Self::new(ProblemKind::Invalid, error.to_string()),
             ControlError::NoSuchSession
             | ControlError::NoSuchRoute
+            | ControlError::NoSuchQueue
             | ControlError::NoSuchBinding => Self::not_found(error.to_string()),
             ControlError::TopicNotMatched => Self::new(
                 ProblemKind::Invalid,
@@ -236,12 +239,15 @@ impl From<ControlError> for Problem {
             ControlError::OnStandby | ControlError::NotResynced(_) => {
                 Self::new(ProblemKind::NotResynced, error.to_string())
             }
-            ControlError::QueueInUse => Self::new(ProblemKind::BeingSent, error.to_string()),
+            ControlError::StillSending => Self::new(ProblemKind::BeingSent, error.to_string()),
             ControlError::NotRecorded(why) => {
                 // The error may contain paths of this machine, so the answer does not repeat it.
                 error!(event = "call_store_failed", error = %why, "the store failed on a call");
                 let detail = "the store has not saved this, so it does not last beyond a restart; see the log";
                 Self::new(ProblemKind::StoreUnavailable, detail)
+            }
+            ControlError::QueueInUse | ControlError::NotApplied => {
+                Self::new(ProblemKind::QueueInUse, error.to_string())
             }
             ControlError::QueueFull => Self::new(ProblemKind::QueueFull, error.to_string()),
             ControlError::StoreFails => Self::new(ProblemKind::StoreUnavailable, error.to_string())

@@ -7,6 +7,7 @@ mod dead_letters;
 mod delivery;
 mod jobs;
 mod messages;
+mod queues;
 mod state;
 
 pub use actions::*;
@@ -15,6 +16,7 @@ pub use dead_letters::*;
 pub use delivery::*;
 pub use jobs::*;
 pub use messages::*;
+pub use queues::*;
 pub use state::*;
 
 /// The largest `limit` of a page.

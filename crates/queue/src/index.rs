@@ -453,6 +453,12 @@ impl JournalIndex {
         slot.flat_map(|slot| slot.queue.iter_from(0).map(|(_, queued)| queued))
     }
 
+    /// Whether any binding has a durable entry.
+    pub(crate) fn has_entries(&self) -> bool {
+        let mut slots = self.slots.iter();
+        slots.any(|slot| slot.queue.len() + slot.deferred.len() + slot.dead.len() > 0)
+    }
+
     /// The durable entries and bytes of each view: queue, deferred, dead letters.
     pub(crate) fn quantities(&self, id: SlotId) -> [Quantity; 3] {
         self.slots.get(id.0).map_or_else(Default::default, |slot| {

@@ -419,8 +419,11 @@ impl Store for Journal {
     ) -> Option<StoreFuture<()>> {
         let mut state = self.shared.lock();
         let usage = Self::usage_of(&mut state, binding);
-        // Only a stored message can be redriven later. So live traffic alone writes nothing.
-        if usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries > 0 {
+        // Only a stored message can be redriven later, or be given to this binding with the queue of
+        // another one. So live traffic alone writes nothing.
+        if usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries > 0
+            || state.index.has_entries()
+        {
             state.retained.record(binding, topic, received);
             drop(state);
             self.shared.wake();

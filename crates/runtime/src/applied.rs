@@ -50,6 +50,8 @@ pub struct AppliedBinding {
     is_paused: bool,
     /// The names under which the store has its messages. New messages get the first one.
     queues: Vec<String>,
+    /// It has got a queue that existed beside its own, and may have sent newer values before that.
+    is_merged: bool,
     /// The bindings from which it has taken topics, each with the time of that change.
     predecessors: BTreeMap<String, u64>,
     /// `None` if its messages are kept when it is removed.
@@ -102,6 +104,8 @@ impl AppliedConfig {
                 };
                 binding.queues.splice(at..at, old.queues.iter().cloned());
                 binding.is_paused |= old.is_paused;
+                binding.is_merged |=
+                    old.is_merged || present != key && self.bindings.contains_key(present);
                 binding.predecessors.extend(old.predecessors.clone());
             } else if !old.is_removed || !old.queues.iter().all(|name| is_empty(name)) {
                 let removed = AppliedBinding {
@@ -116,7 +120,10 @@ impl AppliedConfig {
         // An older version of the bridge has recorded nothing.
         for (old, new) in renames {
             if !next.has_queue(&old) && !self.bindings.contains_key(&old) {
-                next.bindings.entry(new).or_default().queues.push(old);
+                let was_there = self.bindings.contains_key(&new);
+                let binding = next.bindings.entry(new).or_default();
+                binding.queues.push(old);
+                binding.is_merged |= was_there;
             }
         }
         for key in wanted.bindings.keys() {
@@ -268,7 +275,16 @@ impl AppliedConfig {
         };
         if let Some(binding) = self.bindings.get_mut(&to) {
             binding.queues.extend(moved);
+            binding.is_merged = true;
             self.bindings.remove(&from);
+        }
+    }
+
+    /// The messages of a removed binding are kept from now on.
+    pub(crate) fn end_drain(&mut self, key: &BindingKey) {
+        let binding = self.bindings.get_mut(&key.to_string());
+        if let Some(binding) = binding.filter(|binding| binding.is_removed) {
+            binding.removal = None;
         }
     }
 
@@ -299,6 +315,7 @@ impl AppliedConfig {
         let parsed = |names: &[String]| names.iter().filter_map(|name| name.parse().ok()).collect();
         let mut names = QueueNames::new(self.keyed().map(|(key, it)| (key, parsed(&it.queues))));
         for (key, binding) in self.keyed() {
+            names.merged.extend(binding.is_merged.then(|| key.clone()));
             for (other, until) in &binding.predecessors {
                 let Ok(other) = other.parse() else { continue };
                 let other = names.present(&other).clone();

@@ -95,12 +95,27 @@ pub enum ControlError {
     /// The configuration has no such binding.
     #[error("there is no such binding")]
     NoSuchBinding,
-    /// A binding has the queue, or still sends it.
-    #[error("this queue has a binding; remove the binding first, and let its drain end")]
-    QueueInUse,
+    /// A removed binding waits for the answers to messages that it has sent.
+    #[error(
+        "the removed binding has stopped sending, and still waits for its destination; try again"
+    )]
+    StillSending,
+    /// The record of the applied configuration has other bindings than this configuration.
+    #[error(
+        "the store has recorded another configuration; let the bridge and all its replicas apply this file first"
+    )]
+    NotApplied,
     /// The record of the applied configuration could not be written.
     #[error("this is not saved, and would not last beyond a restart: {0}")]
     NotRecorded(StoreError),
+    /// No messages are stored under this name.
+    #[error("no messages are stored here under this name")]
+    NoSuchQueue,
+    /// The queue belongs to a binding of the configuration.
+    #[error(
+        "the configuration has this binding; only the queue of a removed binding can be reassigned or purged"
+    )]
+    QueueInUse,
     /// Another replica serves the route.
     #[error("this replica is on standby for the route; send the request to the active one")]
     OnStandby,
@@ -237,6 +252,15 @@ impl ControlShared {
         bindings.retain(|key| filter.matches_binding(key));
         bindings.retain(|key| self.store.has_dead_letters(key));
         bindings
+    }
+
+    /// Checks that messages are stored under `key`, and that the configuration has no such binding.
+    fn require_unbound(&self, key: &BindingKey) -> Result<(), ControlError> {
+        if self.topology.binding(key).is_some() {
+            return Err(ControlError::QueueInUse);
+        }
+        let is_stored = self.store.bindings().contains(key);
+        is_stored.then_some(()).ok_or(ControlError::NoSuchQueue)
     }
 
     /// How many dead letters of `bindings` match the filter, as far as this is known without

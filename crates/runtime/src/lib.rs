@@ -60,5 +60,5 @@ pub use spec::{
     OnDeadLettersFull, OnExpired, OnFull, OnRemoved, Qos0Policy, QueueBounds, ReplayPolicy,
     RetainPolicy, RouteSpec,
 };
-pub use status::{BindingStatus, RuntimeStatus, ServiceFacts, StatusReader};
+pub use status::{BindingStatus, RemovedStatus, RuntimeStatus, ServiceFacts, StatusReader};
 pub use tap::{TapEventKind, TapFilter, TapReceiver, TapRecord};

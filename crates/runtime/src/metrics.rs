@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use bridge_core::{BindingKey, Name, Reason, StoreUsage};
+use bridge_core::{BindingKey, Name, Reason, StoreUsage, Timestamp};
 use bridge_trail::DropPolicy;
 use prometheus::core::{Collector, MetricVec, MetricVecBuilder};
 use prometheus::proto::MetricFamily;
@@ -40,6 +40,8 @@ pub(crate) struct RuntimeMetrics {
     store_failures: IntCounterVec,
     redrive: IntCounterVec,
     deleted: IntCounterVec,
+    /// A part of `dropped`. It is not exported, so reading it creates no time series.
+    purged: IntCounterVec,
     injected: IntCounterVec,
     imported: IntCounterVec,
     queue_depth: IntGaugeVec,
@@ -55,6 +57,7 @@ pub(crate) struct RuntimeMetrics {
     in_progress: IntGaugeVec,
     paused: IntGaugeVec,
     carried_over: IntGaugeVec,
+    unbound: IntGaugeVec,
     delivery_duration: HistogramVec,
     queue_wait: HistogramVec,
 }
@@ -189,6 +192,7 @@ impl RuntimeMetrics {
                 "Deleted dead letters.",
                 &BINDING,
             )?,
+            purged: counter("purged_total", "Purged messages.", &BINDING)?,
             injected: counter(
                 "injected_total",
                 "Test messages that an operator sent to the binding.",
@@ -251,6 +255,12 @@ impl RuntimeMetrics {
                  letters.",
                 &BINDING,
             )?,
+            unbound: gauge(
+                "unbound_messages",
+                "Queued and deferred messages and dead letters that nobody sends, because the \
+                 configuration does not have their binding.",
+                &BINDING,
+            )?,
             delivery_duration: histogram(
                 "delivery_duration_seconds",
                 "Time from the arrival of a message until the destination accepted it.",
@@ -280,7 +290,7 @@ impl RuntimeMetrics {
         counters.chain(gauges).chain(histograms).collect()
     }
 
-    fn by_kind(&self) -> ([&IntCounterVec; 21], [&IntGaugeVec; 14], [&HistogramVec; 2]) {
+    fn by_kind(&self) -> ([&IntCounterVec; 21], [&IntGaugeVec; 15], [&HistogramVec; 2]) {
         let counters = [
             &self.source_received,
             &self.source_redelivered,
@@ -319,6 +329,7 @@ impl RuntimeMetrics {
             &self.in_progress,
             &self.paused,
             &self.carried_over,
+            &self.unbound,
         ];
         let histograms = [&self.delivery_duration, &self.queue_wait];
         (counters, gauges, histograms)
@@ -330,6 +341,7 @@ impl RuntimeMetrics {
         for counter in counters {
             forget(counter, labels);
         }
+        forget(&self.purged, labels);
         for gauge in gauges {
             forget(gauge, labels);
         }
@@ -359,6 +371,22 @@ impl RuntimeMetrics {
         self.source_unsettled_bytes
             .with_label_values(&[session.as_str()])
             .set(signed(bytes));
+    }
+
+    /// Updates the gauges of all queues that have no binding.
+    pub(crate) fn set_unbound<'a>(
+        &self,
+        queues: impl Iterator<Item = (&'a BindingKey, StoreUsage)>,
+        now: Timestamp,
+    ) {
+        self.unbound.reset();
+        for (key, usage) in queues {
+            let binding = self.binding(key);
+            binding.set_carried_over(&usage);
+            binding.set_stored(&usage, usage.oldest_age(now).as_secs());
+            binding.set(&self.in_progress, 0);
+            binding.set(&self.unbound, total(&usage));
+        }
     }
 
     /// Counts redrives of dead letters with this outcome.
@@ -514,6 +542,12 @@ impl BindingMetrics {
             .inc();
     }
 
+    /// Counts a waiting message that an operator has purged.
+    pub(crate) fn purged(&self) {
+        self.all.purged.with_label_values(&self.labels()).inc();
+        self.dropped_queued(DropPolicy::Purged);
+    }
+
     /// Counts a message that has become a dead letter.
     pub(crate) fn dead_lettered(&self, reason: Reason) {
         let [route, binding] = self.labels();
@@ -536,14 +570,13 @@ impl BindingMetrics {
             .inc();
     }
 
-    /// Sets how many messages the binding had when the process started. The sum of all counters is
+    /// Sets how many messages the binding had when its counters began. The sum of all counters is
     /// checked against it.
     pub(crate) fn set_carried_over(&self, usage: &StoreUsage) {
-        let all = usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries;
-        self.all
-            .carried_over
-            .with_label_values(&self.labels())
-            .set(signed(all));
+        // Only an operator removes messages from a queue while it has no binding.
+        let [purged, deleted] = [&self.all.purged, &self.all.deleted]
+            .map(|counter| counter.with_label_values(&self.labels()).get());
+        self.set(&self.all.carried_over, total(usage) + purged + deleted);
     }
 
     /// Adds messages that the binding has got from other replicas.
@@ -562,23 +595,31 @@ impl BindingMetrics {
         blocked: bool,
         status: &LaneStatus,
     ) {
-        let labels = self.labels();
-        let set = |gauge: &IntGaugeVec, value: u64| {
-            gauge.with_label_values(&labels).set(signed(value));
-        };
-        set(&self.all.queue_depth, usage.queue.entries);
-        set(&self.all.queue_bytes, usage.queue.bytes);
-        set(&self.all.queue_blocked, u64::from(blocked));
-        set(&self.all.queue_oldest_age, oldest_age);
-        set(&self.all.queue_deferred, usage.deferred.entries);
-        set(&self.all.queue_deferred_bytes, usage.deferred.bytes);
-        set(&self.all.dead_letters, usage.dead_letters.entries);
-        set(&self.all.dead_letter_bytes, usage.dead_letters.bytes);
-        set(&self.all.dead_letters_held, status.held_dead_letters);
-        set(&self.all.counted_attempts, status.counted);
-        set(&self.all.in_progress, status.open);
-        set(&self.all.paused, u64::from(status.paused.is_some()));
+        self.set_stored(usage, oldest_age);
+        self.set(&self.all.queue_blocked, u64::from(blocked));
+        self.set(&self.all.dead_letters_held, status.held_dead_letters);
+        self.set(&self.all.counted_attempts, status.counted);
+        self.set(&self.all.in_progress, status.open);
+        self.set(&self.all.paused, u64::from(status.paused.is_some()));
     }
+
+    fn set_stored(&self, usage: &StoreUsage, oldest_age: u64) {
+        self.set(&self.all.queue_depth, usage.queue.entries);
+        self.set(&self.all.queue_bytes, usage.queue.bytes);
+        self.set(&self.all.queue_oldest_age, oldest_age);
+        self.set(&self.all.queue_deferred, usage.deferred.entries);
+        self.set(&self.all.queue_deferred_bytes, usage.deferred.bytes);
+        self.set(&self.all.dead_letters, usage.dead_letters.entries);
+        self.set(&self.all.dead_letter_bytes, usage.dead_letters.bytes);
+    }
+
+    fn set(&self, gauge: &IntGaugeVec, value: u64) {
+        gauge.with_label_values(&self.labels()).set(signed(value));
+    }
+}
+
+const fn total(usage: &StoreUsage) -> u64 {
+    usage.queue.entries + usage.deferred.entries + usage.dead_letters.entries
 }
 
 fn signed(value: u64) -> i64 {

@@ -18,6 +18,8 @@ pub struct QueueNames {
     /// New messages get the first name.
     of_binding: BTreeMap<BindingKey, Vec<BindingKey>>,
     owners: BTreeMap<BindingKey, BindingKey>,
+    /// The bindings that have got a queue that existed beside their own.
+    pub(crate) merged: BTreeSet<BindingKey>,
     /// The bindings from which a binding has taken topics, each with the time of that change.
     pub(crate) predecessors: BTreeMap<BindingKey, Vec<(BindingKey, Timestamp)>>,
 }
@@ -251,6 +253,17 @@ impl Store for BindingQueues {
     }
 
     fn has_newer(&self, binding: &BindingKey, topic: &Topic, message: &StoredMessage) -> bool {
+        let names = self.names.current();
+        let waits = |name: &BindingKey| {
+            let usage = self.store.usage(name);
+            usage.queue.entries + usage.deferred.entries > 0
+        };
+        // A store may compare only redriven messages, because the others leave in their order. The
+        // messages of a queue that was moved here come late in the same way.
+        let may_be_late = names.merged.contains(names.present(binding))
+            && names.of(binding).iter().skip(1).any(waits);
+        let late = may_be_late.then(|| message.clone().redriven(message.id));
+        let message = late.as_ref().unwrap_or(message);
         self.any(binding, |name| self.store.has_newer(name, topic, message))
     }
 

@@ -60,9 +60,17 @@ pub struct RuntimeStatus {
     pub sinks: BTreeMap<Name, LinkState>,
     /// Every binding, sorted by the name of its route.
     pub bindings: Vec<BindingStatus>,
-    /// Bindings that are not in the configuration any more, with the number of messages that wait
-    /// there.
-    pub removed: BTreeMap<BindingKey, u64>,
+    /// Bindings that are not in the configuration any more, and still have messages.
+    pub removed: BTreeMap<BindingKey, RemovedStatus>,
+}
+
+/// The status of a binding that is not in the configuration any more.
+#[derive(Debug, Clone, Copy)]
+pub struct RemovedStatus {
+    /// Its messages.
+    pub usage: StoreUsage,
+    /// Whether it still sends them.
+    pub is_draining: bool,
 }
 
 /// The status of one binding.
@@ -94,6 +102,10 @@ struct StatusMemory {
     trends: BTreeMap<BindingKey, BindingTrend>,
     /// For how long each destination has given no verdict.
     answers: BTreeMap<Name, StallWatch>,
+    /// For how long no message has left each removed binding that still sends.
+    drains: BTreeMap<BindingKey, StallWatch>,
+    /// The queues without a binding that the metrics have shown.
+    unbound: BTreeSet<BindingKey>,
 }
 
 impl StatusReader {
@@ -130,16 +142,7 @@ impl StatusReader {
             .trends
             .retain(|key, _| topology.bindings.contains_key(key));
         let mut symptoms = self.check_routes(&topology, &service, &mut memory, &mut status);
-        for key in self.store.bindings() {
-            if !topology.bindings.contains_key(&key) {
-                let usage = self.store.usage(&key);
-                symptoms.extend(diagnosis::removed_binding(&key, &usage));
-                let waiting = usage.queue.entries + usage.deferred.entries;
-                status
-                    .removed
-                    .extend((waiting > 0).then_some((key, waiting)));
-            }
-        }
+        symptoms.extend(self.check_removed(&topology, &mut memory, &mut status));
         symptoms.push(diagnosis::trail(self.trail.problem(), self.trail.lost()));
         let of_service = service.symptoms.into_iter();
         let of_service =
@@ -147,6 +150,34 @@ impl StatusReader {
         symptoms.splice(0..0, of_service);
         status.conditions = memory.conditions.update(symptoms, now);
         status
+    }
+
+    /// Adds the removed bindings to `status`, and returns their symptoms.
+    fn check_removed(
+        &self,
+        topology: &Topology,
+        memory: &mut StatusMemory,
+        status: &mut RuntimeStatus,
+    ) -> Vec<Symptom> {
+        let (mut symptoms, now) = (Vec::new(), self.clock.monotonic());
+        let mut drains = std::mem::take(&mut memory.drains);
+        let stored = self.store.bindings().into_iter();
+        for key in stored.filter(|key| !topology.bindings.contains_key(key)) {
+            let usage = self.store.usage(&key);
+            let drain = topology.sending(&key).map(|binding| {
+                let mut watch = drains.remove(&key).unwrap_or_default();
+                watch.update(true, usage.queue.entries + usage.deferred.entries, now);
+                let stalled = watch.lasts(now);
+                memory.drains.insert(key.clone(), watch);
+                (stalled, binding.sink().and_then(|sink| sink.outage()))
+            });
+            let is_draining = drain.is_some();
+            symptoms.extend(diagnosis::removed_binding(&key, &usage, drain));
+            status
+                .removed
+                .insert(key, RemovedStatus { usage, is_draining });
+        }
+        symptoms
     }
 
     /// Adds the bindings to `status`, and returns the symptoms of all bindings and sources.
@@ -304,11 +335,29 @@ impl StatusReader {
         for binding in topology.bindings.values().chain(&topology.removed) {
             binding.refresh_metrics(now, on_standby);
         }
+        let mut memory = self.memory();
+        memory.unbound.extend(self.store.bindings());
+        memory.unbound.retain(|key| topology.sending(key).is_none());
+        // A queue that has become empty keeps its metrics, because they count what was purged.
+        let names = self.topology.names.current();
+        let unbound = memory.unbound.iter().map(|key| {
+            // The store answers for a former name with the messages of the present one.
+            let is_own = names.present(key) == key;
+            let usage = is_own.then(|| self.store.usage(key));
+            (key, usage.unwrap_or_default())
+        });
+        self.metrics.set_unbound(unbound, now);
+        drop(memory);
         for (session, (_, unsettled)) in &topology.sources {
             let held =
                 u64::from(UNSETTLED_KIB).saturating_sub(unsettled.available_permits() as u64);
             self.metrics.set_unsettled(session, held * 1024);
         }
+    }
+
+    /// Lets the metrics show a queue without a binding, also if it is empty when they are read next.
+    pub(crate) fn show_unbound(&self, key: &BindingKey) {
+        self.memory().unbound.insert(key.clone());
     }
 
     fn memory(&self) -> MutexGuard<'_, StatusMemory> {

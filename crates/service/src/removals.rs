@@ -44,6 +44,9 @@ pub(crate) fn removals(old: &Config, new: &Config, is_appended: bool) -> Vec<Str
     if new.reload.removal_grace < old.reload.removal_grace && !is_appended {
         found.push("reload.removal_grace becomes shorter".to_owned());
     }
+    let abandoned = new.reload.abandon_sessions.iter();
+    let abandoned = abandoned.filter(|id| !old.reload.abandon_sessions.contains(id));
+    found.extend(abandoned.map(|id| format!("the messages of client id {id} are given up")));
     found
 }
 
@@ -209,6 +212,11 @@ reload:
                 "out: {",
                 "other: { qos: 1,",
                 "binding two/out is removed".into(),
+            ),
+            (
+                "grace: 10m",
+                "grace: 10m\n  abandon_sessions: [x]",
+                "the messages of client id x are given up".into(),
             ),
             ("id: plant", "id: other", "session plant changes".into()),
         ] {

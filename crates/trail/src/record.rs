@@ -103,16 +103,19 @@ pub enum DropPolicy {
     DeadLettersFull,
     /// The message had QoS 0, the destination was not connected, and `queue.qos0` is `drop`.
     Qos0,
+    /// An operator has purged a queue that had no binding.
+    Purged,
 }
 
 impl DropPolicy {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::Oldest,
         Self::Newest,
         Self::Expired,
         Self::TooLarge,
         Self::DeadLettersFull,
         Self::Qos0,
+        Self::Purged,
     ];
 
     /// The name that metrics, the API and the trail use.
@@ -124,6 +127,7 @@ impl DropPolicy {
             Self::TooLarge => "too_large_for_store",
             Self::DeadLettersFull => "dead_letters_full",
             Self::Qos0 => "drop_qos0",
+            Self::Purged => "purged",
         }
     }
 
@@ -136,6 +140,7 @@ impl DropPolicy {
             Self::TooLarge => "the message was too large for the journal",
             Self::DeadLettersFull => "there was no room for more dead letters",
             Self::Qos0 => "the destination was not connected, and queue.qos0 is drop",
+            Self::Purged => "an operator has purged the queue of a removed binding",
         }
     }
 }

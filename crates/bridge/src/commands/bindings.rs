@@ -39,7 +39,7 @@ pub(crate) struct BindingArgs {
     remote: RemoteArgs,
 }
 
-fn parse_binding(text: &str) -> Result<BindingKey, String> {
+pub(super) fn parse_binding(text: &str) -> Result<BindingKey, String> {
     if !text.contains('/') {
         return Err("write the binding with its route, such as telemetry/cloud".to_owned());
     }

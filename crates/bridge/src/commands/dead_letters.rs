@@ -5,7 +5,6 @@
 //! data folder of the configuration while no bridge runs.
 
 mod change;
-mod confirm;
 mod export;
 mod import;
 mod list;

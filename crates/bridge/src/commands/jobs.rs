@@ -113,8 +113,27 @@ async fn list(client: &AdminClient, json: bool) -> anyhow::Result<ExitCode> {
     output::print(Table::new(columns).render(rows))
 }
 
+/// Starts a job and waits until it ends. With `detach`, only prints its id.
+pub(super) async fn start(
+    client: &AdminClient,
+    call: api::Call<JobView>,
+    detach: bool,
+    json: bool,
+) -> anyhow::Result<ExitCode> {
+    if !detach {
+        return follow_to_end(client, client.call(call).await?, json).await;
+    }
+    let render = |job: JobView| {
+        let id = output::escape(&job.id);
+        format!("job {id} has begun: `mqtt-bridge jobs show {id}` shows its progress\n")
+    };
+    // The status 202 is no failure.
+    client.print(call, json, render).await?;
+    Ok(ExitCode::SUCCESS)
+}
+
 /// Shows the progress of a job until it ends, and then its summary.
-pub(super) async fn follow_to_end(
+async fn follow_to_end(
     client: &AdminClient,
     mut job: JobView,
     json: bool,
@@ -198,7 +217,11 @@ fn obstacle(job: &JobView) -> Option<String> {
 /// `redrive of all dead letters: done; 3 of 4 moved, 1 not: queue_full 1`.
 fn summary(job: &JobView) -> String {
     let (kind, about, state) = (&job.kind, &job.about, &job.state);
-    let verb = if kind == "delete" { "deleted" } else { "moved" };
+    let verb = if kind == "redrive" {
+        "moved"
+    } else {
+        "deleted"
+    };
     let text = format!(
         "{kind} of {about}: {state}; {} of {} {verb}",
         job.done, job.matched

@@ -1,8 +1,9 @@
 //! `mqtt-bridge queue`: shows how many messages wait, and shows, tries or gives up one of them. It also
-//! moves all of them to another store.
+//! moves all of them to another store, and reassigns or purges the queue of a removed binding.
 
 mod migrate;
 mod status;
+mod unbound;
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -35,6 +36,12 @@ pub(crate) enum QueueCommand {
     /// Give up a waiting message: it becomes a dead letter, and can be redriven later
     #[command(after_help = exit::HELP)]
     GiveUp(EntryArgs),
+    /// Give the waiting messages and the dead letters of a removed binding to another binding
+    #[command(after_help = exit::HELP)]
+    Reassign(unbound::ReassignArgs),
+    /// Delete the waiting messages and the dead letters of a removed binding for good
+    #[command(after_help = exit::HELP)]
+    Purge(unbound::PurgeArgs),
     /// Move everything that waits, and the dead letters, from the journal to PostgreSQL or back,
     /// while no bridge uses the old place
     #[command(after_help = migrate::EXIT_HELP)]
@@ -88,6 +95,8 @@ pub(super) fn run(command: &QueueCommand) -> anyhow::Result<ExitCode> {
                 .print(api::give_up(&args.entry), args.remote.json, render)
                 .await
         }),
+        QueueCommand::Reassign(args) => unbound::reassign(args),
+        QueueCommand::Purge(args) => unbound::purge(args),
         QueueCommand::Move(args) => migrate::run(args),
     }
 }

@@ -51,6 +51,7 @@ mod sources;
 mod suspicion;
 mod told;
 mod two_way;
+mod unbound;
 mod verdicts;
 mod views;
 mod window;

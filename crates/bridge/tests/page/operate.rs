@@ -1,10 +1,10 @@
 //! Pausing a binding, sending a test message, and redriving very many dead letters.
 
-use bridge_testkit::RawPublish;
+use bridge_testkit::{RawPublish, wait_for};
 use serde_json::json;
 
 use crate::desk::Desk;
-use crate::stage::{Stage, TIMEOUT, subscriber, until_topic};
+use crate::stage::{Stage, StageOptions, TIMEOUT, subscriber, until_topic};
 
 #[tokio::test]
 async fn a_binding_is_paused_and_resumed_and_a_test_message_tells_what_became_of_it() {
@@ -134,4 +134,49 @@ async fn a_job_that_gets_no_further_says_where_and_why_until_it_does() {
         .await;
     assert!(!browser.text().await.contains("held up"));
     stage.dead_letters(0).await;
+}
+
+#[tokio::test]
+async fn the_queues_of_removed_bindings_are_reassigned_and_purged() {
+    let routes = "  old: { from: { session: plant, topics: [old/#] }, delivery: outbox, \
+                  bindings: { a: { session: cloud }, b: { session: cloud, topic: \"b/{topic}\" } } }\n";
+    let stage = Stage::with(StageOptions {
+        routes,
+        ..StageOptions::default()
+    })
+    .await;
+    let mut at_historian = subscriber(&stage.historian).await;
+    for binding in ["a", "b"] {
+        let path = format!("/api/v1/bindings/old/{binding}/pause");
+        assert_eq!(stage.ask("POST", &path, "{}").await.unwrap().status, 200);
+    }
+    stage.publish([RawPublish::new("old/1", "x")]).await;
+    let desk = Desk::logged_in(&stage).await;
+    let browser = &desk.browser;
+    wait_for("both queues have it", TIMEOUT, async || {
+        let metrics = stage.bridge.metrics().await;
+        (metrics.whole("bridge_queue_depth", &[("route", "old")]) == Some(2)).then_some(())
+    })
+    .await;
+    let file = stage.installation.config_path();
+    let without = std::fs::read_to_string(&file).unwrap().replace(routes, "");
+    std::fs::write(file, without).unwrap();
+    stage.bridge.sighup();
+    desk.sees_condition("binding_removed", "old/a (and 1 more)")
+        .await;
+
+    desk.click("button", "Reassign").await;
+    let target = "//select[@name='to']/option[@value='telemetry/historian']";
+    browser.find(target).await.click().await;
+    desk.click("button", "Give the messages to it").await;
+    assert_eq!(until_topic(&mut at_historian, "old/1").await, []);
+    desk.sees_condition("binding_removed", "old/b is not").await;
+
+    desk.click("button", "Purge").await;
+    browser.find("//*[@id='ask-sure']").await.click().await;
+    desk.click("button", "Delete for good").await;
+    browser.sees("queue old/b").await;
+    desk.go("#/").await;
+    browser.sees("All is well").await;
+    assert_eq!(desk.violations().await, Vec::<String>::new());
 }

@@ -32,7 +32,7 @@ pub(crate) struct Stage {
     pub(crate) historian: Mosquitto,
     pub(crate) bridge: BridgeProcess,
     admin: PortLease,
-    _installation: Installation,
+    pub(crate) installation: Installation,
 }
 
 /// The parts of the configuration that a test can change.
@@ -136,7 +136,7 @@ routes:
             historian,
             bridge,
             admin,
-            _installation: installation,
+            installation,
         };
         stage.telemetry_is_live().await;
         stage

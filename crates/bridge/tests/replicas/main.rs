@@ -17,4 +17,5 @@ mod letters;
 mod moving;
 mod pair;
 mod takeover;
+mod unbound;
 mod whole;

@@ -108,7 +108,7 @@ pub(crate) async fn begin(
     kind: JobKind,
     filter: DeadLetterFilter,
 ) -> Result<Response, Problem> {
-    let record = app.audit(who, kind.as_str(), FilterDisplay(&filter));
+    let record = app.audit(who, kind.as_str(), about(kind, &filter));
     let control = app.control.clone();
     let job = app.spawn_change(async move {
         let audited = Arc::new(JobAudit(Mutex::new(record.begin().await?)));
@@ -150,13 +150,21 @@ impl JobObserver for JobAudit {
     }
 }
 
+/// The entries of a job, in words.
+fn about(kind: JobKind, filter: &DeadLetterFilter) -> String {
+    match filter.whole_binding() {
+        Some(key) if kind == JobKind::Purge => format!("queue {key}"),
+        _ => FilterDisplay(filter).to_string(),
+    }
+}
+
 fn summary(job: &JobStatus) -> String {
     if let JobState::Failed(why) = &job.state {
         error!(
             event = "job_failed",
             job = %job.id,
             error = %why,
-            "start the job again for the remaining dead letters"
+            "start the job again for the remaining messages"
         );
     }
     let failed: u64 = job.failed.values().sum();
@@ -184,7 +192,7 @@ impl From<JobStatus> for JobView {
         Self {
             id: job.id.to_string(),
             kind: job.kind.as_str().to_owned(),
-            about: FilterDisplay(&job.filter).to_string(),
+            about: about(job.kind, &job.filter),
             state: job.state.as_str().to_owned(),
             among: job.among,
             looked_at: job.looked_at,

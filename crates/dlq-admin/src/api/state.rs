@@ -119,10 +119,12 @@ pub(crate) async fn bridge(
         removed_bindings: status
             .removed
             .iter()
-            .map(|(key, waiting)| RemovedBinding {
+            .map(|(key, removed)| RemovedBinding {
                 route: key.route.to_string(),
                 binding: key.binding.to_string(),
-                waiting: *waiting,
+                waiting: removed.usage.queue.entries + removed.usage.deferred.entries,
+                dead_letters: removed.usage.dead_letters.entries,
+                draining: removed.is_draining,
             })
             .collect(),
     }))

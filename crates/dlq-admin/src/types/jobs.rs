@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 pub struct JobView {
     /// The id of the job.
     pub id: String,
-    /// `redrive` or `delete`.
+    /// `redrive`, `delete` or `purge`. A purge also counts waiting messages.
     pub kind: String,
     /// The selected dead letters, in words.
     pub about: String,

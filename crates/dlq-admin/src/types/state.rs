@@ -97,7 +97,7 @@ pub struct BridgeView {
     pub removed_bindings: Vec<RemovedBinding>,
 }
 
-/// A binding that is no longer in the configuration, but still sends its waiting messages.
+/// A binding that is no longer in the configuration, but still has messages.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RemovedBinding {
     /// The name of the route.
@@ -106,6 +106,12 @@ pub struct RemovedBinding {
     pub binding: String,
     /// How many messages wait there.
     pub waiting: u64,
+    /// How many dead letters it has. With a shared queue, those that this replica counts.
+    #[serde(default)]
+    pub dead_letters: u64,
+    /// Whether it still sends its waiting messages, because of `on_removed: drain`.
+    #[serde(default)]
+    pub draining: bool,
 }
 
 /// One session.

@@ -40,6 +40,8 @@ const CALLS: &[(&str, &str, AccessRole)] = &[
     ("POST", "/dead-letters/delete", Admin),
     ("POST", "/dead-letters/import", Admin),
     ("POST", "/routes/{route}/inject", Admin),
+    ("POST", "/queues/{route}/{binding}/reassign", Admin),
+    ("POST", "/queues/{route}/{binding}/purge", Admin),
     ("POST", "/config/reload", Admin),
     ("POST", "/config/plan", Admin),
 ];

@@ -113,6 +113,16 @@ impl RunningBinding {
         self.wake.notify_one();
     }
 
+    /// If the binding was removed and still sends its waiting messages, it keeps them from now on.
+    pub(crate) fn end_drain(&self) {
+        let mut lane = self.lane();
+        if lane.lifecycle().removed() == Some(OnRemoved::Drain) {
+            lane.lifecycle().mark_removed(OnRemoved::Keep);
+        }
+        drop(lane);
+        self.wake.notify_one();
+    }
+
     /// Whether the binding was removed and its waiting messages should become dead letters.
     pub(crate) fn dead_letters_its_queue(&self) -> bool {
         self.lock().lifecycle().removed() == Some(OnRemoved::DeadLetter)

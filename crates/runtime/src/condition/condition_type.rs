@@ -140,9 +140,9 @@ condition_types! {
     /// Messages wait at a replica that is on standby or has ended.
     QueueUnattended "queue_unattended", Warning, "BridgeQueueUnattended",
         "make a standby active for a while; the queue of an ended replica is taken over when its lease ends";
-    /// A binding that is not in the configuration still has waiting messages.
+    /// A binding that is not in the configuration still has messages, and does not send them.
     BindingRemoved "binding_removed", Warning, "BridgeQueueUnattended",
-        "add the binding to the configuration again; it then sends them";
+        "add the binding to the configuration again, give its messages to another binding with `mqtt-bridge queue reassign`, or delete them with `mqtt-bridge queue purge`";
     /// A broker holds messages for a session of an earlier configuration, and the bridge cannot read them.
     SessionLeftBehind "session_left_behind", Warning, "BridgeQueueUnattended",
         "put the session into the file again, without routes, and let it connect; to give its messages up, add its client id to `reload.abandon_sessions`";

@@ -409,22 +409,35 @@ pub(crate) fn join_outages(symptoms: &mut [Symptom], session: &Name) {
     }
 }
 
-/// The symptoms of a binding that is in the store, but not in the configuration.
+/// The symptoms of a binding that is in the store, but not in the configuration. `drain` is set
+/// while the binding still sends: for how long no message has left, and the outage of its destination.
 pub(crate) fn removed_binding(
     key: &BindingKey,
     usage: &StoreUsage,
+    drain: Option<(Duration, Option<Outage>)>,
 ) -> impl Iterator<Item = Symptom> + use<> {
-    let waiting = (usage.queue.entries + usage.deferred.entries > 0).then(|| {
-        let summary = format!(
-            "{BINDINGS} is not in the configuration any more, but messages still wait there"
-        );
+    let removed = |what| {
+        let summary = format!("{BINDINGS} is not in the configuration any more, {what}");
         Symptom::new(Type::BindingRemoved, summary)
-    });
-    let dead = (usage.dead_letters.entries > 0).then(dead_letters);
+    };
+    let (waiting, dead) = (
+        usage.queue.entries + usage.deferred.entries,
+        usage.dead_letters.entries,
+    );
+    let counts = format!("waiting at {key}: {waiting}, dead letters: {dead}");
+    let main = match drain {
+        Some((stalled, outage)) => (waiting > 0 && stalled >= STUCK_AFTER).then(|| {
+            let stuck = removed("and its destination does not take the waiting messages");
+            stuck.because(counts).during(outage.as_ref())
+        }),
+        None if waiting > 0 => Some(removed("but messages still wait there").because(counts)),
+        None => {
+            (dead > 0).then(|| removed("so its dead letters cannot be redriven").because(counts))
+        }
+    };
     let key = key.clone();
-    waiting
-        .into_iter()
-        .chain(dead)
+    main.into_iter()
+        .chain((dead > 0).then(dead_letters))
         .map(move |symptom| symptom.at([key.clone()]))
 }
 

@@ -186,13 +186,13 @@ impl ControlShared {
         let known = match kind {
             JobKind::Redrive => join_all(ids.iter().map(facts)).await,
             // A delete also works for entries that cannot be read.
-            JobKind::Delete => vec![Ok(None); ids.len()],
+            JobKind::Delete | JobKind::Purge => vec![Ok(None); ids.len()],
         };
         let mut begun = Vec::with_capacity(ids.len());
         for (id, facts) in ids.iter().zip(known) {
             let message_id = self.new_id();
             let change = match (kind, facts) {
-                (JobKind::Delete, _) => DeadLetterAction::Delete,
+                (JobKind::Delete | JobKind::Purge, _) => DeadLetterAction::Delete,
                 (JobKind::Redrive, Ok(facts)) if options.dry_run => {
                     DeadLetterAction::DryRun { facts }
                 }

@@ -16,6 +16,7 @@
 //! for the answers of the store, so the outcome of the last moves may stay unknown. After a restart
 //! the bridge does not know its earlier jobs, but everything that they moved stays moved.
 
+mod purge;
 mod stall_timer;
 mod worker;
 
@@ -43,6 +44,9 @@ pub enum JobKind {
     Redrive,
     /// Deletes it.
     Delete,
+    /// Deletes all messages of a binding that is not in the configuration: first the waiting ones,
+    /// then the dead letters. The filter is [`DeadLetterFilter::of`] this binding.
+    Purge,
 }
 
 impl JobKind {
@@ -51,6 +55,7 @@ impl JobKind {
         match self {
             Self::Redrive => "redrive",
             Self::Delete => "delete",
+            Self::Purge => "purge",
         }
     }
 }
@@ -156,7 +161,8 @@ impl Control {
     /// # Errors
     ///
     /// Returns [`ControlError::Busy`] if no further job may run, or [`ControlError::Stopping`] if
-    /// the bridge is stopping.
+    /// the bridge is stopping. A purge also fails with [`ControlError::NoSuchQueue`] or
+    /// [`ControlError::QueueInUse`].
     pub fn start_job(
         &self,
         kind: JobKind,
@@ -177,6 +183,9 @@ impl Control {
         observer: Arc<dyn JobObserver>,
     ) -> Result<JobStatus, ControlError> {
         let shared = self.running()?;
+        if kind == JobKind::Purge {
+            shared.require_unbound(&filter.whole_binding().ok_or(ControlError::NoSuchQueue)?)?;
+        }
         let usage = |key| shared.store.usage(&key).dead_letters.entries;
         let job = JobStatus {
             id: shared.new_id(),
@@ -195,7 +204,12 @@ impl Control {
         let cancelled = shared.stopping.child_token();
         let mut jobs = shared.jobs();
         let is_running = |(job, _): &(JobStatus, _)| job.state == JobState::Running;
-        if jobs.iter().filter(|job| is_running(job)).count() >= MAX_RUNNING {
+        let mut running = jobs.iter().filter(|job| is_running(job));
+        // Two purges of one queue would count its messages twice.
+        let is_same =
+            |(other, _): &(JobStatus, _)| other.kind == kind && other.filter == job.filter;
+        if running.clone().count() >= MAX_RUNNING || kind == JobKind::Purge && running.any(is_same)
+        {
             return Err(ControlError::Busy);
         }
         if jobs.len() >= MAX_REMEMBERED

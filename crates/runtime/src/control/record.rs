@@ -2,11 +2,17 @@
 //! queue.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bridge_core::BindingKey;
+use tokio::time::{sleep, timeout};
 
 use super::{Control, ControlError, ControlShared};
 use crate::{AppliedConfig, QueueNames, Recorder};
+
+/// How long a move waits until a binding that was draining has ended, and how often it looks.
+const END_TIMEOUT: Duration = Duration::from_secs(10);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Control {
     /// From now on, pauses and moved queues are recorded by `recorder`.
@@ -52,33 +58,67 @@ impl Control {
     /// # Errors
     ///
     /// - [`ControlError::NoSuchBinding`] if the configuration does not have `to`.
-    /// - [`ControlError::QueueInUse`] if a binding has or still sends the queue `from`.
+    /// - [`ControlError::QueueInUse`] if it has `from`, and [`ControlError::NoSuchQueue`] if `from` has
+    ///   no messages.
+    /// - [`ControlError::StillSending`] if `from` was draining, and has messages in flight.
+    /// - [`ControlError::NotApplied`] if the record is of another configuration.
     /// - [`ControlError::NotRecorded`] if the store fails, and [`ControlError::Stopping`].
     pub async fn move_queue(&self, from: &BindingKey, to: &BindingKey) -> Result<(), ControlError> {
         let shared = self.running()?;
-        let topology = shared.topology.current();
-        if !topology.bindings.contains_key(to) {
+        if !shared.topology.current().bindings.contains_key(to) {
             return Err(ControlError::NoSuchBinding);
         }
-        let names = shared.topology.names.current();
-        let is_unused = topology.sending(names.present(from)).is_none();
-        let recorder = shared.recorder.get().filter(|_| is_unused);
-        let recorder = recorder.ok_or(ControlError::QueueInUse)?;
+        shared.require_unbound(from)?;
+        let recorder = shared.recorder.get().ok_or(ControlError::NotApplied)?;
+        let ended = timeout(END_TIMEOUT, shared.end_drain(from)).await;
+        ended.map_err(|_| ControlError::StillSending)??;
         let edit = |applied: &mut AppliedConfig| applied.move_queues(from, to);
         let applied = recorder.edit(&edit).await;
         shared.use_queues(&*applied.map_err(ControlError::NotRecorded)?);
-        Ok(())
+        let is_moved = shared.topology.names.current().present(from) == to;
+        is_moved.then_some(()).ok_or(ControlError::NotApplied)
     }
 }
 
 impl ControlShared {
+    /// Lets a removed binding stop sending for good, and waits until its messages in flight have
+    /// settled.
+    pub(super) async fn end_drain(&self, key: &BindingKey) -> Result<(), ControlError> {
+        let draining = || {
+            let topology = self.topology.current();
+            let sending = topology.sending(key).cloned();
+            sending.filter(|_| !topology.bindings.contains_key(key))
+        };
+        // The bridge resumes a drain that the record has.
+        if let Some(recorder) = self.recorder.get().filter(|_| draining().is_some()) {
+            let edit = |applied: &mut AppliedConfig| applied.end_drain(key);
+            let edited = recorder.edit(&edit).await;
+            edited.map_err(ControlError::NotRecorded)?;
+        }
+        while let Some(binding) = draining() {
+            binding.end_drain();
+            sleep(POLL_INTERVAL).await;
+        }
+        Ok(())
+    }
+
     fn use_queues(&self, applied: &AppliedConfig) {
         let names = Arc::new(applied.queue_names());
+        // Another replica has moved this queue. Its drain would read the messages of the new binding.
+        let topology = self.topology.current();
+        for binding in &topology.removed {
+            if topology
+                .bindings
+                .contains_key(names.present(&binding.key()))
+            {
+                binding.end_drain();
+            }
+        }
         let before = self.topology.names.replace(names.clone());
         if before == names {
             return;
         }
-        for (key, binding) in &self.topology.current().bindings {
+        for (key, binding) in &topology.bindings {
             let gained = names
                 .of(key)
                 .iter()

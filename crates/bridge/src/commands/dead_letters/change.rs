@@ -10,19 +10,18 @@ use bridge_core::Clock as _;
 use bridge_core::SystemClock;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::{
-    DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, JobView, RedriveRequest,
+    DeadLetterQuery, DeadLetterTotal, DeleteRequest, DeleteResponse, RedriveRequest,
     RedriveResponse,
 };
 use bridge_runtime::{EntryId, MAX_PER_CALL};
 use clap::Args;
 use serde_json::json;
 
-use super::confirm;
 use crate::args::filter::FilterArgs;
 use crate::args::{ConnectionArgs, HEADING, parse_wait};
 use crate::client::{AdminClient, ClientError, local, remote};
-use crate::commands::jobs;
-use crate::exit::{self, UsageError};
+use crate::commands::{confirm, jobs};
+use crate::exit::UsageError;
 use crate::output::{self, Column, Text, format};
 
 /// The most dead letters that one call redrives or deletes. For more, the bridge makes a job that
@@ -130,10 +129,16 @@ pub(super) fn redrive(args: &RedriveArgs) -> anyhow::Result<ExitCode> {
         let total = common.count(client, request.filter.as_ref()).await?;
         let (letters, target) = (describe(total), client.target());
         if !common.yes && !confirm::ask(&format!("Redrive {letters} of {target}"))? {
-            return nothing_done();
+            return confirm::nothing_done();
         }
         if args.wait.is_none() && common.needs_job(total) {
-            return common.start_job(client, api::redrive_job(request)).await;
+            return jobs::start(
+                client,
+                api::redrive_job(request),
+                common.detach,
+                common.json,
+            )
+            .await;
         }
         if args.wait.is_some() && common.limit.is_none() && may_exceed(total, MAX_PER_CALL as u64) {
             bail!(
@@ -164,10 +169,10 @@ pub(super) fn delete(args: &DeleteArgs) -> anyhow::Result<ExitCode> {
             return output::print(format!("{letters} would be deleted\n"));
         }
         if !common.yes && !confirm::ask(&format!("Delete {letters} of {target} for good"))? {
-            return nothing_done();
+            return confirm::nothing_done();
         }
         if common.needs_job(total) {
-            return common.start_job(client, api::delete_job(request)).await;
+            return jobs::start(client, api::delete_job(request), common.detach, common.json).await;
         }
         client
             .print(api::delete(&request), common.json, render_delete)
@@ -225,24 +230,6 @@ impl ChangeArgs {
     fn needs_job(&self, total: DeadLetterTotal) -> bool {
         self.ids.is_empty() && self.limit.is_none() && may_exceed(total, JOB_THRESHOLD)
     }
-
-    /// Starts a job and waits until it ends. With `--detach`, only prints its id.
-    async fn start_job(
-        &self,
-        client: &AdminClient,
-        call: api::Call<JobView>,
-    ) -> anyhow::Result<ExitCode> {
-        if !self.detach {
-            return jobs::follow_to_end(client, client.call(call).await?, self.json).await;
-        }
-        let render = |job: JobView| {
-            let id = output::escape(&job.id);
-            format!("job {id} has begun: `mqtt-bridge jobs show {id}` shows its progress\n")
-        };
-        // The status 202 is no failure.
-        client.print(call, self.json, render).await?;
-        Ok(ExitCode::SUCCESS)
-    }
 }
 
 /// Whether the total is greater than `limit`, or may be greater because it is not exact.
@@ -257,11 +244,6 @@ fn describe(total: DeadLetterTotal) -> String {
         "at least "
     };
     format!("{least}{}", format::count(total.total, "dead letter"))
-}
-
-fn nothing_done() -> anyhow::Result<ExitCode> {
-    output::eprint("nothing was done\n")?;
-    Ok(exit::status(false))
 }
 
 fn render_redrive(response: RedriveResponse, verb: &str) -> Text {

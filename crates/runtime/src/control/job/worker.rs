@@ -48,6 +48,13 @@ struct BindingProgress {
 
 impl JobWorker {
     pub(super) async fn run(self) -> JobState {
+        let waiting = match self.cancelled.run_until_cancelled(self.purge()).await {
+            Some(Ok(purged)) => purged,
+            None | Some(Err(ControlError::Store(StoreError::Closed))) => {
+                return JobState::Cancelled;
+            }
+            Some(Err(failure)) => return JobState::Failed(failure),
+        };
         let store = &*self.shared.store;
         let bindings = self.shared.bindings(&self.job.filter);
         let progress = |binding: &BindingKey| BindingProgress {
@@ -64,7 +71,8 @@ impl JobWorker {
         // estimate. Reading changes nothing, so it can be cancelled at any time.
         let found = self.cancelled.run_until_cancelled(join(among, ends)).await;
         if let Some((Ok(among), _)) = found {
-            self.shared.change_job(self.job.id, |job| job.among = among);
+            self.shared
+                .change_job(self.job.id, |job| job.among = waiting + among);
         }
         let ended = join_all(
             tracks
@@ -84,6 +92,9 @@ impl JobWorker {
     async fn run_binding(&self, mut progress: BindingProgress) -> Result<(), StoreError> {
         while !self.cancelled.is_cancelled() {
             let turn = self.turn.lock().await;
+            if self.job.kind == JobKind::Purge && !self.may_purge(&progress.reader.binding) {
+                break;
+            }
             let began = Instant::now();
             let wait = self.run_turn(&mut progress).await?;
             let ended = Instant::now();
@@ -176,7 +187,7 @@ impl JobWorker {
                 break;
             }
             let change = match self.job.kind {
-                JobKind::Delete => DeadLetterAction::Delete,
+                JobKind::Delete | JobKind::Purge => DeadLetterAction::Delete,
                 JobKind::Redrive => DeadLetterAction::Redrive {
                     message_id: self.shared.new_id(),
                     facts: Some(*facts),
@@ -258,7 +269,7 @@ impl JobWorker {
     }
 
     /// Counts and reports the results of entries.
-    fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
+    pub(super) fn on_results(&self, results: impl IntoIterator<Item = EntryResult>) {
         let results: Vec<_> = results.into_iter().collect();
         self.shared.change_job(self.job.id, |job| {
             for EntryResult { outcome, .. } in &results {

@@ -1,8 +1,10 @@
 //! Asks the operator to confirm a change.
 
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
+use std::process::ExitCode;
 
-use crate::exit::UsageError;
+use crate::exit::{self, UsageError};
+use crate::output;
 
 /// Returns whether the operator says yes. Without a terminal this is an error.
 pub(super) fn ask(question: &str) -> anyhow::Result<bool> {
@@ -14,6 +16,12 @@ pub(super) fn ask(question: &str) -> anyhow::Result<bool> {
     let mut answer = String::new();
     io::stdin().lock().read_line(&mut answer)?;
     Ok(is_yes(&answer))
+}
+
+/// The end of a command that the operator has not confirmed.
+pub(super) fn nothing_done() -> anyhow::Result<ExitCode> {
+    output::eprint("nothing was done\n")?;
+    Ok(exit::status(false))
 }
 
 /// Only `y` and `yes` count as yes.

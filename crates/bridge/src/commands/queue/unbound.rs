@@ -1,0 +1,132 @@
+//! `mqtt-bridge queue reassign` and `purge`: the two ways to end a queue that has no binding.
+
+use std::process::ExitCode;
+
+use bridge_core::BindingKey;
+use bridge_dlq_admin::client as api;
+use bridge_dlq_admin::types::{DeadLetterQuery, RemovedBinding};
+use bridge_runtime::ConditionType;
+use clap::Args;
+
+use crate::args::{HEADING, RemoteArgs};
+use crate::client::{AdminClient, local, remote};
+use crate::commands::bindings::parse_binding;
+use crate::commands::{confirm, jobs};
+use crate::output::{self, format};
+
+/// The arguments that choose the queue.
+#[derive(Debug, Args)]
+struct UnboundArgs {
+    /// The removed binding, as `mqtt-bridge status` names it
+    #[arg(value_name = "ROUTE/BINDING", value_parser = parse_binding)]
+    queue: BindingKey,
+    /// Do not ask for a confirmation
+    #[arg(long, short)]
+    yes: bool,
+    #[command(flatten)]
+    remote: RemoteArgs,
+}
+
+/// The arguments of `mqtt-bridge queue reassign`.
+#[derive(Debug, Args)]
+pub(crate) struct ReassignArgs {
+    /// The binding that sends the messages from now on, with its own settings
+    #[arg(long, value_name = "ROUTE/BINDING", value_parser = parse_binding)]
+    to: BindingKey,
+    /// Change the data folder of the configuration file while no bridge runs. The messages wait
+    /// until the bridge starts
+    #[arg(long, help_heading = HEADING, conflicts_with_all = ["url", "token_file", "ca_file"])]
+    offline: bool,
+    #[command(flatten)]
+    common: UnboundArgs,
+}
+
+/// The arguments of `mqtt-bridge queue purge`.
+#[derive(Debug, Args)]
+pub(crate) struct PurgeArgs {
+    /// Do not wait for the end of the job
+    #[arg(long)]
+    detach: bool,
+    #[command(flatten)]
+    common: UnboundArgs,
+}
+
+/// Gives the queue to another binding.
+pub(super) fn reassign(args: &ReassignArgs) -> anyhow::Result<ExitCode> {
+    let (common, from, to) = (&args.common, &args.common.queue, &args.to);
+    let command = async |client: &AdminClient| {
+        if !common
+            .confirmed(client, "Give", &format!("to {to}"))
+            .await?
+        {
+            return confirm::nothing_done();
+        }
+        let render = |_| format!("{to} has the messages of {from} now\n");
+        client
+            .print(api::reassign_queue(from, to), common.remote.json, render)
+            .await
+    };
+    if args.offline {
+        return local::write(&common.remote.connection, command);
+    }
+    remote::connect(&common.remote.connection, command)
+}
+
+/// Deletes the messages of the queue.
+pub(super) fn purge(PurgeArgs { detach, common }: &PurgeArgs) -> anyhow::Result<ExitCode> {
+    remote::connect(&common.remote.connection, async |client| {
+        if !common.confirmed(client, "Delete", "for good").await? {
+            return confirm::nothing_done();
+        }
+        let call = api::purge_queue(&common.queue);
+        let status = jobs::start(client, call, *detach, common.remote.json).await?;
+        // The list has the condition of another replica only when this one does not have it.
+        let name = common.queue.to_string();
+        for condition in client.call(api::conditions()).await?.items {
+            if let Some(replica) = &condition.replica
+                && condition.kind == ConditionType::BindingRemoved.as_str()
+                && condition.bindings.contains(&name)
+            {
+                output::eprint(format!(
+                    "replica {} still shows messages of {name}: purge them there too\n",
+                    output::escape(replica)
+                ))?;
+            }
+        }
+        Ok(status)
+    })
+}
+
+impl UnboundArgs {
+    /// Asks a question that begins with `verb`, names the messages, and ends with `end`.
+    async fn confirmed(&self, client: &AdminClient, verb: &str, end: &str) -> anyhow::Result<bool> {
+        if self.yes {
+            return Ok(true);
+        }
+        let (key, target) = (&self.queue, client.target());
+        if client.is_local() {
+            return confirm::ask(&format!("{verb} all messages of {key} in {target} {end}"));
+        }
+        let removed = client.call(api::bridge()).await?.removed_bindings;
+        let is_it = |one: &&RemovedBinding| {
+            one.route == key.route.as_str() && one.binding == key.binding.as_str()
+        };
+        let Some(removed) = removed.iter().find(is_it) else {
+            anyhow::bail!(
+                "{target} has no messages of a removed binding {key}: see `mqtt-bridge status`"
+            );
+        };
+        // With a shared queue, this includes the dead letters of the other replicas.
+        let filter = DeadLetterQuery {
+            route: Some(removed.route.clone()),
+            binding: Some(removed.binding.clone()),
+            ..DeadLetterQuery::default()
+        };
+        let dead = client.call(api::dead_letter_total(&filter)).await?.total;
+        confirm::ask(&format!(
+            "{verb} {} and {} of {key} at {target} {end}",
+            format::count(removed.waiting, "waiting message"),
+            format::count(dead, "dead letter"),
+        ))
+    }
+}

@@ -1,0 +1,275 @@
+//! Queues whose binding is not in the configuration any more.
+
+use std::fs;
+
+use bridge_testkit::{
+    BindingLedger, BridgeProcess, Installation, MessageCollector, Mosquitto, PortLease, RawPublish,
+    numbered, wait_for,
+};
+use serde_json::Value;
+
+use crate::admin::{Admin, installation};
+use crate::admin_cli::site::{Said, ask};
+use crate::setup::{BRIDGE, TIMEOUT, publish, said, subscriber};
+
+const OLD: [(&str, &str); 2] = [("route", "all"), ("binding", "old")];
+
+/// A bridge with the binding `all/old`, which is replaced by `all/new` to another broker.
+struct Site {
+    source: Mosquitto,
+    old: Mosquitto,
+    new: Mosquitto,
+    admin: PortLease,
+    installation: Installation,
+    bridge: BridgeProcess,
+}
+
+impl Site {
+    /// `all/old` has one dead letter and `waiting` waiting messages, and its broker is stopped. The
+    /// last two messages are the retained values of `t/a` and `t/b`.
+    async fn with_backlog(on_removed: &str, waiting: u64) -> Self {
+        let broker = || Mosquitto::builder().max_queued_messages(100_000).terse();
+        let (source, new) = (broker().start().await, broker().start().await);
+        let old = broker().acl("topic read #\n").start().await;
+        let admin = PortLease::take();
+        let installation = installation(&source, &[("old", &old)], &admin);
+        let (path, field) = (
+            installation.config_path(),
+            format!("on_removed: {on_removed}, deferred:"),
+        );
+        fs::write(
+            &path,
+            fs::read_to_string(&path)
+                .unwrap()
+                .replace("deferred:", &field),
+        )
+        .unwrap();
+        let bridge = installation.bridge(BRIDGE).start().await;
+        let mut site = Self {
+            source,
+            old,
+            new,
+            admin,
+            installation,
+            bridge,
+        };
+        site.publish([RawPublish::new("t/dead", "x")]).await;
+        site.ledger("old", |ledger| ledger.dead_letters == 1).await;
+        site.old.stop().await;
+        let values = ["t/a", "t/b"].map(|topic| RawPublish::new(topic, "old").retained());
+        site.publish(
+            (0..waiting - 2)
+                .map(|n| numbered("t/n", n, 64))
+                .chain(values),
+        )
+        .await;
+        site.ledger("old", |ledger| ledger.queued == waiting).await;
+        site
+    }
+
+    async fn replace_binding(&self) {
+        let path = self.installation.config_path();
+        let text = fs::read_to_string(&path).unwrap();
+        let text = text.replace(&self.old.url(), &self.new.url());
+        fs::write(path, text.replace("old", "new")).unwrap();
+        self.run("reload").await;
+    }
+
+    async fn publish(&self, messages: impl IntoIterator<Item = RawPublish>) {
+        publish(self.source.port(), messages).await;
+    }
+
+    async fn ledger(&self, binding: &str, is_so: impl Fn(&BindingLedger) -> bool) -> BindingLedger {
+        BindingLedger::until(&self.bridge, ("all", binding), binding, TIMEOUT, is_so).await
+    }
+
+    async fn ask(&self, command: &str) -> Said {
+        ask(&self.admin, &self.installation, command).await
+    }
+
+    async fn run(&self, command: &str) -> String {
+        let said = self.ask(command).await;
+        assert_eq!(said.code, 0, "{command}: {}", said.all());
+        said.out
+    }
+
+    /// The text of the condition `binding_removed`.
+    async fn condition(&self) -> Option<String> {
+        let all = Admin(self.admin.port()).get("/conditions").await;
+        let is_it = |one: &&Value| one["type"] == "binding_removed";
+        Some(all["items"].as_array()?.iter().find(is_it)?["text"].to_string())
+    }
+
+    async fn until_condition(&self, words: &str) {
+        wait_for(words, TIMEOUT, async || {
+            self.condition().await.filter(|text| text.contains(words))
+        })
+        .await;
+    }
+
+    async fn restart(&mut self) {
+        self.bridge.sigterm();
+        assert!(self.bridge.wait().await.success());
+        self.bridge.relaunch();
+        self.bridge.ready().await;
+    }
+
+    /// The retained values of `t/a` and `t/b` at the new broker.
+    async fn retained(&self) -> Vec<String> {
+        let mut subscriber = subscriber(self.new.port()).await;
+        let mut values = Vec::new();
+        for _ in 0..2 {
+            let value = subscriber.recv(TIMEOUT).await.unwrap();
+            values.push(format!("{}={}", value.topic, value.text()));
+        }
+        values.sort();
+        values
+    }
+}
+
+#[tokio::test]
+async fn case_104_a_queue_without_a_binding_is_shown_and_another_binding_sends_it() {
+    for is_offline in [false, true] {
+        let mut site = Site::with_backlog("keep", 1_002).await;
+        let collector = MessageCollector::start(site.new.port(), "t/n/#").await;
+        site.replace_binding().await;
+        site.until_condition("still wait there: waiting at all/old: 1002, dead letters: 1")
+            .await;
+        let metrics = site.bridge.metrics().await;
+        assert_eq!(metrics.whole("bridge_queue_depth", &OLD), Some(1_002));
+        assert_eq!(metrics.whole("bridge_unbound_messages", &OLD), Some(1_003));
+        assert!(
+            site.run("status")
+                .await
+                .contains("mqtt-bridge queue reassign")
+        );
+        site.publish([RawPublish::new("t/a", "new").retained()])
+            .await;
+        site.ledger("new", |ledger| ledger.delivered > 0 && ledger.is_drained())
+            .await;
+
+        let reassign = "queue reassign all/old --to all/new --yes";
+        if is_offline {
+            site.bridge.sigterm();
+            assert!(site.bridge.wait().await.success());
+            let file = site.installation.config_path();
+            said(
+                &site.installation,
+                &format!("{reassign} --offline --config {}", file.display()),
+            )
+            .await;
+            site.bridge.relaunch();
+            site.bridge.ready().await;
+        } else {
+            site.run(reassign).await;
+        }
+        collector.until(1_000, TIMEOUT).await;
+        let ledger = site.ledger("new", BindingLedger::is_drained).await;
+        assert_eq!((ledger.carried_over, ledger.dead_letters), (1_003, 1));
+        collector.barrier().await;
+        let tally = collector.tally();
+        assert_eq!(
+            (tally.distinct(), tally.duplicates(), tally.out_of_order()),
+            (1_000, 0, 0)
+        );
+        assert_eq!(site.retained().await, ["t/a=new", "t/b=old"]);
+        assert_eq!(site.condition().await, None);
+        let metrics = site.bridge.metrics().await;
+        assert_eq!(metrics.whole("bridge_queue_depth", &[]), Some(0));
+        assert!(
+            site.run("actions")
+                .await
+                .contains("queue all/old to all/new")
+        );
+        let redriven = site
+            .run("dead-letters redrive --all --yes --wait 10s")
+            .await;
+        assert!(redriven.contains("1 of 1 moved: delivered 1"), "{redriven}");
+    }
+}
+
+#[tokio::test]
+async fn i30_a_purge_answers_for_each_message_and_touches_no_other_queue() {
+    let mut site = Site::with_backlog("keep", 5_000).await;
+    for (command, words) in [
+        (
+            "queue purge all/old --yes",
+            "the configuration has this binding",
+        ),
+        (
+            "queue reassign all/old --to all/old --yes",
+            "the configuration has this binding",
+        ),
+        ("queue purge all/other --yes", "no messages are stored"),
+        (
+            "queue reassign all/other --to all/old --yes",
+            "no messages are stored",
+        ),
+        (
+            "queue reassign all/other --to all/new --yes",
+            "no such binding",
+        ),
+    ] {
+        let said = site.ask(command).await;
+        assert!(said.code != 0 && said.err.contains(words), "{}", said.all());
+    }
+    site.new.stop().await;
+    site.replace_binding().await;
+    site.publish([RawPublish::new("t/kept", "x")]).await;
+    let said = site.ask("queue purge all/old").await;
+    let question = "Delete 5000 waiting messages and 1 dead letter of all/old";
+    assert!(
+        said.code == 2 && said.err.contains(question),
+        "{}",
+        said.all()
+    );
+    let admin = Admin(site.admin.port());
+    let unconfirmed = admin.ask("POST", "/queues/all/old/purge", "{}").await;
+    assert!(
+        unconfirmed.body.contains("confirmation-needed"),
+        "{unconfirmed:?}"
+    );
+
+    let purged = site.run("queue purge all/old --yes").await;
+    assert_eq!(
+        purged,
+        "purge of queue all/old: done; 5001 of 5001 deleted\n"
+    );
+    let ledger = site.ledger("old", BindingLedger::is_drained).await;
+    assert_eq!(
+        (ledger.carried_over, ledger.dropped, ledger.deleted),
+        (5_001, 5_000, 1)
+    );
+    let dropped = site.run("find --state dropped --limit 10000").await;
+    assert_eq!(dropped.matches("an operator has purged").count(), 5_000);
+    assert!(site.run("find t/dead").await.contains("deleted by admin"));
+    assert!(site.run("actions").await.contains("5001 of 5001"));
+    site.ledger("new", |ledger| ledger.queued >= 1).await;
+    site.restart().await;
+    assert_eq!(site.condition().await, None);
+    assert!(site.run("find t/kept").await.contains("queued"));
+}
+
+#[tokio::test]
+async fn a_drain_that_is_stuck_is_shown_and_ends_with_a_reassignment_or_a_purge() {
+    let end = async |command: &str, delivered: u64| {
+        let mut site = Site::with_backlog("drain", 12).await;
+        let collector = MessageCollector::start(site.new.port(), "t/n/#").await;
+        site.replace_binding().await;
+        site.until_condition("its destination does not take the waiting messages")
+            .await;
+        site.run(command).await;
+        collector.until(delivered, TIMEOUT).await;
+        assert_eq!(site.condition().await, None);
+        site.ledger("new", BindingLedger::is_drained).await;
+        site.restart().await;
+        assert_eq!(site.condition().await, None);
+        collector.barrier().await;
+        let tally = collector.tally();
+        assert_eq!((tally.distinct(), tally.duplicates()), (delivered, 0));
+    };
+    tokio::join!(
+        end("queue reassign all/old --to all/new --yes", 10),
+        end("queue purge all/old --yes", 0)
+    );
+}

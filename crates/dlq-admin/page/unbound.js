@@ -1,0 +1,52 @@
+// The dialog that gives the queue of a removed binding to another binding, or purges it.
+
+import { changed, get, post } from './api.js';
+import { announce, field, h, say, select } from './dom.js';
+
+/** The buttons for a condition. `queues()` returns the names of its removed bindings. */
+export const unboundButtons = (queues) => [['Reassign', false], ['Purge', true]].map(([title, purges]) =>
+  h('button', { type: 'button', class: 'small needs-admin', click: () => ask(queues(), purges) }, title));
+
+async function ask(queues, purges) {
+  const queue = select('queue', queues.map((name) => [name, name]));
+  const to = h('select', { name: 'to', required: true }, h('option', { value: '' }, 'Choose a binding'));
+  const said = h('p', { class: 'notice bad', role: 'alert', hidden: true });
+  const act = h('button', { class: purges ? 'danger' : 'main' }, purges ? 'Delete for good' : 'Give the messages to it');
+  const fail = (problem) => {
+    say(said, problem.detail || problem.message);
+    [said.hidden, act.disabled] = [false, false];
+  };
+  const submit = async (event) => {
+    event.preventDefault();
+    act.disabled = true;
+    try {
+      if (purges) await post(`/api/v1/queues/${queue.value}/purge`, { confirm: true });
+      else await post(`/api/v1/queues/${queue.value}/reassign`, { to: to.value });
+      announce(purges ? 'The purge has begun.' : `${to.value} has the messages now.`);
+      dialog.close();
+      changed();
+      if (purges) location.hash = '#/jobs';
+    } catch (problem) {
+      fail(problem);
+    }
+  };
+  const dialog = h('dialog', { 'aria-labelledby': 'ask-title', class: 'ask', close: () => dialog.remove() },
+    h('form', { submit }, h('h2', { id: 'ask-title' }, purges ? 'Purge a queue?' : 'Reassign a queue?'),
+      h('p', {}, purges
+        ? 'Its waiting messages and its dead letters are deleted, and cannot be restored.'
+        : 'The other binding gets its waiting messages and its dead letters, and sends the waiting ones to its own destination.'),
+      field('Removed binding', queue),
+      purges
+        ? h('p', { class: 'check' }, h('input', { type: 'checkbox', id: 'ask-sure', required: true }), h('label', { for: 'ask-sure' }, 'Yes, delete all its messages for good'))
+        : field('New binding', to),
+      said, h('div', { class: 'buttons' }, h('button', { type: 'button', click: () => dialog.close() }, 'Cancel'), act)));
+  document.body.append(dialog);
+  dialog.showModal();
+  if (purges) return;
+  try {
+    const names = (await get('/api/v1/bindings')).items.map(({ route, binding }) => `${route}/${binding}`);
+    to.append(...names.map((name) => h('option', { value: name }, name)));
+  } catch (problem) {
+    fail(problem);
+  }
+}
