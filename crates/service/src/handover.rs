@@ -16,8 +16,11 @@ use std::future::pending;
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
+use bridge_config::{Host as _, SystemHost};
 use bridge_core::{BoxFuture, Clock, Name, Permit, Source, SourceState, StateStore, process_task};
-use bridge_runtime::{Handover, HandoverPlan, QueueNames, Runtime, TopicSet};
+use bridge_runtime::{
+    ConditionType, Handover, HandoverPlan, QueueNames, Runtime, Symptom, TopicSet,
+};
 use bridge_transport_kit::{
     DesiredSubscriptions, SessionInfo, SessionReader, SessionState, SessionUse, Side, SkippedBy,
 };
@@ -39,8 +42,8 @@ use crate::sessions::{self, SessionSupport, Sessions};
 const STEP: Duration = Duration::from_millis(20);
 /// The time between two steps otherwise.
 const SLOW_STEP: Duration = Duration::from_millis(500);
-/// How often a new holder of the lease tries to read the records, before it connects without them.
-const LEASE_ATTEMPTS: u32 = 15;
+/// How long the bridge tries to read the records of a lease or a data folder, before it goes on without them.
+const READ_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long a reload waits until a substitute has subscribed.
 const SUBSTITUTE_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -92,10 +95,11 @@ impl Handovers {
         lease: Option<(Arc<dyn Permit>, Arc<dyn StateStore>)>,
     ) -> (Self, Option<LoadedRecords>) {
         let replica = config.shared_queue().map(|queue| {
-            // Replicas on one machine have the same name by default, but never the same folder.
+            // Pods may have the same name and folder, and replicas on one machine the same hostname.
+            let hostname = SystemHost::default().hostname().unwrap_or_default();
             let folder = std::path::absolute(&config.data_dir);
             format!(
-                "{} {}",
+                "{} {hostname} {}",
                 queue.instance_id,
                 folder.as_ref().unwrap_or(&config.data_dir).display()
             )
@@ -135,9 +139,9 @@ impl Handovers {
             return self.saved().await;
         }
         // A database that is down comes back, and no message can be stored before that.
-        let attempts = if self.replica.is_some() { u32::MAX } else { 1 };
-        self.document.start_reading(attempts);
-        self.compare(config);
+        let limit = self.replica.is_none().then_some(READ_TIMEOUT);
+        self.document.start_reading(limit);
+        self.compare(config, 0);
     }
 
     /// Sets the present names of the bindings, for the next comparison.
@@ -153,11 +157,11 @@ impl Handovers {
         sessions: &mut Sessions,
         runtime: &mut Runtime,
     ) -> BTreeSet<Name> {
-        let before = self.compare(new);
+        let before = self.compare(new, 0);
         self.saved().await;
         let mut needed = BTreeSet::new();
         for source in self.sources.iter_mut().filter(|it| it.is_needed()) {
-            let Some(name) = has_client_id(old, &source.record) else {
+            let Some(name) = session_with_client_id(old, &source.record) else {
                 continue;
             };
             needed.insert(name.clone());
@@ -203,7 +207,10 @@ impl Handovers {
         let next = next.find(|next| next.is_same(record) && !next.is_retired())?;
         let session = new.sessions.get(&next.session)?;
         let mut wanted = sessions::wanted(old.routes.iter(), name);
+        let client_id = format!("{}-reload", record.client_id);
         if record.expiry.is_some()
+            // The substitute of the last reload is still connected.
+            || self.sources.iter().any(|it| it.record.client_id == client_id)
             || sessions::keeps(old, new, name, Side::Reader)
             || sessions.readers.get(name)?.state() == SourceState::Down
             // Such a broker may allow only one client id.
@@ -216,7 +223,6 @@ impl Handovers {
         let filters = wanted.filters().into_iter();
         wanted.skipped = filters.map(|filter| (filter, SkippedBy::All)).collect();
         wanted.always_replayed.clear();
-        let client_id = format!("{}-reload", record.client_id);
         let usage = SessionUse {
             roles: READING,
             wanted,
@@ -239,13 +245,10 @@ impl Handovers {
             sleep(STEP).await;
         }
         let others: Vec<_> = before.iter().filter(|it| *it != record).cloned().collect();
-        let mut source = TrackedSource::new(
-            SourceRecord {
-                client_id,
-                ..record.clone()
-            },
-            false,
-        );
+        let mut source = TrackedSource::new(SourceRecord {
+            client_id,
+            ..record.clone()
+        });
         source.change(None, &others, &self.routes);
         source.retired = Some(reader);
         source.hands_over().then_some(source)
@@ -263,7 +266,7 @@ impl Handovers {
             records.retain(|record| {
                 self.replica.is_none()
                     || record.replica == self.replica
-                    || has_client_id(config, record).is_some()
+                    || session_with_client_id(config, record).is_some()
             });
             self.document.open(&records);
         }
@@ -271,11 +274,10 @@ impl Handovers {
         self.sources
             .retain(|it| it.retired.is_some() || !is_replaced(it));
         let (first, is_running) = (self.sources.len(), !self.routes.is_empty());
-        let added = records
-            .into_iter()
-            .map(|it| TrackedSource::new(it, are_exclusive));
+        let added = records.into_iter().map(TrackedSource::new);
         self.sources.extend(added);
-        self.compare(config);
+        // The other records already have the present routing, so they do not say what was before.
+        self.compare(config, first);
         for source in self.sources.iter_mut().skip(first) {
             // At a reload, such a session ends its subscriptions by itself.
             if !source.is_needed() && source.record.expiry.is_some() {
@@ -294,8 +296,9 @@ impl Handovers {
         }
     }
 
-    /// Replaces the records by those of `config`, and returns the old ones.
-    fn compare(&mut self, config: &Config) -> Vec<SourceRecord> {
+    /// Replaces the records by those of `config`, and returns the old ones. Those from the index
+    /// `first` on say which bindings already had a topic.
+    fn compare(&mut self, config: &Config, first: usize) -> Vec<SourceRecord> {
         let sourced = config.routes.iter().map(|route| SourcedRoute {
             spec: route.clone(),
             topics: TopicSet::of(route),
@@ -303,7 +306,8 @@ impl Handovers {
         });
         self.routes = sourced.map(Arc::new).collect();
         let present = config.sessions.keys();
-        let present = present.filter_map(|name| SourceRecord::new(name, &self.routes));
+        let present = present
+            .filter_map(|name| SourceRecord::new(name, config.is_exclusive(name), &self.routes));
         let mut present: Vec<_> = present.collect();
         for source in &mut self.sources {
             source.record.rename(|key| self.names.present(key).clone());
@@ -314,19 +318,17 @@ impl Handovers {
             let found = present
                 .iter()
                 .position(|new| old.is_same(new) || (old.continues_as(new) && !is_claimed(new)));
-            source.change(found.map(|at| present.remove(at)), &before, &self.routes);
-            if found.is_some() {
-                source.is_exclusive = config.is_exclusive(&source.record.session);
-            } else if source.hands_over() && config.reload.abandon_sessions.contains(&old.client_id)
-            {
+            let others = before.get(first..).unwrap_or_default();
+            source.change(found.map(|at| present.remove(at)), others, &self.routes);
+            let is_abandoned = config.reload.abandon_sessions.contains(&old.client_id);
+            if found.is_none() && source.hands_over() && is_abandoned {
                 log_left(old, "its client id is in reload.abandon_sessions");
                 source.end_handover();
             }
         }
         for record in present {
-            let is_exclusive = config.is_exclusive(&record.session);
-            if !is_exclusive || self.active_lease().is_some() {
-                self.sources.push(TrackedSource::new(record, is_exclusive));
+            if !record.is_exclusive || self.active_lease().is_some() {
+                self.sources.push(TrackedSource::new(record));
             }
         }
         self.last_step = Instant::now();
@@ -345,6 +347,15 @@ impl Handovers {
         self.replica.is_some() && !self.document.is_open()
     }
 
+    fn unread_symptom(&self) -> Option<Symptom> {
+        let mut records = self.sources.iter().map(|source| &source.record);
+        (self.waits_for_database() && records.any(|it| it.expiry.is_some())).then(|| {
+            let summary = "the record of the source sessions cannot be read from the database";
+            Symptom::new(ConditionType::StoreFailing, summary)
+                .because("a persistent session stops at the first message that no route takes")
+        })
+    }
+
     /// The lease, if this replica holds it and has its records.
     fn active_lease(&self) -> Option<&LeaseRecords> {
         self.lease.as_ref().filter(|lease| lease.document.is_open())
@@ -354,7 +365,8 @@ impl Handovers {
         let lease = self.active_lease();
         let records = |in_lease: bool| {
             let sources = self.sources.iter().filter(|it| it.is_needed());
-            let sources = sources.filter(|it| (it.is_exclusive && lease.is_some()) == in_lease);
+            let sources =
+                sources.filter(|it| (it.record.is_exclusive && lease.is_some()) == in_lease);
             let records = sources.map(|source| SourceRecord {
                 replica: self.replica.clone().filter(|_| !in_lease),
                 ..source.record.clone()
@@ -385,11 +397,11 @@ impl Handovers {
             };
             let usage = SessionUse {
                 roles: READING,
-                wanted: nothing(true),
+                wanted: retired_subscriptions(true),
             };
             let (permit, state) = (
-                self.permit(source.is_exclusive),
-                self.state(source.is_exclusive),
+                self.permit(source.record.is_exclusive),
+                self.state(source.record.is_exclusive),
             );
             source.retired = session.start_reader(&usage, self.clock.clone(), permit, state);
             let reader = source
@@ -502,12 +514,12 @@ impl Handovers {
         lease.permit.admit(None);
         lease.document.close();
         if token.is_some() {
-            lease.document.start_reading(LEASE_ATTEMPTS);
+            lease.document.start_reading(Some(READ_TIMEOUT));
         }
         for source in self
             .sources
             .iter_mut()
-            .filter(|it| was_active && it.is_exclusive)
+            .filter(|it| was_active && it.record.is_exclusive)
         {
             source.record.feeds.clear();
             source.end_handover();
@@ -516,16 +528,16 @@ impl Handovers {
     }
 
     /// Closes the readers of retired sessions that are empty, that routes read from again, or for
-    /// which `also` holds.
+    /// which `must_close` holds.
     fn close_retired(
         &mut self,
         config: &Config,
         sessions: &mut Sessions,
         runtime: &mut Runtime,
-        also: fn(&TrackedSource) -> bool,
+        must_close: fn(&TrackedSource) -> bool,
     ) {
         for source in &mut self.sources {
-            let goes_on = source.record.is_retired() && source.is_needed() && !also(source);
+            let goes_on = source.record.is_retired() && source.is_needed() && !must_close(source);
             let Some(reader) = source.retired.take_if(|_| !goes_on) else {
                 continue;
             };
@@ -566,13 +578,14 @@ impl Handovers {
         }
         for source in &self.sources {
             if let Some(reader) = &source.retired {
-                drop(reader.resubscribe(nothing(source.keeps_subscriptions())));
+                drop(reader.resubscribe(retired_subscriptions(source.keeps_subscriptions())));
             }
         }
         if let Some(lease) = self.active_lease().filter(|_| !self.needs_start) {
             lease.permit.admit(lease.token);
         }
         let symptoms = self.sources.iter().filter_map(TrackedSource::symptom);
+        let symptoms = symptoms.chain(self.unread_symptom());
         let left_behind = sessions.left_behind.lock();
         *left_behind.unwrap_or_else(PoisonError::into_inner) = symptoms.collect();
     }
@@ -620,7 +633,7 @@ impl SessionSupport for Handovers {
 }
 
 /// The subscriptions of a retired session.
-fn nothing(keeps_others: bool) -> DesiredSubscriptions {
+fn retired_subscriptions(keeps_others: bool) -> DesiredSubscriptions {
     DesiredSubscriptions {
         keeps_others,
         ..DesiredSubscriptions::default()
@@ -632,7 +645,7 @@ fn reader_info(config: &Config, name: &Name) -> Option<SessionInfo> {
 }
 
 /// The session of `config` that would read with the client id of `record`.
-fn has_client_id<'a>(config: &'a Config, record: &SourceRecord) -> Option<&'a Name> {
+fn session_with_client_id<'a>(config: &'a Config, record: &SourceRecord) -> Option<&'a Name> {
     config.sessions.keys().find(|name| {
         reader_info(config, name).is_some_and(|info| {
             info.reader_id.as_ref() == Some(&record.client_id) && record.is_at(&info.servers)
@@ -651,7 +664,7 @@ fn writer_with<'a>(config: &'a Config, record: &SourceRecord) -> Option<&'a Name
 }
 
 /// Whether another client id publishes the status of a retired session from now on. The retired one
-/// would replace it by its last word.
+/// would replace it by its offline status.
 fn loses_status(old: &Config, new: &Config, record: &SourceRecord) -> bool {
     let topic = reader_info(old, &record.session).and_then(|info| info.status_topic);
     let mut others = new.sessions.values().map(|session| session.info(READING));

@@ -60,22 +60,34 @@ impl SourceDocument {
         read(&self.place).await.ok()
     }
 
-    /// Reads the records in the background. After `attempts` failures the document counts as empty,
-    /// because messages have to flow all the same.
-    pub(super) fn start_reading(&mut self, attempts: u32) {
-        let place = self.place.clone();
-        let reading = async move {
-            for attempt in 1.. {
+    /// Reads the records in the background. After `limit` the document counts as empty, because
+    /// messages have to flow all the same.
+    pub(super) fn start_reading(&mut self, limit: Option<Duration>) {
+        let (place, name) = (self.place.clone(), self.place.1);
+        let attempts = async move {
+            let mut fails = false;
+            loop {
                 match read(&place).await {
                     Ok(records) => return records,
-                    Err(error) if attempt >= attempts => {
-                        log_forgotten(place.1, &error);
-                        break;
-                    }
-                    Err(_) => sleep(RETRY_DELAY).await,
+                    Err(error) if !std::mem::replace(&mut fails, true) => warn!(
+                        event = "routing_unread",
+                        document = name,
+                        %error,
+                        "cannot read the record of the source sessions; retrying"
+                    ),
+                    Err(_) => {}
                 }
+                sleep(RETRY_DELAY).await;
             }
-            Vec::new()
+        };
+        let reading = async move {
+            let Some(limit) = limit else {
+                return attempts.await;
+            };
+            let records = timeout(limit, attempts).await;
+            records
+                .inspect_err(|error| log_forgotten(name, error))
+                .unwrap_or_default()
         };
         self.reading
             .spawn(process_task(self.clock.clone(), reading));

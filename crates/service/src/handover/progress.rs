@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use bridge_core::{BoxFuture, Name, RetainedError, RetainedRequest, SourceState};
+use bridge_core::{BindingKey, BoxFuture, Name, RetainedError, RetainedRequest, SourceState};
 use bridge_runtime::{ReplayPolicy, TopicSet};
 use bridge_transport_kit::SessionReader;
 use futures_util::FutureExt as _;
@@ -32,6 +32,8 @@ const HELD_LIMIT: Duration = Duration::from_millis(500);
 const HOLD_LIMIT: Duration = Duration::from_secs(5);
 /// How long they hold messages while the old session waits for room, which they would need too.
 const STALLED_LIMIT: Duration = Duration::from_secs(60);
+/// A connected session that receives nothing of its backlog for this long waits for room.
+const STALL: Duration = Duration::from_secs(1);
 /// How long they wait with their subscriptions while the old session delivers. That costs no message.
 const CATCH_UP_LIMIT: Duration = Duration::from_secs(300);
 /// The delay before an interrupted fetch of retained values is repeated.
@@ -60,6 +62,10 @@ pub(super) struct HandoverProgress {
     waited: f64,
     /// How many messages the old session had received at the last step.
     received: u64,
+    /// For how long it has received none.
+    idle: Duration,
+    /// The heirs that had their subscriptions when `task` began.
+    granted: Vec<BindingKey>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -81,7 +87,7 @@ impl HandoverProgress {
     /// `reader` is that of the old session, if the bridge has its settings.
     pub(super) fn step(
         &mut self,
-        (record, heirs): (&mut SourceRecord, &[Heir]),
+        (record, heirs): (&mut SourceRecord, &mut Vec<Heir>),
         reader: Option<&Arc<dyn SessionReader>>,
         context: &StepContext<'_>,
     ) {
@@ -97,7 +103,7 @@ impl HandoverProgress {
         });
         if is_waiting {
             let is_held = !record.is_retired() && context.held.contains(&record.session);
-            let limit = self.limit(record, &**reader, is_held);
+            let limit = self.limit(record, &**reader, is_held, context.elapsed);
             self.waited += context.elapsed.div_duration_f64(limit);
         }
         let await_backlog = || {
@@ -112,7 +118,24 @@ impl HandoverProgress {
                     self.task.get_or_insert_with(await_backlog);
                 }
             }
-            HandoverStage::Subscribing if is_confirmed => self.stage = HandoverStage::Draining,
+            HandoverStage::Subscribing if is_confirmed => {
+                (self.stage, self.task) = (HandoverStage::Draining, None);
+            }
+            // Some heirs cannot subscribe, so the old subscriptions stay. The other heirs would get
+            // each message twice.
+            HandoverStage::Subscribing if record.overtaken => {
+                let granted = heirs
+                    .iter()
+                    .filter(|heir| is_granted(heir, context.readers));
+                let granted: Vec<_> = granted.map(|heir| heir.binding.clone()).collect();
+                if is_over {
+                    heirs.retain(|it| {
+                        !(granted.contains(&it.binding) && self.granted.contains(&it.binding))
+                    });
+                } else if self.task.is_none() && !granted.is_empty() {
+                    (self.granted, self.task) = (granted, Some(await_backlog()));
+                }
+            }
             HandoverStage::Draining if is_over && record.overtaken => {
                 self.task = Some((context.spawn)(restore(heirs, context.readers).boxed()));
                 self.stage = HandoverStage::Restoring;
@@ -140,9 +163,16 @@ impl HandoverProgress {
         record: &SourceRecord,
         reader: &dyn SessionReader,
         is_held: bool,
+        elapsed: Duration,
     ) -> Duration {
         let received = reader.stats().received;
-        let is_stalled = std::mem::replace(&mut self.received, received) == received;
+        let is_idle = std::mem::replace(&mut self.received, received) == received;
+        self.idle = if is_idle {
+            self.idle + elapsed
+        } else {
+            Duration::ZERO
+        };
+        let is_stalled = self.idle >= STALL;
         let is_draining = self.stage == HandoverStage::Draining;
         match (reader.state(), record.caught_up) {
             (SourceState::Down, _) => DOWN_LIMIT,

@@ -18,6 +18,9 @@ pub(super) struct SourceRecord {
     pub(super) servers: Vec<String>,
     /// How long the broker keeps the session; `None` if it is ephemeral.
     pub(super) expiry: Option<Duration>,
+    /// The session may only connect with the lease (I18).
+    #[serde(default)]
+    pub(super) is_exclusive: bool,
     /// The only replica that may use the client id, if several share the record.
     pub(super) replica: Option<String>,
     /// The present routing. Without one, the session is retired.
@@ -79,7 +82,11 @@ pub(super) struct Heir {
 
 impl SourceRecord {
     /// The record of a session with these routes; `None` if its protocol has no client ids.
-    pub(super) fn new(session: &Name, routes: &[Arc<SourcedRoute>]) -> Option<Self> {
+    pub(super) fn new(
+        session: &Name,
+        is_exclusive: bool,
+        routes: &[Arc<SourcedRoute>],
+    ) -> Option<Self> {
         let own = routes.iter().filter(|it| it.spec.source == *session);
         let info = &own.clone().next()?.source;
         let feeds = own.flat_map(|route| {
@@ -93,6 +100,7 @@ impl SourceRecord {
             client_id: info.reader_id.clone()?,
             servers: info.servers.clone(),
             expiry: info.session_expiry,
+            is_exclusive,
             replica: None,
             feeds: feeds.collect(),
             earlier: Vec::new(),

@@ -22,18 +22,16 @@ pub(super) struct TrackedSource {
     pub(super) record: SourceRecord,
     /// There are heirs exactly while a handover lasts.
     pub(super) heirs: Vec<Heir>,
-    pub(super) is_exclusive: bool,
     /// The reader, if the session is retired.
     pub(super) retired: Option<Arc<dyn SessionReader>>,
     progress: HandoverProgress,
 }
 
 impl TrackedSource {
-    pub(super) fn new(record: SourceRecord, is_exclusive: bool) -> Self {
+    pub(super) fn new(record: SourceRecord) -> Self {
         Self {
             record,
             heirs: Vec::new(),
-            is_exclusive,
             retired: None,
             progress: HandoverProgress::default(),
         }
@@ -123,10 +121,11 @@ impl TrackedSource {
                 record.unreachable_since,
             )
         };
+        let heirs = self.heirs.len();
         let (before, reader) = (state(self), self.reader(context.readers).cloned());
         let record = &mut self.record;
         self.progress
-            .step((record, &self.heirs), reader.as_ref(), context);
+            .step((record, &mut self.heirs), reader.as_ref(), context);
         let is_down = reader.is_none_or(|reader| reader.state() == SourceState::Down);
         let is_left = is_down && record.overtaken && record.is_retired();
         let since = record.unreachable_since.unwrap_or(now.as_millis());
@@ -142,7 +141,7 @@ impl TrackedSource {
         } else if is_left && waited >= record.expiry.unwrap_or_default() {
             log_left(record, "it is not connected, and its session has ended");
         } else {
-            return before != state(self);
+            return before != state(self) || heirs != self.heirs.len();
         }
         self.end_handover();
         true

@@ -224,7 +224,8 @@ async fn exchange(
 ) -> Result<(), (&'static str, SubscribeError)> {
     let of_unsubscribe = |why| ("UNSUBSCRIBE", why);
     let most = shared.config.limits.max_filters;
-    if most.is_some_and(|most| wanted.subscriptions.len() + stale.len() > most) {
+    let is_full = most.is_some_and(|most| wanted.subscriptions.len() + stale.len() > most);
+    if is_full && !wanted.keeps_others {
         stale.unsubscribe(shared).await.map_err(of_unsubscribe)?;
     }
     subscribe_all(shared, stale, open, status).await?;

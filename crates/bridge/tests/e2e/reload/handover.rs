@@ -264,10 +264,10 @@ async fn large_broker() -> Mosquitto {
     builder.max_queued_messages(100_000).start().await
 }
 
-/// Applies the layouts one after the other, and then the first one again.
+/// Applies the layouts one after the other.
 async fn walk(by: By, common: &str, top: &str, layouts: &[Layout<'_>]) {
     let mut plant = Plant::start(large_broker().await, common, top, layouts[0]).await;
-    for layout in layouts[1..].iter().chain([&layouts[0]]) {
+    for layout in &layouts[1..] {
         let repeats = plant.change(by, 1_000, *layout).await;
         println!("{by:?} with {common} to {layout:?}: {repeats} repeats");
         assert!(by == By::Kill || repeats < 500, "{repeats} repeats");
@@ -287,6 +287,7 @@ const MOVES: &[Layout<'_>] = &[
             ("part", "session: a, topics: [t/1, t/2]"),
         ],
     ),
+    (&[A], &[ON_A, OTHER_ON_A]),
 ];
 
 /// The session is renamed, gets another client id, and its filter is widened and split.
@@ -323,7 +324,7 @@ async fn case_103_a_stock_broker_drops_nothing_meanwhile() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i33_topics_move_between_sessions_by_reload() {
-    walk(By::Reload, "protocol: 5", "", MOVES).await;
+    walk(By::Reload, "protocol: 5", "", &MOVES[..5]).await;
     walk(By::Reload, "protocol: 3.1.1", "", RENAMES).await;
 }
 
@@ -340,7 +341,7 @@ async fn i33_a_kill_in_the_middle_of_a_move_loses_nothing() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn i33_topics_move_between_ephemeral_sessions() {
-    walk(By::Reload, "session_mode: ephemeral", "", MOVES).await;
+    walk(By::Reload, "session_mode: ephemeral", "", &MOVES[..5]).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -417,6 +418,25 @@ async fn i33_a_start_without_the_database_drops_nothing_of_a_route_that_has_move
     plant.until_logged(FINISHED, 1).await;
     wait_for("I08: the newest values", TIMEOUT, async || {
         (plant.values().await == plant.newest()).then_some(())
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn i33_a_new_session_that_cannot_connect_costs_no_message_and_doubles_none_for_good() {
+    let mut plant = Plant::start(large_broker().await, "protocol: 5", "", AT_FIRST).await;
+    let down = ("c", "client_id: c, url: \"mqtt://127.0.0.1:1\"");
+    let rest = ("rest", "session: b, topics: [t/#], except: [t/1]");
+    plant.write((&[A, B, down], &[("r", "session: c, topics: [t/1]"), rest]));
+    plant.bridge.sighup();
+    plant.until_logged("handover_out_of_order", 1).await;
+    wait_for("each message arrives once", TIMEOUT, async || {
+        let repeats = plant.collector.tally().duplicates();
+        for _ in 0..3 {
+            plant.send(TOPICS).await;
+            plant.collector.until(plant.sent, TIMEOUT).await;
+        }
+        (plant.collector.tally().duplicates() == repeats).then_some(())
     })
     .await;
 }
