@@ -55,10 +55,14 @@ pub struct AppliedBinding {
     /// The bindings from which it has taken topics, each with the time of that change.
     predecessors: BTreeMap<String, u64>,
     /// `None` if its messages are kept when it is removed.
+    #[serde(deserialize_with = "removal::or_none")]
     removal: Option<RemovalSettings>,
     /// The former name that the configuration gives.
     #[serde(skip)]
     renamed_from: Option<String>,
+    /// The name under which this process already stores its messages.
+    #[serde(skip)]
+    queue_in_use: Option<String>,
 }
 
 impl AppliedConfig {
@@ -146,20 +150,22 @@ impl AppliedConfig {
         });
         let changed: Vec<_> = changed.collect();
         let mut found = Vec::new();
-        for &(giver, _) in &changed {
-            let Some(old) = before.get(giver) else {
+        for &(predecessor, _) in &changed {
+            let Some(old) = before.get(predecessor) else {
                 continue;
             };
-            let takers = changed.iter().filter(|(taker, new)| {
-                *taker != giver
+            let successors = changed.iter().filter(|(successor, new)| {
+                *successor != predecessor
                     && !new.is_removed
                     && self.is_like(old, (next, new), Likeness::Overlapping)
             });
-            found.extend(takers.map(|(taker, _)| ((*taker).clone(), giver.clone())));
+            found.extend(
+                successors.map(|(successor, _)| ((*successor).clone(), predecessor.clone())),
+            );
         }
-        for (taker, giver) in found {
-            let taker = next.bindings.entry(taker).or_default();
-            taker.predecessors.insert(giver, next.in_use_at);
+        for (successor, predecessor) in found {
+            let successor = next.bindings.entry(successor).or_default();
+            successor.predecessors.insert(predecessor, next.in_use_at);
         }
     }
 
@@ -169,25 +175,65 @@ impl AppliedConfig {
         let Some(own) = self.bindings.get(key).map(|it| it.queues.clone()) else {
             return;
         };
-        if own.first().is_some_and(|first| first == key) {
+        let in_use = self
+            .bindings
+            .get_mut(key)
+            .and_then(|it| it.queue_in_use.take());
+        if own
+            .first()
+            .is_some_and(|first| first == in_use.as_deref().unwrap_or(key))
+        {
             return;
         }
         let is_free = |name: &String| {
             let is_unused = !self.has_queue(name) || is_empty(name);
             own.contains(name) || (is_unused && (name == key || !self.bindings.contains_key(name)))
         };
-        // The end of a long name gives way to the number.
+        // A long name is cut, so that there is room for the number.
         let (route, binding) = key.split_once('/').unwrap_or_default();
         let numbered = (2_u32..).map(|number| format!("{route}/{binding:.48}-{number}"));
-        let name = std::iter::once(key.to_owned())
-            .chain(numbered)
-            .find(is_free);
+        let name = in_use.or_else(|| {
+            std::iter::once(key.to_owned())
+                .chain(numbered)
+                .find(is_free)
+        });
         let name = name.unwrap_or_default();
         for (other, binding) in &mut self.bindings {
             binding.queues.retain(|queue| *queue != name);
             if other == key {
                 binding.queues.insert(0, name.clone());
             }
+        }
+    }
+
+    /// Makes later reconciliations keep the names under which `applied` stores new messages. Only a
+    /// change that is recorded may choose other names.
+    fn keep_queues_of(&mut self, applied: &Self) {
+        for (key, binding) in &mut self.bindings {
+            let queue = applied.bindings.get(key).and_then(|it| it.queues.first());
+            binding.queue_in_use = queue.cloned();
+        }
+    }
+
+    /// Adds the bindings and former names of the record of another store, whose messages are moved to
+    /// this one. Pauses are not moved.
+    pub fn absorb(&mut self, other: &Self) {
+        let names = self.queue_names();
+        for (key, binding) in other.keyed() {
+            let unknown = binding.queues.iter().filter(|name| !self.has_queue(name));
+            let unknown: Vec<_> = unknown.cloned().collect();
+            let present = self.bindings.entry(names.present(&key).to_string());
+            let present = present.or_insert_with(|| AppliedBinding {
+                is_paused: false,
+                queues: Vec::new(),
+                ..binding.clone()
+            });
+            present.queues.extend(unknown);
+        }
+        for (name, urls) in &other.sessions {
+            self.sessions
+                .entry(name.clone())
+                .or_insert_with(|| urls.clone());
         }
     }
 
@@ -206,17 +252,16 @@ impl AppliedConfig {
             renames.extend(named.filter(is_open).map(|old| (old.clone(), key.clone())));
         }
         let is_new = |key: &&String| !self.bindings.contains_key(*key);
-        // A former name returns with a rollback, and at a replica that still has the old file.
-        for (key, old) in self.bindings.iter().filter(|(key, _)| is_gone(key)) {
-            let mut former = old.queues.iter().filter(is_new);
-            if let Some(name) = former.find(|name| !is_gone(name)) {
-                renames.entry(key.clone()).or_insert_with(|| name.clone());
-            }
-        }
         // The strictest comparison comes first, so that similar bindings can be renamed together.
-        for likeness in [Likeness::SameFilters, Likeness::Overlapping] {
+        // Bindings that were removed earlier come last.
+        let likenesses = [Likeness::SameFilters, Likeness::Overlapping];
+        let passes = [false, true].map(|is_removed| likenesses.map(|it| (it, is_removed)));
+        for (likeness, is_removed) in passes.into_iter().flatten() {
             let taken: BTreeSet<_> = renames.values().collect();
-            let old = self.bindings.iter();
+            let old = self
+                .bindings
+                .iter()
+                .filter(|(_, old)| old.is_removed == is_removed);
             let old = old.filter(|(key, _)| is_gone(key) && !renames.contains_key(*key));
             let new = wanted.bindings.iter();
             let new: Vec<_> = new
@@ -236,6 +281,14 @@ impl AppliedConfig {
             let found = pairs.iter().filter(is_only);
             renames.extend(found.map(|&(old, new)| (old.clone(), new.clone())));
         }
+        // A former name returns with a rollback, and at a replica that still has the old file.
+        for (key, old) in self.bindings.iter().filter(|(key, _)| is_gone(key)) {
+            let is_open = |name: &&String| is_new(name) && renames.values().all(|it| it != *name);
+            let mut former = old.queues.iter().filter(is_open);
+            if let Some(name) = former.find(|name| !is_gone(name)) {
+                renames.entry(key.clone()).or_insert_with(|| name.clone());
+            }
+        }
         renames
     }
 
@@ -248,7 +301,13 @@ impl AppliedConfig {
     ) -> bool {
         let is_same_session = |old: &String, new: &String| {
             let is_renamed = !wanted.sessions.contains_key(old) && !self.sessions.contains_key(new);
-            old == new || (is_renamed && self.sessions.get(old) == wanted.sessions.get(new))
+            let urls = self.sessions.get(old);
+            // The path of such a URL may name the receiver, and is not recorded.
+            let has_path = urls
+                .into_iter()
+                .flatten()
+                .any(|url| url.starts_with("http"));
+            old == new || (is_renamed && !has_path && urls == wanted.sessions.get(new))
         };
         let overlap = |old: &String| {
             let old = TopicFilter::parse(old).ok();
@@ -319,16 +378,21 @@ impl AppliedConfig {
             for (other, until) in &binding.predecessors {
                 let Ok(other) = other.parse() else { continue };
                 let other = names.present(&other).clone();
-                // A queue that is only kept would block for ever.
-                let is_sent =
-                    |it: &AppliedBinding| !it.is_removed || it.on_removed() == OnRemoved::Drain;
-                if other != key && self.bindings.get(&other.to_string()).is_some_and(is_sent) {
+                if other != key && self.is_sent(&other) {
                     let predecessors = names.predecessors.entry(key.clone()).or_default();
                     predecessors.push((other, Timestamp::from_millis(*until)));
                 }
             }
         }
         names
+    }
+
+    /// Whether the queue of a binding becomes shorter. Otherwise nobody may wait for it.
+    fn is_sent(&self, key: &BindingKey) -> bool {
+        self.bindings.get(&key.to_string()).is_some_and(|it| {
+            let drains = it.removal.as_ref().is_some_and(RemovalSettings::can_drain);
+            !it.is_removed || (drains && self.sessions.contains_key(&it.destination))
+        })
     }
 
     fn keyed(&self) -> impl Iterator<Item = (BindingKey, &AppliedBinding)> {

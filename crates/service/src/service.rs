@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io};
 
-use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store};
+use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store, process_task};
 use bridge_dlq_admin::{Admin, Auditor, Monitor};
 use bridge_queue::StateFolder;
 use bridge_runtime::{AppliedConfig, Control, Recorder, Runtime, RuntimeParts, ShutdownReport};
@@ -14,7 +14,7 @@ use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
 use futures_util::future::OptionFuture;
 use tokio::runtime::Handle;
-use tokio::task::spawn_blocking;
+use tokio::task::{JoinSet, spawn_blocking};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{error, info, warn};
@@ -67,6 +67,7 @@ pub struct Service {
     /// The record, reconciled with the configuration in use.
     applied: Arc<AppliedConfig>,
     refresh_at: Instant,
+    refreshing: JoinSet<Arc<AppliedConfig>>,
     /// The store has more messages, and the bindings do not know this yet.
     has_new_messages: bool,
     lease: Option<Arc<Lease>>,
@@ -183,6 +184,7 @@ impl Service {
         let control = runtime.control();
         control.record_with(recorder.clone());
         control.use_queues(&applied);
+        storage.use_names(control.queue_names());
         if let Some(peers) = storage.peers() {
             control.search_peers(peers);
         }
@@ -218,6 +220,7 @@ impl Service {
             recorder,
             applied,
             refresh_at: Instant::now() + REFRESH_INTERVAL,
+            refreshing: JoinSet::new(),
             has_new_messages: false,
             lease,
             listeners: Vec::new(),
@@ -350,8 +353,9 @@ impl Service {
             .close_changed(configs, &needed, &mut self.runtime)
             .await;
         self.storage.reconfigure(&config);
-        self.control().use_queues(&applied);
-        self.applied = applied;
+        // A refresh that has begun earlier may have the old configuration.
+        (self.refreshing, self.refresh_at) = (JoinSet::new(), Instant::now());
+        self.use_record(applied);
         self.start_missing(&config)?;
         self.sessions.subscribed(&config, &self.handovers).await;
         Ok(difference)
@@ -381,40 +385,55 @@ impl Service {
     pub async fn interrupted(&mut self) -> ServiceError {
         loop {
             tokio::select! {
-                biased;
-                failure = self.runtime.failed() => return failure.into(),
-                failure = ListenerTask::failed(&mut self.listeners) => return failure,
-                change = self.storage.changed() => match change {
-                    StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
-                    StoreChange::MoreMessages => self.has_new_messages = true,
-                },
-                loaded = self.handovers.due() => {
-                    let config = self.observer.config();
-                    if self.handovers.step(loaded, &config, &mut self.sessions, &mut self.runtime)
-                        && let Err(failure) = self.start_missing(&config)
-                    {
-                        return failure;
-                    }
-                    continue;
-                }
-                () = sleep_until(self.refresh_at), if !self.has_new_messages => {}
-                () = async {}, if self.has_new_messages => {}
+                            biased;
+                            failure = self.runtime.failed() => return failure.into(),
+                            failure = ListenerTask::failed(&mut self.listeners) => return failure,
+                            change = self.storage.changed() => match change {
+                                StoreChange::Closed => return bridge_core::StoreError::Closed.into(),
+                                StoreChange::MoreMessages => {
+            (self.has_new_messages, self.refresh_at) = (true, Instant::now());
             }
-            self.refresh().await;
+                            },
+                            loaded = self.handovers.due() => {
+                                let config = self.observer.config();
+                                if self.handovers.step(loaded, &config, &mut self.sessions, &mut self.runtime)
+                                    && let Err(failure) = self.start_missing(&config)
+                                {
+                                    return failure;
+                                }
+                                continue;
+                            }
+                            Some(Ok(applied)) = self.refreshing.join_next() => self.refreshed(applied),
+                            () = sleep_until(self.refresh_at), if self.refreshing.is_empty() => self.refresh(),
+                        }
         }
     }
 
-    /// Reconciles the configuration with the record again: another replica may have stored messages
-    /// under other names, or may have left the messages of a removed binding.
-    async fn refresh(&mut self) {
-        self.applied = match self.recorder.refresh().await {
-            Ok(applied) => applied,
-            // A store that fails is a condition of its own.
-            Err(_) => self.recorder.applied().await,
-        };
+    /// Begins to reconcile the configuration with the record again: another replica may have stored
+    /// messages under other names, or may have left the messages of a removed binding.
+    fn refresh(&mut self) {
         self.refresh_at = Instant::now() + REFRESH_INTERVAL;
-        self.control().use_queues(&self.applied);
-        self.handovers.set_names(self.applied.queue_names());
+        let recorder = self.recorder.clone();
+        self.refreshing
+            .spawn(process_task(self.clock.clone(), async move {
+                match recorder.refresh().await {
+                    Ok(applied) => applied,
+                    // A store that fails is a condition of its own.
+                    Err(_) => recorder.applied().await,
+                }
+            }));
+    }
+
+    fn use_record(&mut self, applied: Arc<AppliedConfig>) {
+        let control = self.control();
+        control.use_queues(&applied);
+        self.storage.use_names(control.queue_names());
+        self.handovers.set_names(applied.queue_names());
+        self.applied = applied;
+    }
+
+    fn refreshed(&mut self, applied: Arc<AppliedConfig>) {
+        self.use_record(applied);
         if std::mem::take(&mut self.has_new_messages) {
             let superseded = self.storage.superseded_routes();
             self.runtime.leave_unstored(&superseded);

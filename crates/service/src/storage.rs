@@ -13,7 +13,7 @@ use bridge_config::{Cursor, Schema};
 use bridge_core::{
     BindingKey, BoxFuture, Clock, Name, PeerQueues, Permit, Replicas, StateStore, Store,
 };
-use bridge_runtime::ServiceFacts;
+use bridge_runtime::{QueueNames, ServiceFacts};
 use bridge_trail::TrailStorage;
 
 use crate::config::Config;
@@ -75,6 +75,11 @@ pub trait OpenStore: Send + Sync + fmt::Debug {
     /// Where the bridge records what it has applied, if not in the data folder.
     fn state(&self) -> Option<Arc<dyn StateStore>> {
         None
+    }
+
+    /// Called when the former names of the bindings may have changed.
+    fn use_names(&self, names: Arc<QueueNames>) {
+        let _ = names;
     }
 
     /// Called once, when the routes run.

@@ -1,4 +1,4 @@
-//! Keeps the [`AppliedConfig`] of this process and the one in the store equal.
+//! Loads the [`AppliedConfig`] from the store, reconciles it with the configuration, and saves it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -70,7 +70,11 @@ impl Recorder {
                  then, the messages of a binding that was renamed before the start may wait"
             );
         }
-        known.applied.clone()
+        let KnownRecord {
+            wanted, applied, ..
+        } = &mut *known;
+        wanted.iter_mut().for_each(|it| it.keep_queues_of(applied));
+        applied.clone()
     }
 
     /// Reads what other replicas have recorded, and saves what is not saved yet.
@@ -86,7 +90,10 @@ impl Recorder {
     }
 
     /// Changes the record, and saves it.
-    pub(crate) async fn edit(
+    ///
+    /// # Errors
+    /// The store has failed or has not answered.
+    pub async fn edit(
         &self,
         edit: &(dyn Fn(&mut AppliedConfig) + Sync),
     ) -> Result<Arc<AppliedConfig>, StoreError> {

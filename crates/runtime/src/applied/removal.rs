@@ -3,7 +3,7 @@
 use std::num::{NonZeroU8, NonZeroU16, NonZeroU32};
 
 use bridge_core::{BindingKey, Envelope, Name, QoS, TextTemplate, TopicTemplate};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::{
     BindingSpec, CatchUp, DeadLetterBounds, DeferralSpec, OnExpired, OnRemoved, QueueBounds,
@@ -36,7 +36,18 @@ struct Templates {
     parameters: Vec<(String, String)>,
 }
 
+/// Settings that another version has written in an unknown form must not make the whole record invalid.
+pub(super) fn or_none<'de, D: Deserializer<'de>>(
+    json: D,
+) -> Result<Option<RemovalSettings>, D::Error> {
+    Ok(serde_json::from_value(Deserialize::deserialize(json)?).ok())
+}
+
 impl RemovalSettings {
+    pub(super) fn can_drain(&self) -> bool {
+        self.on_removed == OnRemoved::Drain && self.templates.is_some()
+    }
+
     /// `None` if the messages are only kept.
     pub(super) fn of(spec: &BindingSpec, has_secret: bool) -> Option<Self> {
         let Envelope {

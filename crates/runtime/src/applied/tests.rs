@@ -157,6 +157,39 @@ fn i08_a_binding_that_takes_topics_from_another_one_follows_it() {
 }
 
 #[test]
+fn a_running_binding_keeps_its_queue_when_another_replica_merges_it() {
+    let (old, new) = ("r/a:plant:s:x r/b:plant:t:x", "r/b:plant:s,t:x<r/a");
+    let mut running = config(old);
+    running.keep_queues_of(&apply(&[old], false));
+    let followed = apply(&[old, new], false).reconcile(&running, &|_| false);
+    assert_eq!(shown(&followed), "r/a=r/a r/b=r/b");
+}
+
+#[test]
+fn a_recognised_rename_wins_over_a_former_name() {
+    let files = [
+        OLD,
+        "r/b:plant:s/#:cloud",
+        "r/a:plant:z:x r/c:plant:s/#:cloud",
+    ];
+    assert_eq!(queues(&files), "r/a=r/a-2 r/c=r/c+r/b+r/a");
+}
+
+#[test]
+fn former_names_move_to_another_store_with_the_messages() {
+    let mut target = apply(&["r/b:plant:s/#:cloud"], false);
+    target.absorb(&apply(&[OLD, "r/b:plant:s/#:cloud z/z:plant:z:x"], false));
+    assert_eq!(shown(&target), "r/b=r/b+r/a z/z=z/z");
+}
+
+#[test]
+fn unknown_settings_of_a_drain_cost_only_that_drain() {
+    let text =
+        r#"{"bindings":{"r/b":{"queues":["r/b","r/a"],"removal":{"on_removed":"new"}}},"more":1}"#;
+    assert_eq!(shown(&serde_json::from_str(text).unwrap()), "r/b=r/b+r/a");
+}
+
+#[test]
 fn only_a_queue_without_a_binding_can_be_moved() {
     let mut applied = apply(&[OLD, "y/y:plant:y:x z/z:plant:z:x"], false);
     for from in ["r/a", "y/y", "r/a", "un/known"] {

@@ -233,7 +233,7 @@ impl<'a> PendingRoute<'a> {
         section: &Cursor<'a>,
     ) -> Option<(BindingKey, Cursor<'a>)> {
         let (route, field) = (self.renamed_from.as_ref(), section.at("renamed_from"));
-        // A way back has the section of the other direction, and always the same name.
+        // The binding of a way back is always named `back`, so only its route can be renamed.
         if !field.exists() || self.is_way_back {
             let (route, field) = route?.clone();
             return Some((BindingKey::new(route, key.binding.clone()), field));

@@ -23,7 +23,7 @@ use bridge_queue::LockedFolder;
 use bridge_queue_postgres::{
     LostCommits, Ownership, QueueDatabase, QueueOwner, SharedStore, TRAIL_WRITER_SUFFIX,
 };
-use bridge_runtime::{ConditionType, ServiceFacts, Symptom};
+use bridge_runtime::{ConditionType, QueueNames, ServiceFacts, Symptom};
 use bridge_trail::TrailStorage;
 use tokio::sync::watch;
 use tokio::time::timeout;
@@ -122,6 +122,7 @@ impl Replica {
             own: store(owner(name.to_string(), false), keeper.clone()),
             pair: exclusive_permit.map(pair),
             exclusive: RwLock::new(exclusive(config)),
+            names: RwLock::default(),
             // No lease can have this name.
             redriven: owner(format!("{}/redriven", config.bridge_id), false),
             database: database.queues.clone(),
@@ -215,6 +216,11 @@ impl OpenStore for Replica {
 
     fn state(&self) -> Option<Arc<dyn StateStore>> {
         Some(self.state.clone())
+    }
+
+    fn use_names(&self, names: Arc<QueueNames>) {
+        let current = self.queues.names.write();
+        *current.unwrap_or_else(PoisonError::into_inner) = names;
     }
 
     fn begin(&self) {

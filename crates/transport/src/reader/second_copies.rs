@@ -68,6 +68,9 @@ impl SecondCopies {
         let is_copy = is_next && self.due.get(&topic) == Some(&payload);
         if is_copy {
             self.taken.extend(self.due.remove_entry(&topic));
+        } else {
+            // The broker has the acknowledgement of the copy, or repeats the copy before this message.
+            self.taken.remove(&topic);
         }
         match &mut self.in_a_row {
             Some(count) if is_copy => *count = count.saturating_add(1),

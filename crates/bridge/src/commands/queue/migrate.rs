@@ -26,10 +26,13 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use bridge_core::{BindingKey, Store};
+use bridge_core::{BindingKey, StateStore, Store};
+use bridge_queue::StateFolder;
 use bridge_queue::{Journal, OpenError};
+use bridge_runtime::{AppliedConfig, QueueNames, Recorder};
 use bridge_service::{Config, SharedQueue};
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -248,8 +251,10 @@ impl<'a> Migration<'a> {
         bindings: &[BindingKey],
         hidden: &StagingOwners,
     ) -> anyhow::Result<MovedCounts> {
-        let all = bindings.iter().cloned();
-        let (exclusive, ordinary): (Vec<_>, Vec<_>) = all.partition(|key| self.is_exclusive(key));
+        let names = self.copy_record(StoreKind::Postgres).await?;
+        let is_exclusive = |key: &BindingKey| self.is_exclusive(names.owner(key));
+        let (exclusive, ordinary): (Vec<_>, Vec<_>) =
+            bindings.iter().cloned().partition(is_exclusive);
         let opened = self.database.open(hidden).await?;
         let (one, two) = (&opened.ordinary, &opened.exclusive);
         let total = total(journal, bindings);
@@ -283,6 +288,7 @@ impl<'a> Migration<'a> {
         if copied.is_empty() {
             return Ok(copied);
         }
+        self.copy_record(StoreKind::Journal).await?;
         aside.close();
         journal.close();
         let replaced = self.folder.put_journal_in_place().await;
@@ -323,6 +329,31 @@ impl<'a> Migration<'a> {
         let copied = copied.await;
         opened.close().await;
         copied
+    }
+
+    /// Gives the other store the former names of the bindings, and returns them. The database may
+    /// already have the record of other replicas, but the record of an empty journal is out of date.
+    async fn copy_record(&self, to: StoreKind) -> anyhow::Result<QueueNames> {
+        let folder: Arc<dyn StateStore> = Arc::new(StateFolder::of_data_dir(&self.config.data_dir));
+        let database = bridge_service::state_of(self.config);
+        let (source, target) = match to {
+            StoreKind::Postgres => (folder, database),
+            StoreKind::Journal => (database, folder),
+        };
+        let copied = async {
+            let record = Recorder::new(source, None).refresh().await?;
+            let edit = |known: &mut AppliedConfig| {
+                if matches!(to, StoreKind::Journal) {
+                    *known = AppliedConfig::default();
+                }
+                known.absorb(&record);
+            };
+            Recorder::new(target, None).edit(&edit).await
+        };
+        let copied = copied.await;
+        Ok(copied
+            .context("cannot copy the former names of the bindings")?
+            .queue_names())
     }
 
     fn not_written(&self) -> String {

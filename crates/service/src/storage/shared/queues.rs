@@ -9,7 +9,7 @@ use bridge_core::{
     StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use bridge_queue_postgres::{QueueDatabase, QueueOwner, SharedStore};
-use bridge_runtime::merge_pages;
+use bridge_runtime::{QueueNames, merge_pages};
 use futures_util::future::try_join_all;
 
 /// The queues of this process.
@@ -23,6 +23,8 @@ pub(super) struct ReplicaQueues {
     pub(super) pair: Option<Arc<SharedStore>>,
     /// The routes that read from exclusive sessions.
     pub(super) exclusive: RwLock<BTreeSet<Name>>,
+    /// A queue under a former name belongs to the store of its present route.
+    pub(super) names: RwLock<Arc<QueueNames>>,
     /// The owner of dead letters that were redriven on standby: the active replica adopts them.
     pub(super) redriven: QueueOwner,
 }
@@ -47,8 +49,9 @@ impl ReplicaQueues {
     fn of(&self, binding: &BindingKey) -> &SharedStore {
         let exclusive = self.exclusive.read();
         let exclusive = exclusive.unwrap_or_else(PoisonError::into_inner);
+        let names = self.names.read().unwrap_or_else(PoisonError::into_inner);
         match &self.pair {
-            Some(pair) if exclusive.contains(&binding.route) => pair,
+            Some(pair) if exclusive.contains(&names.owner(binding).route) => pair,
             _ => &self.own,
         }
     }

@@ -110,8 +110,8 @@ fn second_copies_are_recognised_after_a_cut_amid_them() {
     receivers(&mut tracker, "a=1/0 b=1/0 c=1/0 | a=1/1 b=1/1");
     tracker.disconnected(NOW);
     tracker.connected(NOW);
-    let got = receivers(&mut tracker, "z=1/1d b=1/1d c=1/1d b=1/1");
-    assert_eq!(got, "live none none live");
+    let got = receivers(&mut tracker, "z=1/1d b=1/1d c=1/1d b=2/1 b=1/1d");
+    assert_eq!(got, "live none none live live");
 }
 
 #[test]
