@@ -25,9 +25,9 @@ pub struct AppliedConfig {
     pub sessions: BTreeMap<String, Vec<String>>,
     /// The bindings by `route/binding`, also the removed ones.
     pub bindings: BTreeMap<String, AppliedBinding>,
-    /// From when on the configuration is certainly in use, in milliseconds since 1970.
+    /// When this process began to apply the configuration, in milliseconds since 1970.
     #[serde(skip)]
-    in_use_at: u64,
+    applied_at: u64,
 }
 
 /// One binding of an [`AppliedConfig`].
@@ -165,7 +165,7 @@ impl AppliedConfig {
         }
         for (successor, predecessor) in found {
             let successor = next.bindings.entry(successor).or_default();
-            successor.predecessors.insert(predecessor, next.in_use_at);
+            successor.predecessors.insert(predecessor, next.applied_at);
         }
     }
 
@@ -375,12 +375,12 @@ impl AppliedConfig {
         let mut names = QueueNames::new(self.keyed().map(|(key, it)| (key, parsed(&it.queues))));
         for (key, binding) in self.keyed() {
             names.merged.extend(binding.is_merged.then(|| key.clone()));
-            for (other, until) in &binding.predecessors {
+            for (other, changed) in &binding.predecessors {
                 let Ok(other) = other.parse() else { continue };
                 let other = names.present(&other).clone();
                 if other != key && self.is_sent(&other) {
                     let predecessors = names.predecessors.entry(key.clone()).or_default();
-                    predecessors.push((other, Timestamp::from_millis(*until)));
+                    predecessors.push((other, Timestamp::from_millis(*changed)));
                 }
             }
         }

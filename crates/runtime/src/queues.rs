@@ -4,12 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::{Arc, PoisonError, RwLock};
+use std::time::Duration;
 
 use bridge_core::{
     BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
     Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
 };
 use futures_util::future::{join_all, try_join_all};
+
+/// How long the earlier routes may still get messages after a change has begun.
+const CHANGE_TIME: Duration = Duration::from_secs(10);
 
 /// The names under which the store has the messages of each binding. It only contains the bindings
 /// that have other names than their own.
@@ -108,16 +112,21 @@ pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEn
 // === impl BindingQueues ===
 
 impl BindingQueues {
-    /// The binding that still has older messages with the topics of `binding`, from before a change of
-    /// the configuration. The oldest message never waits, so two bindings cannot block each other.
-    pub(crate) fn waits_for(&self, binding: &BindingKey) -> Option<BindingKey> {
+    /// The binding that may still have older messages with the topics of `binding`, from before a
+    /// change of the configuration. Until it has sent them, `binding` only sends what was received
+    /// before the returned time.
+    pub(crate) fn waits_for(&self, binding: &BindingKey) -> Option<(BindingKey, Timestamp)> {
         let names = self.names.current();
-        let mut predecessors = names.predecessors.get(binding)?.iter();
-        let found = predecessors.find(|(other, until)| {
-            let theirs = self.usage(other).oldest.filter(|oldest| oldest < until);
-            theirs.is_some_and(|theirs| self.usage(binding).oldest.is_none_or(|own| theirs < own))
+        let predecessors = names.predecessors.get(binding)?.iter();
+        let barriers = predecessors.filter_map(|(other, changed)| {
+            let oldest = self.usage(other).oldest?;
+            // If two bindings wait for each other, messages of the same millisecond must not block both.
+            let mut theirs = names.predecessors.get(other).into_iter().flatten();
+            let tie = Duration::from_millis(theirs.any(|(key, _)| key == binding).into());
+            (oldest < changed.after(CHANGE_TIME))
+                .then(|| (other.clone(), oldest.after(tie).max(*changed)))
         });
-        found.map(|(other, _)| other.clone())
+        barriers.min_by_key(|(_, barrier)| *barrier)
     }
 
     fn any(&self, binding: &BindingKey, test: impl FnMut(&BindingKey) -> bool) -> bool {

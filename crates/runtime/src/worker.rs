@@ -197,7 +197,8 @@ impl BindingWorker<'_> {
         }
         // Another replica may own the stored messages now.
         let owns_store = binding.store.may_send(&binding.key());
-        let is_behind = binding.store.waits_for(&binding.key()).is_some();
+        let barrier = binding.store.waits_for(&binding.key()).map(|(_, at)| at);
+        lane.lifecycle().set_barrier(barrier);
         let mut is_connected = true;
         loop {
             if is_connected {
@@ -207,7 +208,6 @@ impl BindingWorker<'_> {
                 lane.set_link(self.link);
             }
             let offers = is_connected
-                && !is_behind
                 && self.admission.is_none()
                 && (owns_store || !lane.has_stored_messages());
             match lane.next(offers, usage) {
@@ -262,7 +262,7 @@ impl BindingWorker<'_> {
         }
         self.store.puts.extend(binding.take_puts());
         lane.log_phase();
-        let longest = if is_behind {
+        let longest = if barrier.is_some() {
             BEHIND_CHECK
         } else {
             Duration::MAX

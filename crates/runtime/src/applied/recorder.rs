@@ -12,8 +12,6 @@ use super::AppliedConfig;
 
 /// How long a start, a reload or an operator waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
-/// How long the earlier routes may still get messages after a change has begun.
-const CHANGE_TIME: Duration = Duration::from_secs(10);
 
 /// Reads and writes the record. If the store fails, the bridge goes on with what it knows, and
 /// [`Recorder::refresh`] tries again.
@@ -58,7 +56,7 @@ impl Recorder {
 
     /// Reconciles the record with another configuration, and saves it.
     pub async fn apply(&self, mut wanted: AppliedConfig, now: Timestamp) -> Arc<AppliedConfig> {
-        wanted.in_use_at = now.after(CHANGE_TIME).as_millis();
+        wanted.applied_at = now.as_millis();
         let mut known = self.known.lock().await;
         known.applied = Arc::new(self.reconcile(&known.applied, &wanted));
         (known.wanted, known.is_unsaved) = (Some(wanted), true);

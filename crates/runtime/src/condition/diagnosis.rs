@@ -185,7 +185,11 @@ impl BindingFacts<'_> {
         let is_blocked = lane.is_blocked(self.usage);
         // The store or the dead letters explain why nothing is sent.
         let is_explained = lane.in_flight == 0 && (store_fails || lane.held_dead_letters > 0);
-        if let Some(other) = self.waits_for.as_ref().filter(|_| is_stuck && link.is_up()) {
+        if let Some(other) = self
+            .waits_for
+            .as_ref()
+            .filter(|_| is_stuck && link.is_up() && lane.in_flight == 0)
+        {
             let summary = format!("the messages of {BINDINGS} wait behind those of {other}");
             let cause = "that binding has older messages with the same topics, from before a change of the configuration";
             return Some(Symptom::new(Type::QueueBlocked, summary).because(cause));

@@ -23,6 +23,8 @@ pub(crate) struct LaneLifecycle {
     removed: Option<OnRemoved>,
     /// Nothing more is begun, because new settings take effect when nothing is in flight.
     restarting: bool,
+    /// Messages that were received at or after this time wait for those of another binding.
+    barrier: Option<Timestamp>,
 }
 
 impl LaneLifecycle {
@@ -58,6 +60,14 @@ impl LaneLifecycle {
             self.stopping = false;
         }
         returns
+    }
+
+    pub(crate) const fn set_barrier(&mut self, barrier: Option<Timestamp>) {
+        self.barrier = barrier;
+    }
+
+    pub(super) fn is_behind_barrier(&self, received: Timestamp) -> bool {
+        self.barrier.is_some_and(|barrier| received >= barrier)
     }
 
     pub(crate) const fn set_restarting(&mut self, restarting: bool) {

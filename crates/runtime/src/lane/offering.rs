@@ -111,6 +111,7 @@ impl Lane {
             .find_map(|group| self.entries.first(group))?;
         let may_go = match entry.seq() {
             _ if self.lifecycle.is_retired() => false,
+            _ if self.lifecycle.is_behind_barrier(entry.message.received) => false,
             Some(_) if self.lifecycle.is_stopping() => self.sends_at_stop(&entry.message),
             Some(_) => !self.is_paced(&entry.message),
             None => self.config.mode != DeliveryMode::Outbox,

@@ -180,6 +180,25 @@ async fn i08_after_a_split_the_new_route_does_not_pass_the_old_queue() {
 }
 
 #[tokio::test]
+async fn i08_a_split_that_is_undone_while_both_queues_wait_keeps_the_order() {
+    let mut site = Backlog::start().await;
+    let split = format!(
+        "{}\n  {}",
+        OLD.replace(", b/#", ""),
+        OLD.replace("old", "new").replace("a/#, ", "")
+    );
+    site.edit(OLD, &split);
+    site.apply(By::Reload).await;
+    site.publish(BACKLOG..BACKLOG + 100).await;
+    site.rig.until("new", |it| it.queued >= 100).await;
+    site.edit(&split, OLD);
+    site.apply(By::Reload).await;
+    site.publish(BACKLOG + 100..BACKLOG + 200).await;
+    site.delivers(BACKLOG + 200).await;
+    site.ends_with_value("old", BACKLOG + 199).await;
+}
+
+#[tokio::test]
 async fn a_pause_and_the_dead_letters_follow_a_rename_and_survive_a_kill() {
     let mut site = Backlog::start().await;
     site.edit("on_removed: drain", "on_removed: dead_letter");
