@@ -107,7 +107,7 @@ impl Service {
         let started = async {
             let storage = environment.registry.store(&config)?.open(&context).await?;
             let (clocks, parts) = ((clock.clone(), tracked), (storage.clone(), lease.clone()));
-            let started = Self::start_parts(&config, environment, clocks, parts).await;
+            let started = Box::pin(Self::start_parts(&config, environment, clocks, parts)).await;
             if started.is_err() {
                 storage.hand_over().await;
                 // The error of the start says more than a store that does not close.
@@ -228,10 +228,10 @@ impl Service {
             files: (clock_recorder, trail_keeper),
         };
         service.start_missing(config)?;
-        let recorded = service.applied.paused();
+        let own_pauses = service.applied.paused();
         for binding in shared_pauses
             .into_iter()
-            .flat_map(|all| [all, recorded.clone()])
+            .flat_map(|all| [all, own_pauses.clone()])
             .flatten()
         {
             // The configuration may not have it any more.
@@ -401,8 +401,7 @@ impl Service {
                                 {
                                     return failure;
                                 }
-                                continue;
-                            }
+                                        }
                             Some(Ok(applied)) = self.refreshing.join_next() => self.refreshed(applied),
                             () = sleep_until(self.refresh_at), if self.refreshing.is_empty() => self.refresh(),
                         }

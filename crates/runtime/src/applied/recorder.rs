@@ -71,7 +71,9 @@ impl Recorder {
         let KnownRecord {
             wanted, applied, ..
         } = &mut *known;
-        wanted.iter_mut().for_each(|it| it.keep_queues_of(applied));
+        if let Some(wanted) = wanted {
+            wanted.keep_queues_of(applied);
+        }
         applied.clone()
     }
 

@@ -74,9 +74,8 @@ impl OfflineRuntime {
         let metrics = RuntimeMetrics::register(&Registry::new())?;
         let (mut workers, stop_workers) = (JoinSet::new(), CancellationToken::new());
         let topology = SharedTopology::default();
-        let (all, time) = (metrics.clone(), clock.clone());
-        let shared = ControlShared::new(topology.clone(), store, time, all, found_in, false);
-        let store = shared.queues.clone();
+        let shared = ControlShared::new(topology.clone(), store, clock, metrics, found_in, false);
+        let (store, clock, metrics) = (shared.queues.clone(), &shared.clock, &shared.metrics);
         let mut bindings = BTreeMap::new();
         for route in routes {
             for spec in &route.bindings {
