@@ -12,7 +12,7 @@ use tokio::time::Instant;
 use super::{Finding, SOON, Times, few};
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, Record, number_of};
-use crate::plan::{BINDINGS, DESTINATIONS, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
+use crate::plan::{BINDINGS, DESTINATIONS, Edit, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
 use crate::world::Surroundings;
 
 /// How many messages a change or a fault may repeat at a receiver, in addition to those in flight.
@@ -284,7 +284,18 @@ impl ReceiverJudge<'_> {
             Trouble::Throttled(..) => 0,
             _ => 1,
         });
-        let allowed = causes.sum::<usize>() * (in_flight + REPEATS);
+        let mut allowed = causes.sum::<usize>() * (in_flight + REPEATS);
+        // If a split was not recorded, its new binding looks new to the next change, and also gets the
+        // backlog of a session that another route leaves.
+        let is_outage =
+            |one: &Trouble| matches!(one, Trouble::DatabaseAway(_) | Trouble::LeaseAway);
+        let edits = self.plan.rollouts().map(|(_, rollout)| rollout.edit);
+        let mut later = edits.skip_while(|edit| *edit != Edit::Split);
+        if self.plan.has(is_outage)
+            && later.any(|edit| matches!(edit, Edit::Move | Edit::RenameSession { .. }))
+        {
+            allowed += self.arrived.len();
+        }
         let repeats = self.arrivals.len() - self.arrived.len();
         if repeats > allowed {
             let seen = format!("{repeats} repeats, but changes and faults explain {allowed}");
@@ -330,6 +341,13 @@ impl ReceiverJudge<'_> {
         })
     }
 
+    /// Whether the source has replayed a retained value for a new subscription. It does that behind
+    /// the live messages that already wait, and the retained value is still the newest one.
+    fn is_replay(&self, topic: &str, number: u64, newer: u64) -> bool {
+        let is_retained = |number| self.published(topic).any(|one| one.0 == number && one.2);
+        is_retained(number) && !is_retained(newer) && !self.owed(topic).contains(&number)
+    }
+
     /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
     fn order_holds(&mut self) {
         let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
@@ -339,6 +357,7 @@ impl ReceiverJudge<'_> {
             *newest = number.max(*newest);
             let (_, topic) = arrival.topic.split_once('/')?;
             (number < *newest
+                && !self.is_replay(topic, number, *newest)
                 && !self.changed_hands(number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
             .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
