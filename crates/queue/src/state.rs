@@ -9,17 +9,28 @@ use bridge_core::{BoxFuture, StateStore, StoreError};
 
 /// A folder with one file for each document. Several processes may use it at once.
 #[derive(Debug, Clone)]
-pub struct StateFolder(PathBuf);
+pub struct StateFolder {
+    path: PathBuf,
+    /// Whether a missing parent folder is created too.
+    creates_parent: bool,
+}
 
 impl StateFolder {
     /// The folder `state` in a data folder.
     pub fn of_data_dir(data_dir: &Path) -> Self {
-        Self::new(data_dir.join("state"))
+        Self {
+            path: data_dir.join("state"),
+            creates_parent: true,
+        }
     }
 
-    /// The folder is created with the first document.
+    /// The folder is created with the first document. Its parent has to exist: it may be a volume that
+    /// is not mounted at the moment.
     pub const fn new(folder: PathBuf) -> Self {
-        Self(folder)
+        Self {
+            path: folder,
+            creates_parent: false,
+        }
     }
 
     /// Like [`StateStore::load`], but blocks.
@@ -27,18 +38,31 @@ impl StateFolder {
     /// # Errors
     /// The file cannot be read.
     pub fn read(&self, name: &str) -> Result<Option<String>, StoreError> {
-        read(&self.0.join(name)).map_err(|error| self.error("read", name, &error))
+        read(&self.path.join(name)).map_err(|error| self.error("read", name, &error))
     }
 
     fn write(&self, name: &str, old: Option<&str>, new: Option<&str>) -> io::Result<bool> {
         // Topic filters may reveal confidential facts about a plant, so other users may not read them.
         let mut builder = fs::DirBuilder::new();
-        builder.recursive(true).mode(0o750).create(&self.0)?;
+        if !self.path.is_dir() {
+            let created = builder
+                .recursive(self.creates_parent)
+                .mode(0o750)
+                .create(&self.path);
+            // Another process may have been faster.
+            created.or_else(|error| {
+                if self.path.is_dir() {
+                    Ok(())
+                } else {
+                    Err(error)
+                }
+            })?;
+        }
         let mut options = File::options();
         options.write(true).create(true).truncate(true).mode(0o640);
-        let lock = options.open(self.0.join(".lock"))?;
+        let lock = options.open(self.path.join(".lock"))?;
         lock.lock()?;
-        let (path, temporary) = (self.0.join(name), self.0.join(".new"));
+        let (path, temporary) = (self.path.join(name), self.path.join(".new"));
         if read(&path)?.as_deref() != old {
             return Ok(false);
         }
@@ -50,7 +74,7 @@ impl StateFolder {
         } else if old.is_some() {
             fs::remove_file(path)?;
         }
-        for folder in self.0.ancestors().take(2).filter(|it| it.is_dir()) {
+        for folder in self.path.ancestors().take(2).filter(|it| it.is_dir()) {
             File::open(folder)?.sync_all()?;
         }
         Ok(true)
@@ -59,7 +83,7 @@ impl StateFolder {
     fn error(&self, action: &'static str, name: &str, error: &io::Error) -> StoreError {
         StoreError::Io {
             action,
-            place: self.0.join(name).display().to_string(),
+            place: self.path.join(name).display().to_string(),
             error: error.to_string(),
         }
     }
@@ -110,6 +134,14 @@ mod tests {
     use futures_executor::block_on;
 
     use super::*;
+
+    #[test]
+    fn the_folder_of_a_lease_is_not_created_again_if_it_is_away() {
+        let folder = tempfile::tempdir().unwrap();
+        let state = StateFolder::new(folder.path().join("away/lease.state"));
+        assert!(block_on(state.replace("a", None, Some("1"))).is_err());
+        assert!(!folder.path().join("away").exists());
+    }
 
     #[test]
     fn a_document_is_only_replaced_if_nobody_else_has_changed_it() {
