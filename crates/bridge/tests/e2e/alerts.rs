@@ -606,10 +606,10 @@ async fn by_hand(views: &Views) {
 
     // The route moves to another session, while the broker of the old one is gone.
     line.source.stop().await;
+    let successor = Mosquitto::start().await;
     let moved = String::from_utf8_lossy(&good)
-        .replace(&line.source.url(), &line.destination.url())
-        .replace("bridge-plant", "moved")
-        .replace("[\"#\"]", "[moved]");
+        .replace(&line.source.url(), &successor.url())
+        .replace("bridge-plant", "moved");
     std::fs::write(&file, &moved).unwrap();
     line.bridge.sighup();
     views
