@@ -110,8 +110,8 @@ paths:
       tags:
       - delivery
       summary: |-
-        Pause a binding: new messages wait in its queue. The pause ends with a resume, or when the
-        bridge stops. If replicas share their queue, it holds in all of them, and only a resume ends it.
+        Pause a binding: new messages wait in its queue. Only a resume ends the pause, not a restart.
+        If replicas share their queue, it holds in all of them.
       operationId: pause
       parameters:
       - name: route
@@ -952,6 +952,89 @@ paths:
             application/json:
               schema:
                 $ref: "#/components/schemas/TryResponse"
+        default:
+          description: An error
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+  "/api/v1/queues/{route}/{binding}/purge":
+    post:
+      tags:
+      - delivery
+      summary: >-
+        Delete the waiting messages and the dead letters of a removed binding. They
+        cannot be restored.
+      description: |-
+        If replicas share their queue, the job deletes the messages that wait at this replica, and the
+        dead letters of all. The status is 409 if the configuration of this replica or of another one has
+        the binding.
+      operationId: purge
+      parameters:
+      - name: route
+        in: path
+        required: true
+        schema:
+          type: string
+      - name: binding
+        in: path
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/PurgeRequest"
+        required: true
+      responses:
+        "202":
+          description: A job has begun
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/JobView"
+        default:
+          description: "An error: nothing was changed"
+          content:
+            application/problem+json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+  "/api/v1/queues/{route}/{binding}/reassign":
+    post:
+      tags:
+      - delivery
+      summary: >-
+        Give the waiting messages and the dead letters of a removed binding to another
+        binding.
+      description: |-
+        That binding sends them with its own settings, among its own messages in the order of arrival.
+        The status is 409 if the configuration of this replica or of another one has the binding.
+      operationId: reassign
+      parameters:
+      - name: route
+        in: path
+        required: true
+        schema:
+          type: string
+      - name: binding
+        in: path
+        required: true
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ReassignRequest"
+        required: true
+      responses:
+        "200":
+          description: The other binding has the messages
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ReassignResponse"
         default:
           description: An error
           content:
@@ -2206,7 +2289,7 @@ components:
           description: The id of the job.
         kind:
           type: string
-          description: "`redrive` or `delete`."
+          description: "`redrive`, `delete` or `purge`. A purge also counts waiting messages."
         looked_at:
           type: integer
           format: int64
@@ -2495,7 +2578,7 @@ components:
                 description: The id of the job.
               kind:
                 type: string
-                description: "`redrive` or `delete`."
+                description: "`redrive`, `delete` or `purge`. A purge also counts waiting messages."
               looked_at:
                 type: integer
                 format: int64
@@ -2956,7 +3039,7 @@ components:
           description: Its name.
         change:
           type: string
-          description: "`added`, `changed` or `removed`."
+          description: "`added`, `changed`, `renamed` or `removed`."
         fields:
           type: array
           items:
@@ -2967,6 +3050,11 @@ components:
           - string
           - "null"
           description: "What happens to the waiting messages of a removed binding: `keep`, `drain` or `dead_letter`."
+        renamed_from:
+          type:
+          - string
+          - "null"
+          description: The former name of a renamed binding, as `route/binding`.
         route:
           type: string
           description: Its route.
@@ -3158,6 +3246,14 @@ components:
             - type: string
             - type: string
           description: Names with values, in their order.
+    PurgeRequest:
+      type: object
+      description: Deletes all messages of a removed binding.
+      properties:
+        confirm:
+          type: boolean
+          description: Must be true, because the messages cannot be restored.
+      additionalProperties: false
     QueueSize:
       type: object
       description: A number of messages, and their size.
@@ -3175,6 +3271,30 @@ components:
           format: int64
           description: The number of messages.
           minimum: 0
+    ReassignRequest:
+      type: object
+      description: Gives the queue of a removed binding to another binding.
+      required:
+      - to
+      properties:
+        to:
+          type: string
+          description: The binding that sends the messages from now on.
+          example: telemetry/cloud
+      additionalProperties: false
+    ReassignResponse:
+      type: object
+      description: A queue that has a binding again.
+      required:
+      - from
+      - to
+      properties:
+        from:
+          type: string
+          description: The removed binding.
+        to:
+          type: string
+          description: The binding that has its messages now.
     ReconnectResponse:
       type: object
       description: What a session does after a request to reconnect.
@@ -3343,9 +3463,7 @@ components:
           - "binding telemetry/cloud: is new"
     RemovedBinding:
       type: object
-      description: >-
-        A binding that is no longer in the configuration, but still sends its waiting
-        messages.
+      description: A binding that is no longer in the configuration, but still has messages.
       required:
       - route
       - binding
@@ -3354,6 +3472,16 @@ components:
         binding:
           type: string
           description: The name of the binding.
+        dead_letters:
+          type: integer
+          format: int64
+          description: >-
+            How many dead letters it has. With a shared queue, those that this replica
+            counts.
+          minimum: 0
+        draining:
+          type: boolean
+          description: "Whether it still sends its waiting messages, because of `on_removed: drain`."
         route:
           type: string
           description: The name of the route.

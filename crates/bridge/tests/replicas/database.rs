@@ -150,7 +150,7 @@ async fn goes_back_in_time(reading: Reading, loss: Loss) {
     collector.until(600, TIMEOUT).await;
     collector.barrier().await;
     let tally = collector.tally();
-    assert_eq!(tally.missing(800), Vec::from_iter(300..500));
+    assert_eq!(tally.missing(800), (300..500).collect::<Vec<_>>());
     assert_eq!((tally.out_of_order(), tally.damaged()), (0, 0));
     group.until_stored(0).await;
 }
