@@ -17,7 +17,7 @@ use tracing::{debug, warn};
 use crate::error::{ConnectError, cause};
 use crate::timeline::{self, KnownTimelines, Timeline};
 
-/// The settings of every transaction. Stricter settings of the server's operator stay.
+/// The settings of every transaction. A stricter `synchronous_commit` of the server stays.
 ///
 /// If a machine fails between the statements of a transaction and its COMMIT, the server may notice
 /// this after hours. Until then, the transaction would keep its locks. So the server ends it.

@@ -13,8 +13,9 @@ use tokio::time::{Instant, timeout_at};
 
 use crate::error::ConnectError;
 
-/// How long the first connections wait for a host that does not answer.
-const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long the first connections wait for a host that does not answer. This is less than the part
+/// of the connect timeout that each of three hosts gets.
+const FIRST_ANSWER_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Returns a [`Timeline`] as two texts. Every user may run it. A standby knows its timeline only
 /// from what it has replayed.

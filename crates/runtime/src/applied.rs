@@ -121,9 +121,13 @@ impl AppliedConfig {
             }
         }
         self.note_predecessors(&mut next, &renames);
-        // An older version of the bridge has recorded nothing.
+        // These names are no recorded bindings: another binding has got their queues by mistake, or an
+        // older version of the bridge has recorded nothing.
         for (old, new) in renames {
-            if !next.has_queue(&old) && !self.bindings.contains_key(&old) {
+            if !self.bindings.contains_key(&old) {
+                for binding in next.bindings.values_mut() {
+                    binding.queues.retain(|queue| *queue != old);
+                }
                 let was_there = self.bindings.contains_key(&new);
                 let binding = next.bindings.entry(new).or_default();
                 binding.queues.push(old);
@@ -237,6 +241,11 @@ impl AppliedConfig {
         }
     }
 
+    /// Whether a binding has or had this name.
+    pub fn knows(&self, name: &str) -> bool {
+        self.bindings.contains_key(name) || self.has_queue(name)
+    }
+
     fn has_queue(&self, name: &str) -> bool {
         let mut queues = self.bindings.values().flat_map(|it| &it.queues);
         queues.any(|queue| queue == name)
@@ -247,9 +256,16 @@ impl AppliedConfig {
         let is_gone = |key: &String| !wanted.bindings.contains_key(key);
         let mut renames = BTreeMap::new();
         for (key, binding) in &wanted.bindings {
-            let named = binding.renamed_from.iter().filter(|old| is_gone(old));
-            let is_open = |old: &&String| self.bindings.contains_key(*old) || !self.has_queue(old);
-            renames.extend(named.filter(is_open).map(|old| (old.clone(), key.clone())));
+            let Some(old) = binding.renamed_from.as_ref().filter(|old| is_gone(old)) else {
+                continue;
+            };
+            let owner = self.bindings.iter().find(|(_, it)| it.queues.contains(old));
+            let old = match owner.filter(|_| !self.bindings.contains_key(old)) {
+                Some((owner, _)) if is_gone(owner) => owner,
+                Some((owner, it)) if owner == key || it.queues.first() == Some(old) => continue,
+                _ => old,
+            };
+            renames.insert(old.clone(), key.clone());
         }
         let is_new = |key: &&String| !self.bindings.contains_key(*key);
         // The strictest comparison comes first, so that similar bindings can be renamed together.
@@ -257,7 +273,9 @@ impl AppliedConfig {
         let likenesses = [Likeness::SameFilters, Likeness::Overlapping];
         let passes = [false, true].map(|is_removed| likenesses.map(|it| (it, is_removed)));
         for (likeness, is_removed) in passes.into_iter().flatten() {
-            let taken: BTreeSet<_> = renames.values().collect();
+            // A `renamed_from` with a typing error does not turn the recognition off.
+            let known = renames.iter().filter(|(old, _)| self.knows(old));
+            let taken: BTreeSet<_> = known.map(|(_, new)| new).collect();
             let old = self
                 .bindings
                 .iter()

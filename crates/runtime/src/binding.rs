@@ -7,6 +7,7 @@ mod operator;
 mod settings;
 
 use std::fmt;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
 use bridge_core::{
@@ -36,6 +37,9 @@ pub(crate) struct RunningBinding {
     pub(crate) clock: Arc<dyn Clock>,
     /// Wakes the worker when there may be something to do.
     pub(crate) wake: Arc<Notify>,
+    /// The destination session takes over two-way topics from another one, which would receive what it
+    /// publishes meanwhile.
+    pub(crate) awaits_handover: AtomicBool,
     /// Puts that the worker does not know of yet.
     puts: Mutex<Vec<(EntryHandle, StoreFuture<Seq>)>>,
     lane: Mutex<Lane>,
@@ -87,6 +91,7 @@ impl RunningBinding {
             store,
             clock,
             wake,
+            awaits_handover: AtomicBool::new(false),
             puts: Mutex::default(),
         }
     }
@@ -115,6 +120,14 @@ impl RunningBinding {
     /// The settings of the binding.
     pub(crate) fn config(&self) -> Arc<LaneConfig> {
         self.lock().config().clone()
+    }
+
+    /// If set, the binding only sends the messages that were received before this time.
+    pub(crate) fn barrier(&self) -> Option<Timestamp> {
+        if self.awaits_handover.load(Ordering::Relaxed) {
+            return Some(Timestamp::default());
+        }
+        Some(self.store.waits_for(&self.key(), &*self.clock)?.1)
     }
 
     pub(crate) fn usage(&self) -> StoreUsage {

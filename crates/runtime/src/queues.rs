@@ -7,11 +7,15 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
 use bridge_core::{
-    BindingKey, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom, ReadLimit,
-    Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic, View,
+    BindingKey, Clock, DeadLetterSelector, Durability, Move, MoveResult, PutTarget, ReadFrom,
+    ReadLimit, Seq, Store, StoreFuture, StoreUsage, StoredEntry, StoredMessage, Timestamp, Topic,
+    View,
 };
 use futures_util::future::{join_all, try_join_all};
 
+/// The other binding may need this long to store the messages that it has in memory. And the times of
+/// its retained messages may be this far ahead, because those of one topic always rise.
+const MARGIN: Duration = Duration::from_secs(2);
 /// How long the earlier routes may still get messages after a change has begun.
 const CHANGE_TIME: Duration = Duration::from_secs(10);
 
@@ -115,16 +119,27 @@ impl BindingQueues {
     /// The binding that may still have older messages with the topics of `binding`, from before a
     /// change of the configuration. Until it has sent them, `binding` only sends what was received
     /// before the returned time.
-    pub(crate) fn waits_for(&self, binding: &BindingKey) -> Option<(BindingKey, Timestamp)> {
+    pub(crate) fn waits_for(
+        &self,
+        binding: &BindingKey,
+        clock: &dyn Clock,
+    ) -> Option<(BindingKey, Timestamp)> {
         let names = self.names.current();
         let predecessors = names.predecessors.get(binding)?.iter();
         let barriers = predecessors.filter_map(|(other, changed)| {
-            let oldest = self.usage(other).oldest?;
-            // If two bindings wait for each other, messages of the same millisecond must not block both.
+            if (*changed..changed.after(MARGIN)).contains(&clock.wall()) {
+                return Some((other.clone(), *changed));
+            }
+            let oldest = self.usage(other).oldest;
+            let oldest = oldest.filter(|oldest| *oldest < changed.after(CHANGE_TIME))?;
             let mut theirs = names.predecessors.get(other).into_iter().flatten();
-            let tie = Duration::from_millis(theirs.any(|(key, _)| key == binding).into());
-            (oldest < changed.after(CHANGE_TIME))
-                .then(|| (other.clone(), oldest.after(tie).max(*changed)))
+            let barrier = if theirs.any(|(key, _)| key == binding) {
+                // They wait for each other, so the oldest message of both has to go.
+                oldest.after(Duration::from_millis(1))
+            } else {
+                changed.after(oldest.since(*changed).saturating_sub(MARGIN))
+            };
+            Some((other.clone(), barrier.max(*changed)))
         });
         barriers.min_by_key(|(_, barrier)| *barrier)
     }

@@ -270,7 +270,7 @@ impl StatusReader {
                     .map_or(Duration::ZERO, |answers| answers.lasts(now.monotonic)),
                 may_send: self.store.may_send(&key),
                 waits_for: (topology.bindings.get(&key))
-                    .and_then(|it| Some(it.store.waits_for(&key)?.0)),
+                    .and_then(|it| Some(it.store.waits_for(&key, &*self.clock)?.0)),
                 // Queues that grow together share the disk as they have so far.
                 free_bytes: service.free_bytes.map_or(u64::MAX, |free| {
                     free / queued_bytes

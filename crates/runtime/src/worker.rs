@@ -197,7 +197,7 @@ impl BindingWorker<'_> {
         }
         // Another replica may own the stored messages now.
         let owns_store = binding.store.may_send(&binding.key());
-        let barrier = binding.store.waits_for(&binding.key()).map(|(_, at)| at);
+        let barrier = binding.barrier();
         lane.lifecycle().set_barrier(barrier);
         let mut is_connected = true;
         loop {

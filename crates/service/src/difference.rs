@@ -46,6 +46,8 @@ pub(crate) enum BindingChange {
     Changed(Vec<&'static str>),
     /// It takes over the queue of this binding.
     Renamed(BindingKey),
+    /// Its `renamed_from` names a binding that the record does not know.
+    RenamedFromUnknown(BindingKey),
     Removed(OnRemoved),
 }
 
@@ -65,7 +67,7 @@ impl BindingChange {
         match self {
             Self::Added => "added",
             Self::Changed(_) => "changed",
-            Self::Renamed(_) => "renamed",
+            Self::Renamed(_) | Self::RenamedFromUnknown(_) => "renamed",
             Self::Removed(_) => "removed",
         }
     }
@@ -77,7 +79,7 @@ impl BindingChange {
             Self::Removed(OnRemoved::Keep) => Some("keep"),
             Self::Removed(OnRemoved::Drain) => Some("drain"),
             Self::Removed(OnRemoved::DeadLetter) => Some("dead_letter"),
-            Self::Added | Self::Changed(_) | Self::Renamed(_) => None,
+            _ => None,
         }
     }
 }
@@ -165,9 +167,15 @@ impl ConfigDiff {
     /// Shows each binding that takes over a queue as renamed, and not as added or removed.
     pub(crate) fn with_renames(mut self, applied: &AppliedConfig, new: &Config) -> Self {
         for (old, new) in applied.renames(&applied::wanted(new)) {
-            if let (Ok(old), Ok(new)) = (old.parse(), new.parse()) {
-                self.bindings.remove(&old);
-                self.bindings.insert(new, BindingChange::Renamed(old));
+            let (Ok(former), Ok(key)) = (old.parse(), new.parse()) else {
+                continue;
+            };
+            if applied.knows(&old) {
+                self.bindings.remove(&former);
+                self.bindings.insert(key, BindingChange::Renamed(former));
+            } else if !matches!(self.bindings.get(&key), Some(BindingChange::Renamed(_))) {
+                self.bindings
+                    .insert(key, BindingChange::RenamedFromUnknown(former));
             }
         }
         self
@@ -234,7 +242,9 @@ impl ConfigDiff {
     pub fn planned(&self, waiting: &dyn Fn(&BindingKey) -> u64) -> ReloadPlan {
         let waiting = |key: &BindingKey| match self.bindings.get(key) {
             // After the reload, both names stand for the same messages.
-            Some(BindingChange::Renamed(former)) => waiting(former),
+            Some(BindingChange::Renamed(former) | BindingChange::RenamedFromUnknown(former)) => {
+                waiting(former)
+            }
             _ => waiting(key),
         };
         let settings = self.settings.iter();
@@ -274,7 +284,8 @@ impl ConfigDiff {
                         _ => Vec::new(),
                     },
                     renamed_from: match change {
-                        BindingChange::Renamed(former) => Some(former.to_string()),
+                        BindingChange::Renamed(former)
+                        | BindingChange::RenamedFromUnknown(former) => Some(former.to_string()),
                         _ => None,
                     },
                     on_removed: change.on_removed().map(str::to_owned),
@@ -302,6 +313,7 @@ impl fmt::Display for BindingChange {
         f.write_str(match self {
             Self::Added => "is new",
             Self::Changed(fields) => return write!(f, "changes ({})", fields.join(", ")),
+            Self::RenamedFromUnknown(former) => return write!(f, "names {former} in renamed_from, but no such binding is recorded; check the name"),
             Self::Renamed(former) => return write!(f, "takes over the queue of {former}"),
             Self::Removed(OnRemoved::Keep) => {
                 "is removed; its waiting messages stay on disk until it is added again"

@@ -86,6 +86,5 @@ spec:
     # PostgreSQL.
     - ports: [{ port: {{ .workload.networkPolicy.databasePort }} }]
 {{- end }}
-{{- include "bridge.rights" . }}
 {{- end }}
 {{- end }}

@@ -188,9 +188,14 @@ impl LocalServer<'_> {
         let folder = || Arc::new(StateFolder::of_data_dir(self.folder)) as _;
         let state = self.config.map_or_else(folder, bridge_service::state_of);
         let recorder = Arc::new(Recorder::new(state, None));
-        let applied = recorder.refresh().await;
-        let applied = applied.context("cannot read the former names of the bindings")?;
-        at_rest.control().use_queues(&applied);
+        match recorder.refresh().await {
+            Ok(applied) => at_rest.control().use_queues(&applied),
+            // A search says by itself that it cannot read the database.
+            Err(_) if self.config.and_then(Config::shared_queue).is_some() => {}
+            Err(error) => output::eprint(format!(
+                "warning: renamed bindings are shown under their former names: {error}\n"
+            ))?,
+        }
         at_rest.control().record_with(recorder);
         if let Some(messages) = self.config.and_then(bridge_service::shared_messages) {
             at_rest.control().search_peers(messages);

@@ -1,18 +1,24 @@
 //! Queues without a binding: gives them to another binding, or purges them.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::extract::{Request, State};
 use axum::response::Response;
-use bridge_core::BindingKey;
+use bridge_core::{BindingKey, StoreError};
 use bridge_runtime::{ControlError, DeadLetterFilter, JobKind};
+use tokio::time::timeout;
 
 use super::jobs;
+use super::replicas::synchronize_once;
 use crate::app::AppState;
 use crate::auth::Principal;
 use crate::problem::{Problem, ProblemDetails, ProblemKind};
 use crate::request::{self, Json, Path, Query};
 use crate::types::{JobView, PurgeRequest, ReassignRequest, ReassignResponse};
+
+/// How long a call waits until the database says which bindings the other replicas have.
+const REPLICAS_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Give the waiting messages and the dead letters of a removed binding to another binding.
 ///
@@ -37,7 +43,7 @@ pub(crate) async fn reassign(
 ) -> Result<Json<ReassignResponse>, Problem> {
     query.end()?;
     let input: ReassignRequest = request::json(request).await?;
-    let from = unused_by_others(&app, &path)?;
+    let from = unused_by_others(&app, &path).await?;
     let to = input.to.parse::<BindingKey>().ok();
     let to = to.filter(|to| app.bridge.described().binding(to).is_some());
     let to = to.ok_or_else(|| {
@@ -83,7 +89,7 @@ pub(crate) async fn purge(
 ) -> Result<Response, Problem> {
     query.end()?;
     let input: PurgeRequest = request::json(request).await?;
-    let key = unused_by_others(&app, &path)?;
+    let key = unused_by_others(&app, &path).await?;
     if !input.confirm {
         let detail = "purged messages cannot be restored: set `confirm` to true";
         return Err(Problem::new(ProblemKind::ConfirmationNeeded, detail).field("confirm"));
@@ -93,12 +99,20 @@ pub(crate) async fn purge(
 
 /// The binding in a path, unless another replica has it. During a rollout, a replica with the old
 /// file sees messages of bindings that only the new file has.
-fn unused_by_others(
+async fn unused_by_others(
     app: &AppState,
     (route, binding): &(String, String),
 ) -> Result<BindingKey, Problem> {
     let key = format!("{route}/{binding}").parse::<BindingKey>();
     let key = key.map_err(|_| ControlError::NoSuchQueue)?;
+    if let Some(replicas) = app.bridge.replicas() {
+        let asking = timeout(REPLICAS_TIMEOUT, synchronize_once(app, &*replicas));
+        let after = REPLICAS_TIMEOUT;
+        let answer = asking
+            .await
+            .unwrap_or(Err(StoreError::Unanswered { after }));
+        answer.map_err(ControlError::Store)?;
+    }
     let others = app.others.latest();
     let user = others.views.iter().find(|replica| {
         let mut bindings = replica.bindings.as_array().into_iter().flatten();

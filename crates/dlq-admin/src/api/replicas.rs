@@ -55,7 +55,10 @@ pub(crate) async fn synchronize(app: &AppState) {
     }
 }
 
-async fn synchronize_once(app: &AppState, replicas: &dyn Replicas) -> Result<(), StoreError> {
+pub(super) async fn synchronize_once(
+    app: &AppState,
+    replicas: &dyn Replicas,
+) -> Result<(), StoreError> {
     let Some(status) = app.bridge.status() else {
         return Ok(());
     };

@@ -41,8 +41,14 @@ pub(super) fn begin(ttl: Duration) -> String {
 /// Tries the login and the rights, and changes nothing.
 pub(super) async fn check(connector: &Connector, within: Duration) -> Result<(), ConnectError> {
     let connection = connector.connect(within, &()).await?;
-    let table = ("bridge_lease", TableRights::Of("SELECT, INSERT, UPDATE"));
-    connection.check_rights(&[table], false).await
+    let tables = [
+        ("bridge_lease", TableRights::Of("SELECT, INSERT, UPDATE")),
+        (
+            "bridge_state",
+            TableRights::Of("SELECT, INSERT, UPDATE, DELETE"),
+        ),
+    ];
+    connection.check_rights(&tables, false).await
 }
 
 struct LeaseSessionSetup<'a> {

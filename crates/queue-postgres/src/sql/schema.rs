@@ -16,7 +16,7 @@ const VERSION: i32 = 1;
 
 const ALL: TableRights = TableRights::Of("SELECT, INSERT, UPDATE, DELETE");
 /// What a replica needs, beside the right to create tables.
-const RIGHTS: [(&str, TableRights); 11] = [
+const RIGHTS: [(&str, TableRights); 12] = [
     ("bridge_schema", TableRights::Of("SELECT")),
     ("bridge_message", TableRights::Owner),
     ("bridge_done", TableRights::Owner),
@@ -28,6 +28,7 @@ const RIGHTS: [(&str, TableRights); 11] = [
     ("bridge_progress", ALL),
     ("bridge_replica", ALL),
     ("bridge_retained", ALL),
+    ("bridge_state", ALL),
 ];
 
 /// Makes the tables if they are missing.

@@ -190,6 +190,22 @@ fn unknown_settings_of_a_drain_cost_only_that_drain() {
 }
 
 #[test]
+fn a_wrong_renamed_from_can_be_corrected() {
+    let files = [
+        "t/a:plant:s:x t/b:plant:s:y",
+        "t/p:plant:s:v<t/b t/q:plant:s:w",
+        "t/p:plant:s:v<t/a t/q:plant:s:w<t/b",
+    ];
+    assert_eq!(queues(&files), "t/p=t/p+t/a t/q=t/q+t/b");
+    assert_eq!(
+        queues(&[OLD, "r/b:plant:s/#:cloud<r/typo"]),
+        "r/b=r/b+r/a+r/typo"
+    );
+    let files = [OLD, "r/b:plant:s/#:cloud", "r/c:plant:t:x<r/a"];
+    assert_eq!(queues(&files), "r/c=r/c+r/b+r/a", "an earlier name");
+}
+
+#[test]
 fn only_a_queue_without_a_binding_can_be_moved() {
     let mut applied = apply(&[OLD, "y/y:plant:y:x z/z:plant:z:x"], false);
     for from in ["r/a", "y/y", "r/a", "un/known"] {

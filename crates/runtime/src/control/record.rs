@@ -81,6 +81,14 @@ impl Control {
 }
 
 impl ControlShared {
+    /// Reads the record now. Another replica may just have given a queue to a binding.
+    pub(super) async fn refresh_names(&self) -> Result<(), ControlError> {
+        if let Some(recorder) = self.recorder.get() {
+            self.use_queues(&*recorder.refresh().await?);
+        }
+        Ok(())
+    }
+
     /// Lets a removed binding stop sending for good, and waits until its messages in flight have
     /// settled.
     pub(super) async fn end_drain(&self, key: &BindingKey) -> Result<(), ControlError> {
@@ -119,15 +127,19 @@ impl ControlShared {
             return;
         }
         for (key, binding) in &topology.bindings {
-            let gained = names
-                .of(key)
-                .iter()
-                .filter(|name| !before.of(key).contains(name));
-            let usage = gained.map(|name| self.queues.store.usage(name));
-            let entries =
-                usage.map(|it| it.queue.entries + it.deferred.entries + it.dead_letters.entries);
-            if let entries @ 1.. = entries.sum::<u64>() {
-                let more = i64::try_from(entries).unwrap_or(i64::MAX);
+            let only_in = |one: &QueueNames, other: &QueueNames| {
+                let names = one
+                    .of(key)
+                    .iter()
+                    .filter(|name| !other.of(key).contains(name));
+                let usage = names.map(|name| self.queues.store.usage(name));
+                let entries = usage
+                    .map(|it| it.queue.entries + it.deferred.entries + it.dead_letters.entries);
+                i64::try_from(entries.sum::<u64>()).unwrap_or(i64::MAX)
+            };
+            let (gained, lost) = (only_in(&names, &before), only_in(&before, &names));
+            if gained > 0 || lost > 0 {
+                let more = gained - lost;
                 binding.config().metrics.add_carried_over(more);
                 binding.read_again();
             }

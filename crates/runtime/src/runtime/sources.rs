@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::{MessageIds, Name, Source, process_task};
@@ -107,6 +108,23 @@ impl Runtime {
     }
 
     fn set_routers(&self, topology: &Topology) {
+        // No Local only holds for one client id. So until the old session has unsubscribed, the
+        // messages of a two-way route would come back through it.
+        let holding = self
+            .handovers
+            .handovers
+            .iter()
+            .filter(|handover| handover.holds);
+        let moving: BTreeSet<_> = holding.map(|handover| &handover.to.route).collect();
+        let two_way = topology.routes.iter().filter(|route| {
+            moving.contains(&route.name) && route.subscriptions.iter().any(|asked| asked.no_local)
+        });
+        let silent: BTreeSet<_> = two_way.map(|route| &route.source).collect();
+        for (_, spec, binding) in topology.in_order() {
+            binding
+                .awaits_handover
+                .store(silent.contains(&spec.sink), Ordering::Relaxed);
+        }
         let named = self
             .intake_handles
             .iter()

@@ -210,7 +210,9 @@ impl SourceRecord {
     fn serves(&self, heirs: &[Heir]) -> bool {
         let is_served = |Heir { route, .. }: &Heir| {
             let mut earlier = self.earlier.iter();
+            // A two-way route publishes nothing during the handover, so that has to be short.
             self.is_at(&route.source.servers)
+                && route.spec.subscriptions.iter().all(|asked| !asked.no_local)
                 && earlier.any(|earlier| earlier.feed.topics.covers(&route.topics))
         };
         self.expiry.is_some()

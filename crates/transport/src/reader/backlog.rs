@@ -43,14 +43,13 @@ async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
         (is_same && !is_leaving && shared.is_answered()).then_some(())
     };
     // With MQTT 5, Mosquitto uses the whole window that the client offers.
+    let is_known = shared.config.protocol == Protocol::V5 && shared.retained.is_like_mosquitto();
     let window = match shared.config.protocol {
-        Protocol::V5 if shared.retained.is_like_mosquitto() => {
-            u64::from(shared.config.receive_maximum.get())
-        }
+        Protocol::V5 if is_known => u64::from(shared.config.receive_maximum.get()),
         Protocol::V5 => USUAL_WINDOW.min(shared.config.receive_maximum.get().into()),
         Protocol::V311 => USUAL_WINDOW,
     };
-    let (mut most, mut confirmations) = (0, 0);
+    let (mut most, mut confirmations) = (if is_known { window } else { 0 }, 0);
     while confirmations < CONFIRMATIONS {
         pause().await?;
         let before = line.unacknowledged();

@@ -71,7 +71,7 @@ struct FilterReplay {
     is_doubled: bool,
     /// Values have arrived with QoS 0, before the PINGRESP.
     is_marked: bool,
-    /// Live messages may wait before the second copies.
+    /// No binding has got the values, and live messages may wait before their second copies.
     is_behind_backlog: bool,
     progress: ReplayProgress,
     /// When the latest value arrived, or the SUBACK.
@@ -390,7 +390,7 @@ impl FilterReplay {
     /// No more values arrive with QoS 0.
     fn end_qos0(&mut self, next: ReplayPhase, backlog: u64) {
         if self.phase == ReplayPhase::AtQos0 {
-            (self.phase, self.is_behind_backlog) = (next, backlog > 0);
+            (self.phase, self.is_behind_backlog) = (next, backlog > 0 && self.is_unneeded());
             self.second_copies.first_copies_ended();
         }
     }

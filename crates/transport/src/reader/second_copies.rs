@@ -9,7 +9,7 @@
 //!
 //! A live message may have the same payload as a copy. If it is taken for the copy, the copy is
 //! forwarded in its place. That fails if a full queue has dropped the copy, so the caller
-//! [gives up](SecondCopies::give_up) if live messages wait.
+//! [gives up](SecondCopies::give_up) after an outage, when the queue is most likely full.
 
 use std::collections::{HashMap, VecDeque};
 

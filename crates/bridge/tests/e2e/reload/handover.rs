@@ -268,9 +268,15 @@ async fn large_broker() -> Mosquitto {
 async fn walk(by: By, common: &str, top: &str, layouts: &[Layout<'_>]) {
     let mut plant = Plant::start(large_broker().await, common, top, layouts[0]).await;
     for layout in &layouts[1..] {
+        let after_backlog = plant.sent + 1_000;
         let repeats = plant.change(by, 1_000, *layout).await;
         println!("{by:?} with {common} to {layout:?}: {repeats} repeats");
-        assert!(by == By::Kill || repeats < 500, "{repeats} repeats");
+        // Messages of the overlap are repeated, and a busy machine makes it longer. The backlog is not.
+        let most = (plant.sent - after_backlog).max(500);
+        assert!(
+            by == By::Kill || repeats < most,
+            "{repeats} repeats, {most} live messages"
+        );
     }
 }
 

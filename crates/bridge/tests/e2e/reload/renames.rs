@@ -224,3 +224,41 @@ async fn a_pause_and_the_dead_letters_follow_a_rename_and_survive_a_kill() {
     site.rig.until("newest", |it| it.delivered >= BACKLOG).await;
     site.ends_with_value("newest", BACKLOG - 1).await;
 }
+
+#[tokio::test]
+async fn i33_new_client_ids_on_a_two_way_route_send_no_message_back() {
+    for by in [By::Reload, By::Kill] {
+        let (a, b) = (Mosquitto::start().await, Mosquitto::start().await);
+        let sessions = [
+            mqtt("one", &a.url(), "protocol: 5"),
+            mqtt("two", &b.url(), "protocol: 5"),
+        ];
+        let route = "both: { from: { session: one, topics: [t/#] }, direction: both, bindings: { out: { session: two } } }";
+        let mut rig = Rig::start(&sessions, &[route]).await;
+        let (mut at_a, mut at_b) = (subscriber(a.port()).await, subscriber(b.port()).await);
+        let numbers = |numbers: Range<u64>| numbers.map(|n| RawPublish::new("t/1", n.to_string()));
+        rig.bridge.pause();
+        publish(a.port(), numbers(0..200)).await;
+        let path = rig.installation.config_path();
+        let yaml = fs::read_to_string(&path).unwrap();
+        fs::write(path, yaml.replace("client_id: ", "client_id: new-")).unwrap();
+        if let By::Reload = by {
+            rig.bridge.sighup();
+            rig.bridge.resume();
+        } else {
+            rig.bridge.kill().await;
+            rig.bridge.relaunch();
+        }
+        rig.logs("handover_finished", 2).await;
+        while at_b.recv(TIMEOUT).await.unwrap().text() != "199" {}
+        // This message is behind everything that has come back.
+        publish(b.port(), numbers(200..201)).await;
+        for number in 0..=200 {
+            assert_eq!(
+                at_a.recv(TIMEOUT).await.unwrap().text(),
+                number.to_string(),
+                "{by:?}"
+            );
+        }
+    }
+}

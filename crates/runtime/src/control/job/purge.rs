@@ -16,7 +16,7 @@ const PAGE_LIMIT: ReadLimit = ReadLimit {
     entries: 1_024,
     bytes: 1 << 20,
 };
-/// How long a purge waits for the trail after each page.
+/// How long a purge waits for the trail before each page.
 const TRAIL_TIMEOUT: Duration = Duration::from_secs(10);
 
 impl JobWorker {
@@ -28,6 +28,10 @@ impl JobWorker {
             return Ok(0);
         };
         let (shared, mut purged) = (&self.shared, 0);
+        shared.refresh_names().await?;
+        if !self.may_purge(&key) {
+            return Ok(0);
+        }
         shared.end_drain(&key).await?;
         shared.status.show_unbound(&key);
         let usage = shared.store.usage(&key);
@@ -36,6 +40,12 @@ impl JobWorker {
         for view in [View::Deferred, View::Queue] {
             let mut after = None;
             loop {
+                // The trail would lose records that come faster than it writes them.
+                let is_recorded = timeout(TRAIL_TIMEOUT, shared.trail.flush()).await == Ok(true);
+                if !is_recorded && shared.trail.refuses_unrecorded() {
+                    return Err(ControlError::StoreFails);
+                }
+                shared.refresh_names().await?;
                 let page = shared.store.read(&key, view, after, PAGE_LIMIT).await?;
                 let Some(last) = page.last().filter(|_| self.may_purge(&key)) else {
                     break;
@@ -53,11 +63,6 @@ impl JobWorker {
                 purged += page.len() as u64;
                 self.drop_page(&key, &page);
                 shared.store.flush().await?;
-                // The trail would lose records that come faster than it writes them.
-                let is_recorded = timeout(TRAIL_TIMEOUT, shared.trail.flush()).await == Ok(true);
-                if !is_recorded && shared.trail.refuses_unrecorded() {
-                    return Err(ControlError::StoreFails);
-                }
             }
         }
         Ok(purged)

@@ -95,16 +95,6 @@ fn behind_a_backlog_a_live_message_is_not_taken_for_a_second_copy() {
 }
 
 #[test]
-fn a_restore_behind_a_backlog_takes_no_live_message_for_a_second_copy() {
-    let mut tracker = ReplayTracker::new(Protocol::V311, true);
-    receivers(&mut tracker, "z=1/1");
-    tracker.request(&all(), Some(one_binding()), true);
-    tracker.subscribed(true, NOW);
-    let got = receivers(&mut tracker, "a=1/0 b=1/0 | a=1/1 b=1/1");
-    assert_eq!(got, "one one | live live");
-}
-
-#[test]
 fn second_copies_are_recognised_after_a_cut_amid_them() {
     let mut tracker = fetching(Protocol::V311, true);
     receivers(&mut tracker, "a=1/0 b=1/0 c=1/0 | a=1/1 b=1/1");
