@@ -288,7 +288,13 @@ impl Store for BindingQueues {
             && names.of(binding).iter().skip(1).any(waits);
         let late = may_be_late.then(|| message.clone().redriven(message.id));
         let message = late.as_ref().unwrap_or(message);
-        self.any(binding, |name| self.store.has_newer(name, topic, message))
+        let has_newer = |key| self.any(key, |name| self.store.has_newer(name, topic, message));
+        // A binding that has taken the topic cannot wait for a queue that is adopted later.
+        let is_ours = |(other, changed): &(BindingKey, Timestamp)| {
+            other == names.present(binding) && message.received < changed.after(CHANGE_TIME)
+        };
+        let mut successors = names.predecessors.iter();
+        has_newer(binding) || successors.any(|(key, all)| all.iter().any(is_ours) && has_newer(key))
     }
 
     fn flush(&self) -> StoreFuture<()> {

@@ -270,9 +270,14 @@ impl Handovers {
             });
             self.document.open(&records);
         }
+        // A reload may have retired a session before its record was read. It keeps its one reader.
+        for source in self.sources.iter_mut().filter(|it| it.retired.is_some()) {
+            if let Some(at) = records.iter().position(|it| it.is_same(&source.record)) {
+                source.record.absorb(records.remove(at));
+            }
+        }
         let is_replaced = |it: &TrackedSource| records.iter().any(|new| new.is_same(&it.record));
-        self.sources
-            .retain(|it| it.retired.is_some() || !is_replaced(it));
+        self.sources.retain(|it| !is_replaced(it));
         let (first, is_running) = (self.sources.len(), !self.routes.is_empty());
         let added = records.into_iter().map(TrackedSource::new);
         self.sources.extend(added);

@@ -223,6 +223,13 @@ async fn case_108_a_replica_that_starts_does_not_use_the_former_primary() {
     new.sql("ALTER SYSTEM RESET synchronous_standby_names")
         .await;
     new.promote().await;
+    // The former primary boots again when the running replica has found the new one.
+    let renewals = "SELECT sum(renewals) FROM bridge_lease";
+    let promoted = new.sql(renewals).await;
+    bridge_testkit::wait_for("the new primary is used", TIMEOUT, async || {
+        (new.sql(renewals).await != promoted).then_some(())
+    })
+    .await;
     group.database.set("synchronous_standby_names", "").await;
     let written = "SELECT (SELECT count(*) FROM bridge_owner), sum(renewals), sum(token) \
                      FROM bridge_lease";

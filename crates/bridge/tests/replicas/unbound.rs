@@ -80,14 +80,13 @@ async fn case_104_a_queue_is_reassigned_at_all_replicas_but_not_during_the_rollo
         .until_answer(0, "conditions", "all/out is not in the configuration", true)
         .await;
     group.until_stored(SENT + 1).await;
-    let mut client = RawClient::connect(group.destination.port(), "values")
-        .await
-        .unwrap();
-    client.subscribe(&[("next/t", 1)]).await.unwrap();
-    group
-        .publish([RawPublish::new("t", "new").retained()])
-        .await;
-    while client.recv(TIMEOUT).await.unwrap().text() != "new" {}
+    // A replica learns of the values of another one only after two seconds, so each sends one.
+    let new = || RawPublish::new("t", "new").retained();
+    group.publish([new(), new()]).await;
+    for replica in &group.replicas {
+        let is_sent = |ledger: &BindingLedger| ledger.delivered > 0;
+        BindingLedger::until(&replica.bridge, ("all", "next"), "sent", TIMEOUT, is_sent).await;
+    }
 
     let moved = group.ask(0, "POST", REASSIGN.0, REASSIGN.1).await;
     assert_eq!(moved["to"], "all/next", "{moved}");

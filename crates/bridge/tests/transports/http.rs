@@ -285,6 +285,7 @@ async fn two_bridges_speak_https_with_certificates_and_a_reload_changes_them() {
     let (_, plan) = command(&near, &format!("plan {}", next.display())).await;
     assert!(plan.contains("session other: reconnects"), "{plan}");
     std::fs::rename(next, path).unwrap();
+    near.bridge.sighup();
     far.until(|ledger| ledger.delivered == 1).await;
 }
 

@@ -27,6 +27,8 @@ pub struct Recorder {
 struct KnownRecord {
     /// The configuration of this process; `None` if it only reads the record.
     wanted: Option<AppliedConfig>,
+    /// Its earlier configurations that were never saved, the oldest first. They may name renames.
+    unsaved: Vec<AppliedConfig>,
     /// The document when it was last read or written.
     stored: Option<String>,
     /// That document, reconciled with `wanted`.
@@ -58,8 +60,16 @@ impl Recorder {
     pub async fn apply(&self, mut wanted: AppliedConfig, now: Timestamp) -> Arc<AppliedConfig> {
         wanted.applied_at = now.as_millis();
         let mut known = self.known.lock().await;
-        known.applied = Arc::new(self.reconcile(&known.applied, &wanted));
-        (known.wanted, known.is_unsaved) = (Some(wanted), true);
+        // If another replica has already recorded this change, it is not made a second time.
+        let saved = known
+            .stored
+            .as_deref()
+            .filter(|_| !known.is_unsaved)
+            .map(parse);
+        known.applied = Arc::new(self.reconcile(saved.as_ref().unwrap_or(&known.applied), &wanted));
+        let earlier = known.wanted.replace(wanted).filter(|_| known.is_unsaved);
+        known.unsaved.extend(earlier);
+        known.is_unsaved = true;
         if let Err(error) = self.synchronize(&mut known, &|_| {}).await {
             warn!(
                 event = "applied_not_recorded",
@@ -115,7 +125,10 @@ impl Recorder {
             loop {
                 let stored = self.state.load(name).await?;
                 if stored != known.stored {
-                    let theirs = stored.as_deref().map(parse).unwrap_or_default();
+                    let mut theirs = stored.as_deref().map(parse).unwrap_or_default();
+                    for earlier in &known.unsaved {
+                        theirs = self.reconcile(&theirs, earlier);
+                    }
                     let ours = known.wanted.as_ref().map(|it| self.reconcile(&theirs, it));
                     (known.applied, known.stored) = (Arc::new(ours.unwrap_or(theirs)), stored);
                 }
@@ -129,6 +142,7 @@ impl Recorder {
                 let (old, new) = (known.stored.as_deref(), text.as_deref());
                 if old == new || self.state.replace(name, old, new).await? {
                     (known.applied, known.stored, known.is_unsaved) = (Arc::new(next), text, false);
+                    known.unsaved.clear();
                     return Ok(());
                 }
             }

@@ -50,6 +50,9 @@ pub(super) struct EarlierFeed {
     pub(super) feed: Feed,
     /// The feeds of other sessions at the same broker that had the same topics at that time.
     pub(super) others: Vec<Feed>,
+    /// The client ids of those sessions.
+    #[serde(default)]
+    pub(super) other_ids: Vec<String>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -153,11 +156,13 @@ impl SourceRecord {
             let others = before
                 .iter()
                 .filter(|other| other.is_at(&self.servers) && other.client_id != self.client_id);
-            let others = others.flat_map(|other| &other.feeds);
-            let others = others.filter(|other| other.topics.overlaps(&feed.topics));
+            let overlaps = |other: &&Feed| other.topics.overlaps(&feed.topics);
+            let others = others.filter(|other| other.feeds.iter().any(|it| overlaps(&it)));
+            let feeds = others.clone().flat_map(|other| &other.feeds);
             EarlierFeed {
                 feed: feed.clone(),
-                others: others.cloned().collect(),
+                others: feeds.filter(overlaps).cloned().collect(),
+                other_ids: others.map(|other| other.client_id.clone()).collect(),
             }
         });
         let mut earlier: Vec<_> = self.earlier.iter().cloned().chain(lost).collect();
@@ -215,9 +220,15 @@ impl SourceRecord {
                 && route.spec.subscriptions.iter().all(|asked| !asked.no_local)
                 && earlier.any(|earlier| earlier.feed.topics.covers(&route.topics))
         };
-        self.expiry.is_some()
-            && self.earlier.iter().all(|earlier| earlier.others.is_empty())
-            && heirs.iter().all(is_served)
+        // Such an heir or its session already gets some of the topics, which would have to wait.
+        let had_topics = |Heir { binding, route, .. }: &Heir| {
+            let id = route.source.reader_id.as_ref();
+            self.earlier.iter().any(|earlier| {
+                earlier.others.iter().any(|other| other.binding == *binding)
+                    || id.is_some_and(|id| earlier.other_ids.contains(id))
+            })
+        };
+        self.expiry.is_some() && heirs.iter().all(|it| is_served(it) && !had_topics(it))
     }
 
     /// Gives each binding its present name.
@@ -227,6 +238,20 @@ impl SourceRecord {
         for feed in self.feeds.iter_mut().chain(earlier) {
             feed.binding = present(&feed.binding);
         }
+    }
+
+    /// Adds the stored routing of this retired session. [`Self::changed`] has to follow.
+    pub(super) fn absorb(&mut self, mut stored: Self) {
+        stored.feeds.retain(|old| {
+            let mut known = self.earlier.iter().map(|it| &it.feed);
+            !known.any(|it| it.binding == old.binding && it.topics.covers(&old.topics))
+        });
+        if !(stored.feeds.is_empty() && stored.earlier.is_empty()) {
+            // Nobody has waited for these messages.
+            (self.caught_up, self.overtaken) = (true, true);
+        }
+        self.feeds = stored.feeds;
+        self.earlier.extend(stored.earlier);
     }
 
     /// Ends the handover.

@@ -121,6 +121,8 @@ pub async fn i08_messages_are_received_in_order_and_once_across_a_stop<S: System
     run.site.bridge.sigterm();
     assert!(run.site.bridge.wait().await.success());
     run.site.bridge.relaunch();
+    run.site.bridge.ready().await;
+    run.site.pause(false).await;
     run.finish(0).await;
 }
 
@@ -152,6 +154,7 @@ pub async fn i07_a_bridge_that_is_killed_while_receiving_loses_nothing<S: System
     let mut run = SourceRun::<S>::start(program).await;
     run.hold_a_round().await;
     run.site.kill_and_start().await;
+    run.site.pause(false).await;
     run.receive_all().await;
     run.hold_a_round().await;
     run.let_it_flow().await;
