@@ -45,9 +45,21 @@ fn keep_the_promises(seeds: impl Iterator<Item = u64> + Send) {
     assert!(failed.is_empty(), "{}", failed.join("\n"));
 }
 
+/// These worlds are two tests, because one would come close to the time limit on a busy machine.
 #[test]
-fn every_world_keeps_the_promises() {
-    keep_the_promises((0..WORLDS).filter(|seed| Bottleneck::of(*seed).is_none()));
+fn the_first_worlds_keep_the_promises() {
+    keep_the_promises((0..WORLDS / 2).filter(|seed| Bottleneck::of(*seed).is_none()));
+}
+
+#[test]
+fn further_worlds_keep_the_promises() {
+    keep_the_promises((WORLDS / 2..WORLDS).filter(|seed| Bottleneck::of(*seed).is_none()));
+}
+
+#[test]
+fn i33_changes_that_have_failed_before_keep_the_promises() {
+    let seeds = [917, 945, 1_023, 1_075, 1_153, 1_179];
+    keep_the_promises(seeds.into_iter().map(|seed| 2_898_268_000 + seed));
 }
 
 #[test]
