@@ -127,8 +127,11 @@ impl BindingQueues {
         let names = self.names.current();
         let predecessors = names.predecessors.get(binding)?.iter();
         let barriers = predecessors.filter_map(|(other, changed)| {
+            // Messages that were received just before the change may get the new routes.
+            let margin = u64::try_from(MARGIN.as_millis()).unwrap_or_default();
+            let earliest = Timestamp::from_millis(changed.as_millis().saturating_sub(margin));
             if (*changed..changed.after(MARGIN)).contains(&clock.wall()) {
-                return Some((other.clone(), *changed));
+                return Some((other.clone(), earliest));
             }
             let oldest = self.usage(other).oldest;
             let oldest = oldest.filter(|oldest| *oldest < changed.after(CHANGE_TIME))?;
@@ -137,9 +140,9 @@ impl BindingQueues {
                 // They wait for each other, so the oldest message of both has to go.
                 oldest.after(Duration::from_millis(1))
             } else {
-                changed.after(oldest.since(*changed).saturating_sub(MARGIN))
+                earliest.after(oldest.since(*changed))
             };
-            Some((other.clone(), barrier.max(*changed)))
+            Some((other.clone(), barrier.max(earliest)))
         });
         barriers.min_by_key(|(_, barrier)| *barrier)
     }
