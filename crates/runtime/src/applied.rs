@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bridge_core::{BindingKey, Name, Timestamp, TopicFilter};
 use serde::{Deserialize, Serialize};
 
-pub use self::recorder::Recorder;
+pub use self::recorder::ConfigRecorder;
 pub(crate) use self::removal::RemovalSettings;
 use crate::queues::QueueNames;
 use crate::{BindingSpec, OnRemoved, RouteSpec};

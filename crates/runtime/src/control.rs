@@ -54,7 +54,7 @@ use crate::metrics::RuntimeMetrics;
 use crate::queues::BindingQueues;
 use crate::tap::Taps;
 use crate::topology::SharedTopology;
-use crate::{Recorder, StatusReader, TapFilter, TapReceiver};
+use crate::{ConfigRecorder, StatusReader, TapFilter, TapReceiver};
 
 /// How many entries all running calls together may have selected.
 const MAX_SELECTED: usize = 1_000_000;
@@ -155,7 +155,7 @@ pub(crate) struct ControlShared {
     /// The queues by the names of their bindings.
     store: Arc<dyn Store>,
     pub(crate) queues: Arc<BindingQueues>,
-    recorder: OnceLock<Arc<Recorder>>,
+    recorder: OnceLock<Arc<ConfigRecorder>>,
     clock: Arc<dyn Clock>,
     metrics: RuntimeMetrics,
     /// Records what became of each message.

@@ -36,7 +36,7 @@ mod tap;
 mod topology;
 mod worker;
 
-pub use applied::{AppliedBinding, AppliedConfig, Recorder};
+pub use applied::{AppliedBinding, AppliedConfig, ConfigRecorder};
 pub use bridge_trail::{GapCause, MessageOutcome, PayloadDigest, Trail, TrailGap, TrailQuery};
 pub use condition::{Condition, ConditionType, Severity, Symptom};
 pub use control::{

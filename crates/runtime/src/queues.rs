@@ -13,8 +13,9 @@ use bridge_core::{
 };
 use futures_util::future::{join_all, try_join_all};
 
-/// The other binding may need this long to store the messages that it has in memory. And the times of
-/// its retained messages may be this far ahead, because those of one topic always rise.
+/// After a split, the new binding keeps this distance from the messages of the old one. The old binding
+/// may need this long to store the messages that it has in memory. And its retained messages may have
+/// times this far in the future, because the intake gives the values of one topic rising times.
 const MARGIN: Duration = Duration::from_secs(2);
 /// How long the earlier routes may still get messages after a change has begun.
 const CHANGE_TIME: Duration = Duration::from_secs(10);
@@ -92,8 +93,8 @@ impl SharedNames {
     }
 }
 
-/// Merges pages of entries that were read in the same direction. Behind the end of the shortest
-/// page, its queue may have more, so the rest comes with the next page.
+/// Merges pages of entries that were read in the same direction. The result ends with the page that
+/// ends first, because the queue of that page may have further entries before those of the other pages.
 pub fn merge_pages(pages: Vec<Vec<StoredEntry>>, from: ReadFrom) -> Vec<StoredEntry> {
     let position = |entry: &StoredEntry| match from {
         ReadFrom::After(_) => entry.seq.get(),
@@ -137,7 +138,7 @@ impl BindingQueues {
             let oldest = oldest.filter(|oldest| *oldest < changed.after(CHANGE_TIME))?;
             let mut theirs = names.predecessors.get(other).into_iter().flatten();
             let barrier = if theirs.any(|(key, _)| key == binding) {
-                // They wait for each other, so the oldest message of both has to go.
+                // The two bindings wait for each other. The one with the oldest message may send it.
                 oldest.after(Duration::from_millis(1))
             } else {
                 earliest.after(oldest.since(*changed))

@@ -10,7 +10,9 @@ use bridge_dlq_admin::{
     BridgeInfo, LeaseStatus, LogEvent, ManagedBridge, NamedToken, ReloadError, ReloadPlan,
     SessionSummary,
 };
-use bridge_runtime::{ConditionType, Recorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom};
+use bridge_runtime::{
+    ConditionType, ConfigRecorder, RuntimeStatus, ServiceFacts, StatusReader, Symptom,
+};
 use bridge_transport_kit::{SessionReader, SessionStats, SessionWriter};
 use prometheus::proto::MetricFamily;
 
@@ -32,7 +34,7 @@ pub struct Observer {
     metrics: prometheus::Registry,
     clock: Arc<dyn Clock>,
     storage: Arc<dyn OpenStore>,
-    recorder: Arc<Recorder>,
+    recorder: Arc<ConfigRecorder>,
     lease: Option<Arc<Lease>>,
     file: Option<ConfigFile>,
     log: Option<Arc<dyn Log>>,
@@ -95,7 +97,7 @@ impl Observer {
         environment: &Environment,
         overview: StatusReader,
         metrics: prometheus::Registry,
-        (storage, recorder, lease): (Arc<dyn OpenStore>, Arc<Recorder>, Option<Arc<Lease>>),
+        (storage, recorder, lease): (Arc<dyn OpenStore>, Arc<ConfigRecorder>, Option<Arc<Lease>>),
         (config, sessions): (&Config, &Sessions),
         clock: Arc<dyn Clock>,
     ) -> Arc<Self> {

@@ -9,7 +9,9 @@ use std::{fmt, io};
 use bridge_core::{Backoff, BindingKey, BoxFuture, Clock, StateStore, Store, process_task};
 use bridge_dlq_admin::{Admin, Auditor, Monitor};
 use bridge_queue::StateFolder;
-use bridge_runtime::{AppliedConfig, Control, Recorder, Runtime, RuntimeParts, ShutdownReport};
+use bridge_runtime::{
+    AppliedConfig, ConfigRecorder, Control, Runtime, RuntimeParts, ShutdownReport,
+};
 use bridge_trail::{AuditOptions, SigningKey, Trail, TrailFolder, TrailThread};
 use bridge_transport_kit::Suffix;
 use futures_util::future::OptionFuture;
@@ -63,7 +65,7 @@ pub struct Service {
     runtime: Runtime,
     observer: Arc<Observer>,
     storage: Arc<dyn OpenStore>,
-    recorder: Arc<Recorder>,
+    recorder: Arc<ConfigRecorder>,
     /// The record, reconciled with the configuration in use.
     applied: Arc<AppliedConfig>,
     refresh_at: Instant,
@@ -152,7 +154,7 @@ impl Service {
         let folder = || Arc::new(StateFolder::of_data_dir(&config.data_dir)) as _;
         let state: Arc<dyn StateStore> = storage.state().unwrap_or_else(folder);
         let own_store = storage.replicas().is_none().then(|| storage.store());
-        let recorder = Arc::new(Recorder::new(state.clone(), own_store));
+        let recorder = Arc::new(ConfigRecorder::new(state.clone(), own_store));
         let of_lease = lease.as_ref().map(|lease| {
             let own_permit = lease.start();
             let permit = storage.exclusive_permit().unwrap_or(own_permit);

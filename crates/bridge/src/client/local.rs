@@ -9,7 +9,7 @@ use anyhow::Context as _;
 use bridge_core::{Clock, Name, Store, SystemClock};
 use bridge_dlq_admin::{BridgeInfo, OfflineApi};
 use bridge_queue::{Journal, JournalSnapshot, LockHolder, OpenError, ReadOnlyStore, StateFolder};
-use bridge_runtime::{OfflineRuntime, Recorder, Trail};
+use bridge_runtime::{ConfigRecorder, OfflineRuntime, Trail};
 use bridge_service::{Config, StoreConfig, TRAIL, TrackedClock};
 use bridge_trail::TrailFolder;
 
@@ -187,7 +187,7 @@ impl LocalServer<'_> {
         )?;
         let folder = || Arc::new(StateFolder::of_data_dir(self.folder)) as _;
         let state = self.config.map_or_else(folder, bridge_service::state_of);
-        let recorder = Arc::new(Recorder::new(state, None));
+        let recorder = Arc::new(ConfigRecorder::new(state, None));
         match recorder.refresh().await {
             Ok(applied) => at_rest.control().use_queues(&applied),
             // A search says by itself that it cannot read the database.

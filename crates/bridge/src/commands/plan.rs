@@ -10,7 +10,7 @@ use bridge_core::BindingKey;
 use bridge_dlq_admin::client as api;
 use bridge_dlq_admin::types::ReloadPlan;
 use bridge_queue::{BindingInfo, JournalSnapshot};
-use bridge_runtime::Recorder;
+use bridge_runtime::ConfigRecorder;
 use bridge_service::{Config, ConfigDiff};
 use clap::Args;
 
@@ -105,7 +105,7 @@ fn report_invalid(ConfigErrors(report): &ConfigErrors) -> anyhow::Result<ExitCod
 
 /// What a start with `new` changes.
 fn compare(old: &Config, new: &Config) -> anyhow::Result<ReloadPlan> {
-    let recorder = Recorder::new(bridge_service::state_of(old), None);
+    let recorder = ConfigRecorder::new(bridge_service::state_of(old), None);
     let applied = block_on(async { Ok(recorder.refresh().await?) });
     let applied = applied.context("cannot read what the bridge has last applied")?;
     // If there is no data folder yet, no messages wait.

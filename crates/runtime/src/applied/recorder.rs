@@ -14,9 +14,9 @@ use super::AppliedConfig;
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Reads and writes the record. If the store fails, the bridge goes on with what it knows, and
-/// [`Recorder::refresh`] tries again.
+/// [`ConfigRecorder::refresh`] tries again.
 #[derive(Debug)]
-pub struct Recorder {
+pub struct ConfigRecorder {
     state: Arc<dyn StateStore>,
     /// The store, if only this process uses it. Otherwise nobody knows whether a queue is empty.
     own_store: Option<Arc<dyn Store>>,
@@ -36,7 +36,7 @@ struct KnownRecord {
     is_unsaved: bool,
 }
 
-impl Recorder {
+impl ConfigRecorder {
     /// A recorder that knows nothing yet. `own_store` is `None` if replicas share the queues.
     pub fn new(state: Arc<dyn StateStore>, own_store: Option<Arc<dyn Store>>) -> Self {
         Self {

@@ -8,7 +8,7 @@ use bridge_core::BindingKey;
 use tokio::time::{sleep, timeout};
 
 use super::{Control, ControlError, ControlShared};
-use crate::{AppliedConfig, QueueNames, Recorder};
+use crate::{AppliedConfig, ConfigRecorder, QueueNames};
 
 /// How long a move waits until a binding that was draining has ended, and how often it looks.
 const END_TIMEOUT: Duration = Duration::from_secs(10);
@@ -16,7 +16,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 impl Control {
     /// From now on, pauses and moved queues are recorded by `recorder`.
-    pub fn record_with(&self, recorder: Arc<Recorder>) {
+    pub fn record_with(&self, recorder: Arc<ConfigRecorder>) {
         if let Ok(shared) = self.running() {
             shared.recorder.get_or_init(|| recorder);
         }

@@ -32,7 +32,7 @@ use anyhow::{Context as _, bail};
 use bridge_core::{BindingKey, StateStore, Store};
 use bridge_queue::StateFolder;
 use bridge_queue::{Journal, OpenError};
-use bridge_runtime::{AppliedConfig, QueueNames, Recorder};
+use bridge_runtime::{AppliedConfig, ConfigRecorder, QueueNames};
 use bridge_service::{Config, SharedQueue};
 use clap::{Args, ValueEnum};
 use serde_json::json;
@@ -341,14 +341,14 @@ impl<'a> Migration<'a> {
             StoreKind::Journal => (database, folder),
         };
         let copied = async {
-            let record = Recorder::new(source, None).refresh().await?;
+            let record = ConfigRecorder::new(source, None).refresh().await?;
             let edit = |known: &mut AppliedConfig| {
                 if matches!(to, StoreKind::Journal) {
                     *known = AppliedConfig::default();
                 }
                 known.absorb(&record);
             };
-            Recorder::new(target, None).edit(&edit).await
+            ConfigRecorder::new(target, None).edit(&edit).await
         };
         let copied = copied.await;
         Ok(copied
