@@ -141,7 +141,7 @@ async fn case_97_all_values_cross_although_a_stock_source_queues_only_a_thousand
 #[tokio::test]
 async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_them_later() {
     const VALUES: usize = 2_000;
-    let source = Mosquitto::builder().stock().start().await;
+    let mut source = Mosquitto::builder().stock().persistence(true).start().await;
     let cloud = Mosquitto::builder().terse().start().await;
     let line = Proxy::start(source.port()).await;
     let sessions = [
@@ -154,7 +154,9 @@ async fn i29_values_that_the_source_drops_anyway_are_reported_and_resync_gets_th
     line.bandwidth(Some(200_000_000));
     let rig = Rig::start(&sessions, &[ALL]).await;
     rig.logs("raise max_queued_messages", 1).await;
+    // Mosquitto 2.0.11 reads this setting only at its start.
     source.reconfigure("max_queued_messages 10000").await;
+    source.restart().await;
     line.bandwidth(None);
     let before = rig.until("all", |it| it.received > 0).await.received;
     assert!(before < VALUES as u64);
