@@ -12,6 +12,7 @@
 //! bridge is stopped, one more entry has the note of [`restart`](super::restart).
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::future::pending;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -19,7 +20,7 @@ use std::{fs, io};
 
 use bridge_core::{StateStore, StoreError};
 use bridge_transport_kit::SessionState;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 use tracing::warn;
 
 use crate::{SessionConfig, SessionKind};
@@ -28,6 +29,8 @@ use crate::{SessionConfig, SessionKind};
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long it waits for the store of the other session mode, which rarely has a record.
 const OTHER_STORE_TIMEOUT: Duration = Duration::from_secs(1);
+/// How often a store that has failed is tried again.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 /// The beginning of the key of the note that a stop leaves.
 const AT_STOP: &str = "at stop";
 
@@ -52,7 +55,8 @@ struct FilterCache {
     is_current: bool,
     /// The brokers whose filters have changed since the last successful write.
     unsaved: BTreeSet<String>,
-    logged_failure: bool,
+    logged_unread: bool,
+    logged_unsaved: bool,
 }
 
 impl KnownFilters {
@@ -88,12 +92,38 @@ impl KnownFilters {
         self.cache().is_current = is_final || loaded.as_ref().err().is_none_or(is_damaged);
         match loaded {
             Ok(by_broker) if by_broker.is_empty() => self.adopt().await,
-            Ok(by_broker) => {
+            Ok(mut by_broker) => {
                 let mut cache = self.cache();
-                (cache.by_broker, cache.unsaved) = (by_broker, BTreeSet::new());
+                // The broker may also have the filters that were requested while the store failed.
+                for broker in &cache.unsaved {
+                    let ours = cache.by_broker.get(broker).cloned().unwrap_or_default();
+                    by_broker.entry(broker.clone()).or_default().extend(ours);
+                }
+                cache.by_broker = by_broker;
             }
             Err(error) => self.log_forgotten(&error),
         }
+    }
+
+    /// Whether the record has been read. If not, a resumed session may have any subscription.
+    pub(super) fn is_current(&self) -> bool {
+        self.cache().is_current
+    }
+
+    /// Repeats a read or a write that has failed. Completes only when the record has been read late.
+    pub(super) async fn retry(&self) {
+        while !self.is_current() || !self.cache().unsaved.is_empty() {
+            sleep(RETRY_INTERVAL).await;
+            if self.is_current() {
+                self.save_all(FiltersByBroker::new()).await;
+            } else {
+                self.load().await;
+                if self.is_current() {
+                    return;
+                }
+            }
+        }
+        pending().await
     }
 
     /// The entries of this session. Another session may have the same client id at other brokers.
@@ -163,8 +193,8 @@ impl KnownFilters {
     /// Saves the filters that the broker may keep for this client from now on. Returns when they
     /// are stored.
     ///
-    /// If the store fails, the filters are kept in memory, and the error is logged once: a full disk
-    /// must not prevent a subscription.
+    /// If the store fails, the filters are kept in memory for [`Self::retry`], and the error is logged
+    /// once: a full disk must not prevent a subscription.
     pub(super) async fn save(&self, broker: &str, filters: FilterAudiences) {
         self.save_all([(broker.to_owned(), filters)].into()).await;
     }
@@ -214,26 +244,29 @@ impl KnownFilters {
         let written = timeout(after, update).await;
         let written = written.unwrap_or(Err(StoreError::Unanswered { after }));
         if let Err(error) = &written
-            && !std::mem::replace(&mut self.cache().logged_failure, true)
+            && !std::mem::replace(&mut self.cache().logged_unsaved, true)
         {
             warn!(
                 event = "filters_not_remembered",
                 session = %self.config.name,
                 %error,
-                "cannot save the list of subscribed filters: if a filter is removed from the \
-                 configuration while the bridge is stopped, the broker may keep its subscription"
+                "cannot save the list of subscribed filters; retrying; if the bridge stops before \
+                 that and starts without one of them, the broker keeps its subscription"
             );
         }
         written.is_ok()
     }
 
     fn log_forgotten(&self, error: &io::Error) {
+        if std::mem::replace(&mut self.cache().logged_unread, true) {
+            return;
+        }
         warn!(
             event = "filters_forgotten",
             session = %self.config.name,
             %error,
-            "cannot read the list of subscribed filters: the broker may keep subscriptions of an \
-             earlier configuration"
+            "cannot read the list of subscribed filters: until it is read, the broker keeps \
+             subscriptions of an earlier configuration"
         );
     }
 

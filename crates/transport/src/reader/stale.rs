@@ -80,10 +80,15 @@ impl<'a> StaleSubscriptions<'a> {
         self.filters.is_empty()
     }
 
-    /// The filters that are no longer wanted.
+    /// Filters that cover the subscriptions that are no longer wanted, also unknown ones.
     pub(super) fn filters(&self) -> Vec<TopicFilter> {
-        let filters = self.filters.iter();
+        let unknown = (self.resumed && !self.known_filters.is_current()).then_some("#");
+        let filters = self.filters.iter().map(String::as_str).chain(unknown);
         filters.filter_map(|text| text.parse().ok()).collect()
+    }
+
+    pub(super) const fn record(&self) -> &'a KnownFilters {
+        self.known_filters
     }
 
     /// Finds the subscriptions that are no longer wanted, and saves the filters that the broker
@@ -93,6 +98,11 @@ impl<'a> StaleSubscriptions<'a> {
         self.wanted = wanted;
         let is_first = self.saved.is_none();
         let mut known_filters = match self.saved.take() {
+            // The record may have been read since.
+            Some(saved) if shared.keeps_subscriptions() => {
+                let recorded = self.known_filters.at(&self.broker);
+                recorded.into_iter().chain(saved).collect()
+            }
             Some(saved) => saved,
             None if shared.keeps_subscriptions() => self.of_an_earlier_connection(shared),
             None => FilterAudiences::new(),

@@ -99,7 +99,7 @@ fn set_wanted(shared: &ReaderShared, wanted: &[Subscription], stale: &[TopicFilt
 }
 
 /// Subscribes to the subscriptions that are wanted now, and keeps them. Returns `None` as soon as
-/// other subscriptions are wanted.
+/// other subscriptions are wanted, or the record of the old ones has been read.
 async fn serve(
     shared: &ReaderShared,
     connack: &ConnAck,
@@ -178,13 +178,14 @@ async fn serve(
             }
             sleep(delay).await;
         };
-        let mut again = pin!(again);
+        let (mut again, mut record_read) = (pin!(again), pin!(stale.record().retry()));
         loop {
             let fetch = tokio::select! {
                 biased;
                 // This completes only when other subscriptions are wanted: the sender exists as long
                 // as the reader.
                 _ = changes.changed() => return None,
+                () = &mut record_read => return None,
                 () = &mut again => break,
                 fetch = shared.retained.next(&shared.acks.line) => fetch,
             };

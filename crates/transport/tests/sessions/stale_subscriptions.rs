@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bridge_core::{Backoff, QoS, Source};
+use bridge_core::{Backoff, BoxFuture, MemoryState, QoS, Source, StateStore, StoreError};
 use bridge_testkit::{
     Behaviour, Mosquitto, RawAckKind, RawClient, RawConnAck, RawPacket, RawPublish, RawSubAck,
     ScriptedBroker, wait_until,
@@ -60,6 +60,66 @@ async fn case_07_a_filter_that_is_configured_no_more_ends_at_the_broker() {
     subscribed(&third).await;
     assert_eq!(third.stats().leftover_subscriptions, 0);
     assert_eq!(third.stats().sessions_lost, 0);
+}
+
+/// A store that fails while it is away.
+#[derive(Debug, Default)]
+struct FailingState {
+    documents: MemoryState,
+    is_away: AtomicBool,
+}
+
+impl FailingState {
+    fn unless_away<'a, T: Send + 'a>(
+        &self,
+        call: impl FnOnce() -> BoxFuture<'a, Result<T, StoreError>>,
+    ) -> BoxFuture<'a, Result<T, StoreError>> {
+        if self.is_away.load(Ordering::SeqCst) {
+            return Box::pin(async { Err(StoreError::Unanswered { after: DEADLINE }) });
+        }
+        call()
+    }
+}
+
+impl StateStore for FailingState {
+    fn load<'a>(&'a self, name: &'a str) -> BoxFuture<'a, Result<Option<String>, StoreError>> {
+        self.unless_away(|| self.documents.load(name))
+    }
+
+    fn replace<'a>(
+        &'a self,
+        name: &'a str,
+        old: Option<&'a str>,
+        new: Option<&'a str>,
+    ) -> BoxFuture<'a, Result<bool, StoreError>> {
+        self.unless_away(|| self.documents.replace(name, old, new))
+    }
+}
+
+#[tokio::test]
+async fn i33_a_start_without_the_record_ends_old_filters_when_the_store_returns() {
+    let broker = Mosquitto::start().await;
+    let store = Arc::new(FailingState::default());
+    let (own, other) = (store.clone(), None);
+    let settings = (config(broker.port(), "r"), SessionState { own, other });
+    let first = reading(settings.clone(), &["old"]);
+    subscribed(&first).await;
+    within("close", first.close()).await;
+
+    store.is_away.store(true, Ordering::SeqCst);
+    let second = reading(settings.clone(), &["new"]);
+    subscribed(&second).await;
+    store.is_away.store(false, Ordering::SeqCst);
+    wait_until("the old filter ends", DEADLINE, || {
+        second.stats().leftover_subscriptions == 1
+    })
+    .await;
+    within("close", second.close()).await;
+
+    // The filter that was requested meanwhile is recorded too.
+    let third = reading(settings, &["newest"]);
+    subscribed(&third).await;
+    assert_eq!(third.stats().leftover_subscriptions, 1);
 }
 
 #[tokio::test]
