@@ -405,6 +405,33 @@ async fn i08_after_a_restart_no_old_value_replaces_one_that_was_published_meanwh
 }
 
 #[tokio::test]
+async fn i08_with_new_client_ids_no_old_value_replaces_one_that_was_published_meanwhile() {
+    let mut site = Site::start("protocol: 5", BOTH).await;
+    for (side, name) in [(PLANT, "a"), (PLANT, "b"), (CLOUD, "c"), (CLOUD, "d")] {
+        site.publish(side, [site.message(side, name, "old").retained()])
+            .await;
+    }
+    site.seen().await;
+    site.stop().await;
+    for (side, name) in [(PLANT, "a"), (CLOUD, "b"), (PLANT, "c"), (CLOUD, "d")] {
+        site.publish(side, [site.message(side, name, "new").retained()])
+            .await;
+    }
+    let path = site.installation.config_path();
+    let yaml = fs::read_to_string(&path).unwrap();
+    fs::write(path, yaml.replace("client_id: bridge", "client_id: new")).unwrap();
+    site.start_again().await;
+    wait_until("both sessions are handed over", TIMEOUT, || {
+        site.bridge.stderr().matches("handover_finished").count() == 2
+    })
+    .await;
+    for mut seen in site.seen().await {
+        seen.dedup();
+        assert_eq!(seen, ["a=new", "b=new", "c=new", "d=new"]);
+    }
+}
+
+#[tokio::test]
 async fn i08_after_a_kill_no_old_value_replaces_one_that_was_published_meanwhile() {
     for (session, routes) in replaying_cases() {
         let value = (PLANT, RawPublish::new("xyz/a", "old"));

@@ -35,8 +35,10 @@ const WRITE_PAUSE: Duration = Duration::from_secs(10);
 pub(super) async fn load(shared: &ReaderShared, path: PathBuf) {
     let read = path.clone();
     let reading = tokio::task::spawn_blocking(move || read_file(&read));
+    // Earlier versions saved the values for one client id.
+    let valid = ["", &shared.config.client_id].map(|client_id| configuration(shared, client_id));
     match reading.await.map_err(io::Error::other).flatten() {
-        Ok(Some((saved_for, values))) if Some(saved_for) == configuration(shared) => {
+        Ok(Some((saved_for, values))) if valid.contains(&Some(saved_for)) => {
             let wanted = shared.wanted.borrow().clone();
             let mut echoes = shared.writer.retained_echoes();
             // Messages that wait at the broker arrive before the reader subscribes.
@@ -54,7 +56,7 @@ pub(super) async fn keep_saved(shared: &ReaderShared, path: PathBuf, ended: &Can
     loop {
         let is_last = ended.run_until_cancelled(sleep(pause)).await.is_none();
         let values = shared.writer.retained_echoes().crossed_values();
-        let configuration = configuration(shared).filter(|_| !values.is_empty());
+        let configuration = configuration(shared, "").filter(|_| !values.is_empty());
         let content = configuration.map(|configuration| encode(configuration, &values));
         let digest = Some(content.as_deref().map(digest_of));
         pause = CHECK_INTERVAL;
@@ -78,14 +80,14 @@ pub(super) async fn keep_saved(shared: &ReaderShared, path: PathBuf, ended: &Can
 
 /// A digest of the broker, and of the receivers of the two-way topics: other receivers have not got
 /// the values. `None` if the session has no two-way route.
-fn configuration(shared: &ReaderShared) -> Option<u64> {
+fn configuration(shared: &ReaderShared, client_id: &str) -> Option<u64> {
     let wanted = shared.wanted.borrow();
     let two_way = wanted.subscriptions.iter().filter(|asked| asked.no_local);
     let receivers: Vec<_> = two_way
         .map(|asked| asked.filter.as_str())
         .map(|filter| format!("{filter}\0{}", wanted.audience(filter)))
         .collect();
-    let (brokers, client_id) = (&shared.config.brokers, &shared.config.client_id);
+    let brokers = &shared.config.brokers;
     let text = format!("{brokers}\0{client_id}\0{}", receivers.join("\0"));
     (!receivers.is_empty()).then(|| digest_of(text.as_bytes()))
 }
