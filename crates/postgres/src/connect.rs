@@ -12,13 +12,15 @@ use tokio_postgres::{Config, NoTls};
 use tokio_postgres_rustls::MakeRustlsConnect;
 use tracing::debug;
 
-use crate::connection::Connection;
+use crate::connection::{Connection, hides_timeline};
 use crate::error::{ConnectError, tls_error};
 use crate::settings::{DatabasePassword, PostgresSettings};
 use crate::timeline::{KnownTimelines, TimelineReporter};
 
 /// How often each of several hosts is asked for its timeline.
 const MONITOR_INTERVAL: Duration = Duration::from_secs(1);
+/// How often a host is asked that has refused to tell it.
+const REFUSED_MONITOR_INTERVAL: Duration = Duration::from_secs(600);
 /// How long a host may take to tell its timeline.
 const MONITOR_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -210,6 +212,7 @@ async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineR
     host.target_session_attrs(TargetSessionAttrs::Any);
     let mut kept: Option<Connection> = None;
     loop {
+        let mut pause = MONITOR_INTERVAL;
         let asking = async {
             let connection = if let Some(connection) = kept.take() {
                 connection
@@ -227,6 +230,10 @@ async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineR
             if !connection.is_closed() {
                 kept = Some(connection);
             }
+            if timeline.as_ref().is_err_and(hides_timeline) {
+                // Each attempt is an error in the log of the server.
+                pause = REFUSED_MONITOR_INTERVAL;
+            }
             Ok(timeline?)
         };
         let after = MONITOR_TIMEOUT;
@@ -237,7 +244,7 @@ async fn monitor(connector: Connector, mut host: Config, mut reporter: TimelineR
             debug!(%error, host = ?host.get_hosts(), "a host does not tell its timeline");
             None
         }));
-        tokio::time::sleep(MONITOR_INTERVAL).await;
+        tokio::time::sleep(pause).await;
     }
 }
 

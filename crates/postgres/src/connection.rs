@@ -205,9 +205,7 @@ impl Connection {
                 self.known = Some(known.clone());
                 self.remember(timeline);
             }
-            // Some hosted services do not have these functions, or forbid them. The classes are
-            // "feature not supported", "access rule violation" and "not in prerequisite state".
-            Err(error) if is_of_class(&error, &["0A", "42", "55"]) => WARNED.call_once(|| {
+            Err(error) if hides_timeline(&error) => WARNED.call_once(|| {
                 warn!(
                     event = "timeline_unknown",
                     error = cause(&error),
@@ -244,6 +242,12 @@ impl Drop for Connection {
 fn is_of_class(error: &Error, classes: &[&str]) -> bool {
     let code = error.code().map_or("", |code| code.code());
     classes.iter().any(|class| code.starts_with(class))
+}
+
+/// Some hosted services do not have the functions that tell the timeline, or forbid them. The classes
+/// are "feature not supported", "access rule violation" and "not in prerequisite state".
+pub(crate) fn hides_timeline(error: &Error) -> bool {
+    is_of_class(error, &["0A", "42", "55"])
 }
 
 /// The timeline in the last row of an answer; `None` if this row is from another query.

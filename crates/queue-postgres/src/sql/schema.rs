@@ -30,6 +30,13 @@ const RIGHTS: [(&str, TableRights); 12] = [
     ("bridge_retained", ALL),
     ("bridge_state", ALL),
 ];
+/// What a replica needs later: to adopt the queues of another one, and for the trail.
+const LATER_RIGHTS: [(&str, TableRights); 4] = [
+    ("bridge_lease", ALL),
+    ("bridge_trail", ALL),
+    ("bridge_trail_block", ALL),
+    ("bridge_trail_segment", ALL),
+];
 
 /// Makes the tables if they are missing.
 pub(super) struct SchemaSetup;
@@ -43,6 +50,7 @@ impl Prepare for SchemaSetup {
 /// Checks the rights of a replica and the version of the tables. Changes nothing.
 pub(super) async fn check(client: &Connection) -> Result<(), ConnectError> {
     client.check_rights(&RIGHTS, true).await?;
+    client.check_rights(&LATER_RIGHTS, true).await?;
     if client.has_table("bridge_schema").await? {
         check_version(version(client).await?)?;
     }
