@@ -54,7 +54,7 @@ pub struct AppliedBinding {
     is_merged: bool,
     /// The bindings from which it has taken topics, each with the time of that change.
     predecessors: BTreeMap<String, u64>,
-    /// `None` if its messages are kept when it is removed.
+    /// What it needs when it is removed. With `None`, its messages are kept.
     #[serde(deserialize_with = "removal::or_none")]
     removal: Option<RemovalSettings>,
     /// The former name that the configuration gives.
@@ -84,7 +84,7 @@ impl AppliedConfig {
             except: route.except.iter().map(ToString::to_string).collect(),
             destination: spec.sink.to_string(),
             topic: (!has_secret).then(|| spec.topic.to_string()),
-            removal: RemovalSettings::of(spec, has_secret),
+            removal: Some(RemovalSettings::of(spec, has_secret)),
             renamed_from: renamed_from.map(ToString::to_string),
             ..AppliedBinding::default()
         };
@@ -169,7 +169,19 @@ impl AppliedConfig {
         }
         for (successor, predecessor) in found {
             let successor = next.bindings.entry(successor).or_default();
-            successor.predecessors.insert(predecessor, next.applied_at);
+            successor
+                .predecessors
+                .insert(predecessor.clone(), next.applied_at);
+            // Both configurations take these messages, so `on_removed` is not about them (I33).
+            let destination = successor.destination.clone();
+            if let Some(old) = next.bindings.get_mut(&predecessor)
+                && old.is_removed
+                && let Some(removal) = &mut old.removal
+            {
+                removal.supersede();
+                // The session may have been renamed.
+                old.destination = destination;
+            }
         }
     }
 
@@ -216,6 +228,16 @@ impl AppliedConfig {
         for (key, binding) in &mut self.bindings {
             let queue = applied.bindings.get(key).and_then(|it| it.queues.first());
             binding.queue_in_use = queue.cloned();
+        }
+    }
+
+    /// Makes no dead letters for the bindings that only the file of another replica has.
+    fn spare_bindings_of(&mut self, theirs: &Self) {
+        for (key, binding) in &mut self.bindings {
+            let is_theirs = theirs.bindings.get(key).is_some_and(|it| !it.is_removed);
+            if is_theirs && binding.is_removed && binding.on_removed() == OnRemoved::DeadLetter {
+                binding.removal = None;
+            }
         }
     }
 
@@ -380,6 +402,7 @@ impl AppliedConfig {
     /// The removed bindings whose messages are to be sent or to become dead letters.
     pub(crate) fn removals(&self) -> impl Iterator<Item = (BindingKey, BindingSpec)> {
         let removed = self.keyed().filter(|(_, binding)| binding.is_removed);
+        let removed = removed.filter(|(_, binding)| binding.on_removed() != OnRemoved::Keep);
         removed.filter_map(|(key, binding)| {
             let destination = Name::parse(&binding.destination).ok()?;
             let spec = binding.removal.as_ref()?.spec(&key, destination)?;
@@ -393,6 +416,9 @@ impl AppliedConfig {
         let mut names = QueueNames::new(self.keyed().map(|(key, it)| (key, parsed(&it.queues))));
         for (key, binding) in self.keyed() {
             names.merged.extend(binding.is_merged.then(|| key.clone()));
+            names
+                .superseded
+                .extend(binding.is_superseded().then(|| key.clone()));
             for (other, changed) in &binding.predecessors {
                 let Ok(other) = other.parse() else { continue };
                 let other = names.present(&other).clone();
@@ -420,6 +446,11 @@ impl AppliedConfig {
 }
 
 impl AppliedBinding {
+    /// Whether it is removed, and drains because other bindings have taken its topics.
+    pub fn is_superseded(&self) -> bool {
+        self.removal.as_ref().is_some_and(|it| it.is_superseded)
+    }
+
     /// What happens to its waiting messages when it is removed.
     pub fn on_removed(&self) -> OnRemoved {
         let removal = self.removal.as_ref();

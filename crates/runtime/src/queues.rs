@@ -29,6 +29,8 @@ pub struct QueueNames {
     owners: BTreeMap<BindingKey, BindingKey>,
     /// The bindings that have got a queue that existed beside their own.
     pub(crate) merged: BTreeSet<BindingKey>,
+    /// The removed bindings that drain because others have taken their topics.
+    pub(crate) superseded: BTreeSet<BindingKey>,
     /// The bindings from which a binding has taken topics, each with the time of that change.
     pub(crate) predecessors: BTreeMap<BindingKey, Vec<(BindingKey, Timestamp)>>,
 }
@@ -75,6 +77,16 @@ impl QueueNames {
     pub fn of<'a>(&'a self, key: &'a BindingKey) -> &'a [BindingKey] {
         let names = self.of_binding.get(self.present(key));
         names.map_or(slice::from_ref(key), Vec::as_slice)
+    }
+
+    /// Whether `later` has taken topics from `earlier`, or from a binding that has.
+    fn succeeds(&self, later: &BindingKey, earlier: &BindingKey) -> bool {
+        let (mut open, mut seen) = (vec![later], BTreeSet::new());
+        while let Some(key) = open.pop() {
+            let predecessors = self.predecessors.get(key).into_iter().flatten();
+            open.extend(predecessors.map(|it| &it.0).filter(|it| seen.insert(*it)));
+        }
+        seen.contains(earlier)
     }
 }
 
@@ -135,10 +147,11 @@ impl BindingQueues {
                 return Some((other.clone(), earliest));
             }
             let oldest = self.usage(other).oldest;
-            let oldest = oldest.filter(|oldest| *oldest < changed.after(CHANGE_TIME))?;
-            let mut theirs = names.predecessors.get(other).into_iter().flatten();
-            let barrier = if theirs.any(|(key, _)| key == binding) {
-                // The two bindings wait for each other. The one with the oldest message may send it.
+            // A replica with another file may have filled a superseded queue at any time.
+            let is_superseded = names.superseded.contains(other);
+            let oldest = oldest.filter(|at| is_superseded || *at < changed.after(CHANGE_TIME))?;
+            let barrier = if names.succeeds(other, binding) {
+                // The bindings wait for each other. The one with the oldest message may send it.
                 oldest.after(Duration::from_millis(1))
             } else {
                 earliest.after(oldest.since(*changed))

@@ -164,9 +164,20 @@ impl ConfigDiff {
         self.with_renames(applied, new)
     }
 
-    /// Shows each binding that takes over a queue as renamed, and not as added or removed.
+    /// Shows each binding that takes over a queue as renamed, and not as added or removed. A removed
+    /// binding whose topics others take is shown as drained.
     pub(crate) fn with_renames(mut self, applied: &AppliedConfig, new: &Config) -> Self {
-        for (old, new) in applied.renames(&applied::wanted(new)) {
+        let wanted = applied::wanted(new);
+        let next = applied.reconcile(&wanted, &|_| false);
+        for (key, change) in &mut self.bindings {
+            let recorded = next.bindings.get(&key.to_string());
+            if let BindingChange::Removed(then) = change
+                && recorded.is_some_and(AppliedBinding::is_superseded)
+            {
+                *then = OnRemoved::Drain;
+            }
+        }
+        for (old, new) in applied.renames(&wanted) {
             let (Ok(former), Ok(key)) = (old.parse(), new.parse()) else {
                 continue;
             };

@@ -16,7 +16,9 @@ use crate::difference::{BindingChange, ConfigDiff};
 /// was lost, and the new lines may complete a half-written route that is already in use.
 pub(crate) fn removals(old: &Config, new: &Config, is_appended: bool) -> Vec<String> {
     let mut found = Vec::new();
-    for (key, change) in ConfigDiff::between(old, new).bindings {
+    let changes = ConfigDiff::between(old, new).bindings;
+    let has_new_name = changes.values().any(|it| *it == BindingChange::Added);
+    for (key, change) in changes {
         match change {
             BindingChange::Added => {}
             BindingChange::Changed(mut fields) => {
@@ -26,6 +28,7 @@ pub(crate) fn removals(old: &Config, new: &Config, is_appended: bool) -> Vec<Str
                     found.push(format!("binding {key} changes ({})", fields.join(", ")));
                 }
             }
+            _ if has_new_name => found.push(format!("binding {key} is removed or renamed")),
             _ => found.push(format!("binding {key} is removed")),
         }
     }

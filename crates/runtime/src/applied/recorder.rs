@@ -6,12 +6,14 @@ use std::time::Duration;
 use bridge_core::{StateStore, Store, StoreError, StoreUsage, Timestamp};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
-use tracing::{error, warn};
+use tracing::{error, info, warn};
 
 use super::AppliedConfig;
 
 /// How long a start, a reload or an operator waits for the store.
 const STORE_TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a start waits for a local disk. Only the record knows which bindings are paused.
+const FIRST_READ_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Reads and writes the record. If the store fails, the bridge goes on with what it knows, and
 /// [`ConfigRecorder::refresh`] tries again.
@@ -121,15 +123,31 @@ impl ConfigRecorder {
         edit: &(dyn Fn(&mut AppliedConfig) + Sync),
     ) -> Result<(), StoreError> {
         let name = AppliedConfig::DOCUMENT;
+        let is_start = known.stored.is_none() && known.wanted.is_some();
+        let after = if is_start && !self.is_shared() {
+            FIRST_READ_TIMEOUT
+        } else {
+            STORE_TIMEOUT
+        };
         let exchange = async {
             loop {
                 let stored = self.state.load(name).await?;
                 if stored != known.stored {
                     let mut theirs = stored.as_deref().map(parse).unwrap_or_default();
+                    let at_start = known.wanted.iter().filter(|_| known.stored.is_none());
+                    for (old, new) in at_start.flat_map(|wanted| theirs.renames(wanted)) {
+                        info!(
+                            event = "config_change",
+                            "binding {new}: takes over the queue of {old}"
+                        );
+                    }
                     for earlier in &known.unsaved {
                         theirs = self.reconcile(&theirs, earlier);
                     }
-                    let ours = known.wanted.as_ref().map(|it| self.reconcile(&theirs, it));
+                    let mut ours = known.wanted.as_ref().map(|it| self.reconcile(&theirs, it));
+                    if let Some(ours) = ours.as_mut().filter(|_| !known.is_unsaved) {
+                        ours.spare_bindings_of(&theirs);
+                    }
                     (known.applied, known.stored) = (Arc::new(ours.unwrap_or(theirs)), stored);
                 }
                 if !known.is_unsaved {
@@ -147,7 +165,6 @@ impl ConfigRecorder {
                 }
             }
         };
-        let after = STORE_TIMEOUT;
         let answer = timeout(after, exchange).await;
         answer.unwrap_or(Err(StoreError::Unanswered { after }))
     }

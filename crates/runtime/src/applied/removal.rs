@@ -14,6 +14,9 @@ use crate::{
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct RemovalSettings {
     pub(super) on_removed: OnRemoved,
+    /// Other bindings have taken its topics to the same place, so it drains whatever the file said.
+    #[serde(default)]
+    pub(super) is_superseded: bool,
     /// `None` if they may contain a secret. Then the binding cannot send after a restart.
     templates: Option<Templates>,
     qos: Option<u8>,
@@ -48,8 +51,14 @@ impl RemovalSettings {
         self.on_removed == OnRemoved::Drain && self.templates.is_some()
     }
 
-    /// `None` if the messages are only kept.
-    pub(super) fn of(spec: &BindingSpec, has_secret: bool) -> Option<Self> {
+    /// Makes the binding drain, if it can.
+    pub(super) const fn supersede(&mut self) {
+        if self.templates.is_some() {
+            (self.on_removed, self.is_superseded) = (OnRemoved::Drain, true);
+        }
+    }
+
+    pub(super) fn of(spec: &BindingSpec, has_secret: bool) -> Self {
         let Envelope {
             id_header,
             headers,
@@ -61,7 +70,8 @@ impl RemovalSettings {
         };
         // Any literal text in a header may be a secret.
         let has_literal = headers.iter().any(|(_, value)| value.masked("") != *value);
-        (spec.on_removed != OnRemoved::Keep).then(|| Self {
+        Self {
+            is_superseded: false,
             on_removed: spec.on_removed,
             templates: (!has_secret && !has_literal).then(|| Templates {
                 topic: spec.topic.to_string(),
@@ -79,7 +89,7 @@ impl RemovalSettings {
             catch_up: spec.catch_up,
             max_hops: spec.max_hops,
             id_header: id_header.clone(),
-        })
+        }
     }
 
     /// The settings of the binding `key`; `None` if it has to send and cannot.

@@ -196,6 +196,9 @@ impl Runtime {
                     });
                 }
                 None if was_removed => {}
+                None if names.superseded.contains(names.present(&binding.key())) => {
+                    binding.remove(OnRemoved::Drain);
+                }
                 None => binding.remove(binding.config().spec.on_removed),
             }
             removed.push(binding.clone());

@@ -180,6 +180,25 @@ async fn i08_after_a_split_the_new_route_does_not_pass_the_old_queue() {
 }
 
 #[tokio::test]
+async fn i33_a_route_that_is_renamed_and_split_at_once_first_sends_its_old_queue() {
+    for by in [By::Reload, By::Kill] {
+        let mut site = Backlog::start().await;
+        site.edit("drain", "dead_letter");
+        site.apply(By::Reload).await;
+        let part = |name, without| OLD.replace("old", name).replace(without, "");
+        let parts = format!("{}\n  {}", part("one", ", b/#"), part("two", "a/#, "));
+        site.edit(&OLD.replace("drain", "dead_letter"), &parts);
+        let plan = site.plan().await;
+        let expected = "old/out: is removed; its waiting messages are still sent (1500";
+        assert!(plan.contains(expected), "{plan}");
+        site.apply(by).await;
+        site.publish(BACKLOG..BACKLOG + 100).await;
+        site.delivers(BACKLOG + 100).await;
+        site.ends_with_value("two", BACKLOG + 99).await;
+    }
+}
+
+#[tokio::test]
 async fn i08_a_split_that_is_undone_while_both_queues_wait_keeps_the_order() {
     let mut site = Backlog::start().await;
     let split = format!(
