@@ -161,6 +161,9 @@ impl BrokerSession {
             retain,
             ..publish
         };
+        if let Some(number) = number {
+            *record.copies.entry(number).or_default() += 1;
+        }
         self.waiting.push_back((now, copy));
         self.wake();
     }

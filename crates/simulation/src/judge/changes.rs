@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::time::Duration;
 
 use bridge_core::{BindingKey, ReadLimit, Store, StoredEntry, View};
 use bridge_runtime::{ConditionType, OnRemoved};
@@ -12,11 +13,13 @@ use tokio::time::Instant;
 use super::{Finding, SOON, Times, few};
 use crate::bridge::Bridge;
 use crate::broker::{Arrival, Record, number_of};
-use crate::plan::{BINDINGS, DESTINATIONS, Edit, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
+use crate::plan::{BINDINGS, DESTINATIONS, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
 use crate::world::Surroundings;
 
 /// How many messages a change or a fault may repeat at a receiver, in addition to those in flight.
 const REPEATS: usize = 20;
+/// How long a handover may take if the source has no backlog.
+const OVERLAP: Duration = Duration::from_secs(5);
 
 /// What the stores of all replicas have for one receiver at the end.
 #[derive(Debug, Default)]
@@ -284,23 +287,63 @@ impl ReceiverJudge<'_> {
             Trouble::Throttled(..) => 0,
             _ => 1,
         });
-        let mut allowed = causes.sum::<usize>() * (in_flight + REPEATS);
-        // If a split was not recorded, its new binding looks new to the next change, and also gets the
-        // backlog of a session that another route leaves.
-        let is_outage =
-            |one: &Trouble| matches!(one, Trouble::DatabaseAway(_) | Trouble::LeaseAway);
-        let edits = self.plan.rollouts().map(|(_, rollout)| rollout.edit);
-        let mut later = edits.skip_while(|edit| *edit != Edit::Split);
-        if self.plan.has(is_outage)
-            && later.any(|edit| matches!(edit, Edit::Move | Edit::RenameSession { .. }))
-        {
-            allowed += self.arrived.len();
-        }
+        let allowed = causes.sum::<usize>() * (in_flight + REPEATS) + self.copied_by_the_source();
         let repeats = self.arrivals.len() - self.arrived.len();
         if repeats > allowed {
             let seen = format!("{repeats} repeats, but changes and faults explain {allowed}");
             self.find("I09", seen);
         }
+    }
+
+    /// The messages that were at the source between a change of the subscriptions and the end of the
+    /// backlog that followed it.
+    fn backlog_of_changes(&self) -> BTreeSet<u64> {
+        let subscriptions = |layout: &Layout| -> BTreeSet<_> {
+            let routes = layout.present();
+            routes
+                .map(|one| (layout.sessions[one.source].client_id.clone(), one.filters))
+                .collect()
+        };
+        let messages = TOPICS.iter().flat_map(|topic| self.published(topic));
+        let mut messages: Vec<_> = messages.collect();
+        messages.sort_by_key(|(_, at, _)| *at);
+        let (released, mut backlog) = (&self.source.released, BTreeSet::new());
+        let changes = self.layouts.windows(2).zip(self.plan.rollouts());
+        for (index, (pair, (begun, _))) in changes.enumerate() {
+            if subscriptions(&pair[0]) == subscriptions(&pair[1]) {
+                continue;
+            }
+            let rolled_out = self.rolled_out(index + 1);
+            let served = released.values().filter(|at| Some(**at) >= rolled_out);
+            let Some(mut end) = served.min().map(|at| *at + OVERLAP) else {
+                continue;
+            };
+            for &(number, at, retain) in &messages {
+                if at > end {
+                    break;
+                }
+                let left = *released.get(&number).unwrap_or(&at);
+                if left >= self.times.begun + begun {
+                    backlog.insert(number);
+                }
+                // The replay of a retained value is no backlog.
+                let first = self.source.acknowledged.get(&number);
+                end = end.max(*first.filter(|_| retain).unwrap_or(&left));
+            }
+        }
+        backlog
+    }
+
+    /// The repeats of such messages that the source had for several sessions or filters. The bridge
+    /// cannot know that they are the same (decisions 33 and 38).
+    fn copied_by_the_source(&self) -> usize {
+        let mut counts = BTreeMap::<u64, usize>::new();
+        for number in self.arrivals.iter().filter_map(|one| one.number) {
+            *counts.entry(number).or_default() += 1;
+        }
+        let backlog = self.backlog_of_changes().into_iter();
+        let copies = backlog.filter_map(|n| counts.get(&n).min(self.source.copies.get(&n)));
+        copies.map(|count| count - 1).sum()
     }
 
     const fn has_two_journals(&self) -> bool {

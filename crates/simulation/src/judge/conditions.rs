@@ -188,7 +188,12 @@ fn has_cause(plan: &Plan, condition: &Condition, after: Duration) -> bool {
         | Type::QueueGrowing
         | Type::CatchingUp => any_fault,
         Type::QueueFull => any_fault || is_stranded,
-        Type::MessagesDeferred => refusal || plan.bottleneck.is_some(),
+        // A deferred message outlasts its process, and is retried only when its replica sends again.
+        Type::MessagesDeferred => {
+            refusal
+                || plan.bottleneck.is_some()
+                || plan.has(refuses) && (is_stranded || within(2 * WINDOW, &restarts))
+        }
         // These are about messages or counters, which other promises check.
         Type::DeadLetters | Type::MessagesDropped | Type::SourceLoss => true,
         Type::DestinationRefusing => {
