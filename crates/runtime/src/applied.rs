@@ -231,6 +231,31 @@ impl AppliedConfig {
         }
     }
 
+    /// Adds the predecessors of a change from `before` to `after` at one replica. It has filled its
+    /// queues by its own file until now, also if another replica has recorded the change earlier.
+    fn with_order_of(mut self, before: &Self, after: &Self) -> Self {
+        let has_returned = |key: &String| {
+            before
+                .bindings
+                .get(key)
+                .is_some_and(AppliedBinding::is_superseded)
+                && after.bindings.get(key).is_some_and(|it| !it.is_removed)
+        };
+        for (key, binding) in &mut self.bindings {
+            let own = after.bindings.get(key).into_iter();
+            for (other, changed) in own.flat_map(|it| &it.predecessors) {
+                let changed = if has_returned(other) {
+                    after.applied_at
+                } else {
+                    *changed
+                };
+                let known = binding.predecessors.entry(other.clone()).or_default();
+                *known = changed.max(*known);
+            }
+        }
+        self
+    }
+
     /// Makes no dead letters for the bindings that only the file of another replica has.
     fn spare_bindings_of(&mut self, theirs: &Self) {
         for (key, binding) in &mut self.bindings {

@@ -68,7 +68,13 @@ impl ConfigRecorder {
             .as_deref()
             .filter(|_| !known.is_unsaved)
             .map(parse);
-        known.applied = Arc::new(self.reconcile(saved.as_ref().unwrap_or(&known.applied), &wanted));
+        let own = self.reconcile(&known.applied, &wanted);
+        known.applied = Arc::new(match saved {
+            Some(saved) => self
+                .reconcile(&saved, &wanted)
+                .with_order_of(&known.applied, &own),
+            None => own,
+        });
         let earlier = known.wanted.replace(wanted).filter(|_| known.is_unsaved);
         known.unsaved.extend(earlier);
         known.is_unsaved = true;
