@@ -63,6 +63,12 @@ fn i33_changes_that_have_failed_before_keep_the_promises() {
 }
 
 #[test]
+fn i33_changes_without_the_database_and_beside_the_old_file_keep_the_promises() {
+    let seeds = [1_115, 1_273, 1_375, 4_757, 5_497];
+    keep_the_promises(seeds.into_iter().map(|seed| 2_406_740_000 + seed));
+}
+
+#[test]
 fn worlds_with_both_directions_on_one_connection_keep_the_promises() {
     keep_the_promises(TWO_WAY..TWO_WAY + 24);
 }

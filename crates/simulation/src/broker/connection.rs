@@ -435,6 +435,8 @@ impl SimClient {
                 .filters
                 .insert(filter.clone(), subscription)
                 .is_some();
+            let new = (!known).then(|| (Instant::now(), filter.clone()));
+            state.record.subscribed.extend(new);
             // Retain handling (MQTT 5 §3.8.3.1).
             let reminds = match options >> 4 & 0x03 {
                 0 => true,

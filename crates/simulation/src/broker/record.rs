@@ -19,6 +19,8 @@ pub struct Record {
     pub sent: BTreeMap<u64, Vec<Instant>>,
     /// How many copies of a message the sessions have got, without retained replays.
     pub copies: BTreeMap<u64, usize>,
+    /// When a session got a subscription that it did not have, and its filter.
+    pub subscribed: Vec<(Instant, String)>,
     /// When a client first acknowledged a message, or when it was sent with QoS 0. The broker does
     /// not send these messages again.
     pub acknowledged: BTreeMap<u64, Instant>,

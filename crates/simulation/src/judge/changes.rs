@@ -12,14 +12,16 @@ use tokio::time::Instant;
 
 use super::{Finding, SOON, Times, few};
 use crate::bridge::Bridge;
-use crate::broker::{Arrival, Record, number_of};
-use crate::plan::{BINDINGS, DESTINATIONS, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
+use crate::broker::{Arrival, Record, matches, number_of};
+use crate::plan::{BINDINGS, DESTINATIONS, Edit, Layout, Plan, SOURCE, TOPICS, Trouble, stem};
 use crate::world::Surroundings;
 
 /// How many messages a change or a fault may repeat at a receiver, in addition to those in flight.
 const REPEATS: usize = 20;
 /// How long a handover may take if the source has no backlog.
 const OVERLAP: Duration = Duration::from_secs(5);
+/// How long the bridge may need to record its filters after the database has returned.
+const RECORD_RETRY: Duration = Duration::from_secs(20);
 
 /// What the stores of all replicas have for one receiver at the end.
 #[derive(Debug, Default)]
@@ -246,6 +248,7 @@ impl ReceiverJudge<'_> {
         let silent: Vec<_> = waiting.keys().filter(|one| !waiting[one]).collect();
         let may_wait = self.was_removed(OnRemoved::Keep, true)
             || self.drain_has_no_session()
+            || self.has_unrecorded_rename()
             || self.has_two_journals();
         if !silent.is_empty() {
             let seen = format!("no condition says that these wait: {}", few(silent));
@@ -254,7 +257,9 @@ impl ReceiverJudge<'_> {
             let seen = format!("no binding sends these messages: {}", few(waiting.keys()));
             self.find("I33", seen);
         }
-        if !leftover.dead.is_empty() && !self.was_removed(OnRemoved::DeadLetter, false) {
+        let may_be_dead =
+            self.was_removed(OnRemoved::DeadLetter, false) || self.has_unrecorded_rename();
+        if !leftover.dead.is_empty() && !may_be_dead {
             let seen = format!("dead letters without a reason: {}", few(&leftover.dead));
             self.find("I33", seen);
         }
@@ -270,11 +275,45 @@ impl ReceiverJudge<'_> {
             let arrivals = self.arrivals.iter();
             let count = arrivals.filter(|one| one.number == Some(number)).count();
             let count = count + usize::from(leftover.dead.contains(&number));
-            if count != expected {
+            if !(expected..=expected * (1 + self.unrecorded_filters(topic))).contains(&count) {
                 let seen = format!("in the end, {topic} arrives {count} times, not {expected}");
                 return self.find("I33", seen);
             }
         }
+    }
+
+    /// Whether the database was away at this time, and a process has ended before it could record
+    /// what it did then.
+    fn is_forgotten(&self, at: Instant) -> bool {
+        self.plan.faults.iter().any(|fault| {
+            let begun = self.times.begun + fault.at;
+            let mut ends = self.bridges.iter().flat_map(Bridge::ends);
+            matches!(fault.trouble, Trouble::DatabaseAway(_))
+                && begun <= at
+                && ends.any(|end| (at..begun + fault.lasts + RECORD_RETRY).contains(end))
+        })
+    }
+
+    /// How many subscriptions for a topic the bridge cannot know.
+    fn unrecorded_filters(&self, topic: &str) -> usize {
+        let subscribed = self.source.subscribed.iter();
+        subscribed
+            .filter(|(at, filter)| matches(filter, topic) && self.is_forgotten(*at))
+            .count()
+    }
+
+    /// Whether a `renamed_from` has left the file before it could be recorded. The old binding then
+    /// counts as removed.
+    fn has_unrecorded_rename(&self) -> bool {
+        let mut rollouts = self.plan.rollouts().zip(self.plan.rollouts().skip(1));
+        rollouts.any(|((at, rollout), (next, _))| {
+            matches!(rollout.edit, Edit::RenameBinding(how) if how.declared)
+                && self.is_forgotten(self.times.begun + at)
+                && self.plan.faults.iter().any(|fault| {
+                    matches!(fault.trouble, Trouble::DatabaseAway(_))
+                        && (fault.at..fault.at + fault.lasts + RECORD_RETRY).contains(&next)
+                })
+        })
     }
 
     /// I09: each change and each fault repeats only a few messages.
@@ -341,8 +380,14 @@ impl ReceiverJudge<'_> {
         for number in self.arrivals.iter().filter_map(|one| one.number) {
             *counts.entry(number).or_default() += 1;
         }
-        let backlog = self.backlog_of_changes().into_iter();
-        let copies = backlog.filter_map(|n| counts.get(&n).min(self.source.copies.get(&n)));
+        let mut copied = self.backlog_of_changes();
+        let topics = TOPICS
+            .iter()
+            .filter(|topic| self.unrecorded_filters(topic) > 0);
+        copied.extend(topics.flat_map(|topic| self.published(topic).map(|one| one.0)));
+        let copies = copied
+            .into_iter()
+            .filter_map(|n| counts.get(&n).min(self.source.copies.get(&n)));
         copies.map(|count| count - 1).sum()
     }
 
@@ -384,14 +429,8 @@ impl ReceiverJudge<'_> {
         })
     }
 
-    /// Whether the source has replayed a retained value for a new subscription. It does that behind
-    /// the live messages that already wait, and the retained value is still the newest one.
-    fn is_replay(&self, topic: &str, number: u64, newer: u64) -> bool {
-        let is_retained = |number| self.published(topic).any(|one| one.0 == number && one.2);
-        is_retained(number) && !is_retained(newer) && !self.owed(topic).contains(&number)
-    }
-
     /// I08: the messages of a topic arrive in order. Only the first arrival of each one counts.
+    /// A receiver that newly takes a topic may get its retained value and its backlog late.
     fn order_holds(&mut self) {
         let (mut seen, mut newest) = (BTreeSet::new(), BTreeMap::new());
         let mut late = self.arrivals.iter().filter_map(|arrival| {
@@ -400,7 +439,7 @@ impl ReceiverJudge<'_> {
             *newest = number.max(*newest);
             let (_, topic) = arrival.topic.split_once('/')?;
             (number < *newest
-                && !self.is_replay(topic, number, *newest)
+                && self.owed(topic).contains(&number)
                 && !self.changed_hands(number, arrival.at)
                 && !self.old_session_was_away(topic, number, arrival.at))
             .then(|| format!("{number} arrived after {newest} at {}", arrival.topic))
