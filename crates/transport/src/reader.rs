@@ -226,6 +226,7 @@ impl MqttReader {
             line,
             counters: Arc::clone(&counters),
             left: Notify::new(),
+            delayed: Mutex::default(),
         };
         let mut overlaps = Overlaps::default();
         overlaps.set_wanted(&wanted.subscriptions, &[]);
@@ -405,6 +406,7 @@ impl Source for MqttReader {
 
     fn close(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {
+            self.shared.acks.end_delay();
             self.task.close().await;
             self.shared.close();
         })
@@ -571,6 +573,10 @@ impl ReaderRole<'_> {
                 }
             }
             drain::drain_session(shared, broker.connack, Duration::MAX).await;
+            // An inherited session is empty now too, so the next reader has nothing to resume.
+            if shared.inherits.swap(false, Ordering::Relaxed) {
+                self.known_filters.clear().await;
+            }
             shared.inbox.close();
             pending().await
         };

@@ -1,6 +1,6 @@
 //! The right to acknowledge one message.
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bridge_core::Acknowledge;
 use bridge_mqtt::{AckDecision, AckScope, AckTicket};
@@ -20,9 +20,38 @@ pub(super) struct AckSender {
     pub(super) counters: Arc<Counters>,
     /// Notified when a message of the current connection is left with the broker.
     pub(super) left: Notify,
+    /// The messages that have settled while an [`AckDelay`] exists.
+    pub(super) delayed: Mutex<Option<Vec<AckTicket>>>,
+}
+
+/// Delays the acknowledgements until it is dropped.
+#[derive(Debug)]
+pub(super) struct AckDelay<'a>(&'a AckSender);
+
+impl Drop for AckDelay<'_> {
+    fn drop(&mut self) {
+        self.0.end_delay();
+    }
 }
 
 impl AckSender {
+    pub(super) fn delay(&self) -> AckDelay<'_> {
+        self.delayed().get_or_insert_default();
+        AckDelay(self)
+    }
+
+    /// Sends the acknowledgements that were delayed.
+    pub(super) fn end_delay(&self) {
+        let delayed = self.delayed().take();
+        for ticket in delayed.into_iter().flatten() {
+            self.settle(ticket, AckDecision::Settled);
+        }
+    }
+
+    fn delayed(&self) -> MutexGuard<'_, Option<Vec<AckTicket>>> {
+        self.delayed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Leaves a message with the broker, without asking for a reconnect.
     pub(super) fn skip(&self, ticket: AckTicket) {
         self.line
@@ -31,6 +60,9 @@ impl AckSender {
     }
 
     fn settle(&self, ticket: AckTicket, given: AckDecision) {
+        if let (AckDecision::Settled, Some(delayed)) = (given, &mut *self.delayed()) {
+            return delayed.push(ticket);
+        }
         let concern = self
             .line
             .with_client(|client, now| client.settle(ticket, given, now));

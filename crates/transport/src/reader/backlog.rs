@@ -1,16 +1,20 @@
-//! Finds the end of the messages that a broker holds for a session, while new ones keep arriving.
+//! Finds the end of the messages that a broker has for a session, while new ones keep arriving.
 //!
-//! MQTT has no mark for this end. But a broker that holds messages keeps its window full, and it
+//! MQTT has no mark for this end. But a broker with a backlog keeps its window full, and it
 //! answers requests in order. So the reader sends a request that changes nothing, and counts the
 //! messages that were in the window at any time until the answer. If the window was clearly not full,
 //! the broker has sent all that it had.
+//!
+//! Most brokers do not say how large their window is, so steady traffic can look like a full window.
+//! The reader then delays its acknowledgements for a moment. If more messages arrive all the same, the
+//! window had room.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bridge_core::SourceState;
 use bridge_mqtt::Protocol;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 
 use super::ReaderShared;
 
@@ -22,8 +26,12 @@ const USUAL_WINDOW: u64 = 20;
 const CONFIRMATIONS: u32 = 3;
 /// The pause between two looks at the window.
 const PAUSE: Duration = Duration::from_millis(20);
+/// How long acknowledgements are delayed, at least, if no further message arrives.
+const MIN_DELAY: Duration = Duration::from_millis(100);
+/// A delay slows a real backlog down. So the next one comes after this multiple of its length.
+const DELAY_SPACING: u32 = 8;
 
-/// Completes when the broker has answered the subscriptions, and the messages that it held at that
+/// Completes when the broker has answered the subscriptions, and the messages that it had at that
 /// time have settled. A lost connection only delays this.
 pub(super) async fn settled(shared: &ReaderShared) {
     while settled_on_this_connection(shared).await.is_none() {
@@ -35,13 +43,11 @@ pub(super) async fn settled(shared: &ReaderShared) {
 }
 
 async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
-    let (line, connection) = (&shared.acks.line, shared.counters.connects.get());
-    let pause = async || {
-        sleep(PAUSE).await;
-        let is_same = shared.counters.connects.get() == connection;
-        let is_leaving = shared.leaving.load(Ordering::Relaxed);
-        (is_same && !is_leaving && shared.is_answered()).then_some(())
+    let probe = WindowProbe {
+        shared,
+        connection: shared.counters.connects.get(),
     };
+    let line = &shared.acks.line;
     // With MQTT 5, Mosquitto uses the whole window that the client offers.
     let is_known = shared.config.protocol == Protocol::V5 && shared.retained.is_like_mosquitto();
     let window = match shared.config.protocol {
@@ -50,27 +56,95 @@ async fn settled_on_this_connection(shared: &ReaderShared) -> Option<()> {
         Protocol::V311 => USUAL_WINDOW,
     };
     let (mut most, mut confirmations) = (if is_known { window } else { 0 }, 0);
+    let mut next_delay = Instant::now();
     while confirmations < CONFIRMATIONS {
-        pause().await?;
+        probe.pause().await?;
         let before = line.unacknowledged();
+        let mut open = before.end.saturating_sub(before.start);
         // The window of the broker may be smaller than usual.
-        most = before.end.saturating_sub(before.start).max(most);
+        most = open.max(most);
         let has_room = |open: u64| open == 0 || open * 2 < window.min(most);
-        if !has_room(before.end.saturating_sub(before.start)) {
-            continue;
-        }
-        line.limiter.request_turn().await;
-        let answer = line.unsubscribe(&[UNUSED_FILTER.to_owned()])?;
-        let timeout = shared.config.answer_timeout;
-        line.granted(answer, timeout).await.ok()?;
-        let end = line.unacknowledged().end;
-        if has_room(end.saturating_sub(before.start)) {
-            while line.unacknowledged().start < end {
-                pause().await?;
+        if has_room(open) {
+            probe.round_trip().await?;
+            let end = line.unacknowledged().end;
+            open = end.saturating_sub(before.start);
+            if has_room(open) {
+                probe.acknowledged(end).await?;
+                confirmations += 1;
+                continue;
             }
-            confirmations += 1;
+        }
+        // A slow broker can pass this test by chance, so it has to pass several times in a row.
+        let mut in_a_row = 0;
+        while open < window && Instant::now() >= next_delay {
+            let begun = Instant::now();
+            if !probe.grows_without_acks(window).await? {
+                next_delay = Instant::now() + begun.elapsed() * DELAY_SPACING;
+                break;
+            }
+            in_a_row += 1;
+            if confirmations + in_a_row >= CONFIRMATIONS {
+                confirmations = CONFIRMATIONS;
+                break;
+            }
         }
     }
     // The messages of a connection that has ended count as acknowledged.
-    pause().await
+    probe.pause().await
+}
+
+/// Looks at the window of one connection. Each method returns `None` if this connection has ended,
+/// or if its subscriptions have changed.
+struct WindowProbe<'a> {
+    shared: &'a ReaderShared,
+    connection: u64,
+}
+
+impl WindowProbe<'_> {
+    async fn pause(&self) -> Option<()> {
+        sleep(PAUSE).await;
+        let is_same = self.shared.counters.connects.get() == self.connection;
+        let is_leaving = self.shared.leaving.load(Ordering::Relaxed);
+        (is_same && !is_leaving && self.shared.is_answered()).then_some(())
+    }
+
+    /// Sends a request, and waits for its answer.
+    async fn round_trip(&self) -> Option<()> {
+        let line = &self.shared.acks.line;
+        line.limiter.request_turn().await;
+        let answer = line.unsubscribe(&[UNUSED_FILTER.to_owned()])?;
+        let timeout = self.shared.config.answer_timeout;
+        line.granted(answer, timeout).await.ok().map(drop)
+    }
+
+    /// Waits until the messages before the number `end` are acknowledged.
+    async fn acknowledged(&self, end: u64) -> Option<()> {
+        while self.shared.acks.line.unacknowledged().start < end {
+            self.pause().await?;
+        }
+        Some(())
+    }
+
+    /// Whether a message arrives after the broker has had the time to fill its window, although no
+    /// acknowledgement has made room. If so, this waits until the earlier messages have settled.
+    async fn grows_without_acks(&self, window: u64) -> Option<bool> {
+        let (line, begun) = (&self.shared.acks.line, Instant::now());
+        let delay = self.shared.acks.delay();
+        let start = line.unacknowledged().start;
+        self.round_trip().await?;
+        let deadline = Instant::now() + begun.elapsed().max(MIN_DELAY);
+        self.pause().await?;
+        let end = line.unacknowledged().end;
+        let counted = end.saturating_sub(start);
+        // A broker without a window also sends a backlog without acknowledgements.
+        while counted < window && Instant::now() < deadline {
+            self.pause().await?;
+            let now = line.unacknowledged();
+            if now.end.saturating_sub(now.start) > counted {
+                drop(delay);
+                return self.acknowledged(end).await.map(|()| true);
+            }
+        }
+        Some(false)
+    }
 }
